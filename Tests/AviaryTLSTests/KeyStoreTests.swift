@@ -22,6 +22,31 @@ import Testing
         #expect(Set(entries.map(\.certificate)).count == 2)
     }
 
+    @Test(arguments: ["stores/non-ascii.pem", "stores/non-ascii.p12", "server.pem"])
+    func `a password outside ASCII opens a key`(name: String) throws {
+        #expect(try KeyStore(Fixture.store(name, password: "Schlüssel")).entries.count == 1)
+    }
+
+    @Test(arguments: [
+        ("server.p12", "another password"), ("server.jks", "another password"),
+        ("stores/server-pbes2.pem", "another password"), ("stores/server-3des.p12", "not ASCII"),
+        ("stores/server-pbe3des.pem", "not ASCII"),
+        ("stores/server-pkcs1-encrypted.pem", "not ASCII"),
+    ])
+    func `an unusable password outside ASCII is refused`(name: String, reason: String) {
+        let error = #expect(throws: TLSFileError.self) {
+            try KeyStore(Fixture.store(name, password: "Schlüssel"))
+        }
+        #expect(error?.problem.contains(reason) == true)
+    }
+
+    @Test func `a password file may have a byte-order mark`() throws {
+        let store = try Fixture.withFile(Array("\u{FEFF}aviary-test\r\n".utf8)) { path in
+            try KeyStore(StoreFile(Fixture.path("server.p12"), passwordPath: path))
+        }
+        #expect(store.entries.count == 1)
+    }
+
     @Test func `the chain comes with the certificate, its issuer next`() throws {
         let entry = try KeyStore(Fixture.store("server-chain.pem")).entry(for: .server)
         #expect(entry.chain.count == 2)

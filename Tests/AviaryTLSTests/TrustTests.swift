@@ -35,6 +35,17 @@ import X509
         }
     }
 
+    @Test(arguments: ["root.pem", "client.pem"])
+    func `a version 1 client certificate is accepted but cannot issue`(trusted: String) async throws
+    {
+        let verifier = PeerJudge(trust: try TrustStore(Fixture.store("version1/\(trusted)")))
+        let client = try Fixture.chain("version1/client.pem")
+        #expect(await verifier.refusal(of: client, as: [.client]) == nil)
+        let forged = try Fixture.chain("version1/forged.pem") + client
+        let refusal = await verifier.refusal(of: forged, as: [.client])
+        #expect(refusal?.reason.contains("CN=client is a version 1 certificate") == true)
+    }
+
     @Test func `a certificate that is trusted itself is good whatever it says`() async throws {
         let judge = PeerJudge(trust: try TrustStore(Fixture.store("stores/trust-leaves.pem")))
         for name in ["client", "client-expired", "client-serverauth", "client-otherca"] {

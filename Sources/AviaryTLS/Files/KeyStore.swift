@@ -52,9 +52,10 @@ struct KeyStore: Sendable {
             }
             let key: NIOSSLPrivateKey
             do {
-                key = try NIOSSLPrivateKey(bytes: block.bytes, format: .pem) {
-                    $0(Array((secret ?? "").utf8))
-                }
+                key = try .read(
+                    pem: block.text, isEncrypted: block.isEncrypted, password: secret ?? "")
+            } catch .legacyCipherNeedsASCII {
+                throw TLSFileError(path, NIOSSLPrivateKey.legacyCipherProblem)
             } catch {
                 throw TLSFileError(
                     path,

@@ -7,6 +7,7 @@ struct PKCS12File {
         /// The password is another one, or the file is damaged: both look alike.
         case mismatch
         case damaged
+        case legacyCipherNeedsASCII
     }
 
     struct TrustedCertificate {
@@ -65,13 +66,10 @@ struct PKCS12File {
                 type: isPlain ? "PRIVATE KEY" : "ENCRYPTED PRIVATE KEY",
                 derBytes: Array(value.encodedBytes))
             do {
-                let secret = Array(password.utf8)
                 keys.append(
-                    try NIOSSLPrivateKey(bytes: Array(document.pemString.utf8), format: .pem) {
-                        $0(secret)
-                    })
+                    try .read(pem: document.pemString, isEncrypted: !isPlain, password: password))
             } catch {
-                throw .mismatch
+                throw error == .unreadable ? .mismatch : .legacyCipherNeedsASCII
             }
         }
         return keys

@@ -43,6 +43,7 @@ package struct StoreFile: Sendable, Hashable {
         guard var text = String(validating: bytes, as: UTF8.self) else {
             throw TLSFileError(passwordPath, "is not UTF-8 text; save the password as UTF-8")
         }
+        if text.unicodeScalars.first == "\u{FEFF}" { text.unicodeScalars.removeFirst() }
         if text.last?.isNewline == true { text.removeLast() }
         return text
     }

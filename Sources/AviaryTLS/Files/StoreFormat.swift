@@ -1,3 +1,5 @@
+import NIOSSL
+
 /// What a store is, by its content: names and types in configurations are often wrong, and Java does not
 /// mind either.
 enum StoreFormat {
@@ -50,6 +52,7 @@ extension PKCS12File.Failure {
         switch self {
         case .mismatch: "has another password, or is damaged"
         case .damaged: "is damaged, or its key and certificate do not belong together"
+        case .legacyCipherNeedsASCII: NIOSSLPrivateKey.legacyCipherProblem
         }
     }
 }

@@ -82,6 +82,7 @@ struct PeerJudge: Sendable {
     func issuerProblem(of leaf: Certificate, _ chain: [Certificate]) async -> String? {
         let roots = trust.map { CertificateStore($0.certificates) } ?? .systemTrustRoots
         var verifier = Verifier(rootCertificates: roots) {
+            IntermediatesAreCAs()
             RFC5280Policy()
             ExtensionsCheckedHere()
         }
@@ -104,6 +105,24 @@ extension Certificate {
     fileprivate func problem(at time: Date) -> String? {
         if notValidAfter < time { return "ended on \(notValidAfter.day)" }
         return notValidBefore > time ? "begins on \(notValidBefore.day)" : nil
+    }
+}
+
+/// Refuses an intermediate of X.509 version 1, which has no basic constraints. `RFC5280Policy` takes any such
+/// certificate for a CA, so its holder could issue any identity. Only a trusted root may be that old.
+///
+/// Source: RFC 5280, 6.1.4 (k).
+private struct IntermediatesAreCAs: VerifierPolicy {
+    let verifyingCriticalExtensions: [ASN1ObjectIdentifier] = []
+
+    func chainMeetsPolicyRequirements(chain: UnverifiedCertificateChain) -> PolicyEvaluationResult {
+        // A pinned client certificate is an anchor too, but only a self-issued one can be a root CA.
+        let isRoot = chain.last.map { $0.subject == $0.issuer } ?? false
+        let issuers = chain.dropFirst().dropLast(isRoot ? 1 : 0)
+        guard let issuer = issuers.first(where: { $0.version != .v3 }) else { return .meetsPolicy }
+        return .failsToMeetPolicy(
+            reason: "its issuer \(issuer.name) is a version 1 certificate, which cannot be an "
+                + "intermediate CA")
     }
 }
 
