@@ -34,6 +34,20 @@ import Testing
             ])
     }
 
+    @Test(
+        arguments: JavaOptions.variables,
+        [
+            "SASLAuthenticationProvider.superPassword", "DigestAuthenticationProvider.superDigest",
+            "ssl.keyStore.password", "ssl.quorum.trustStore.password", "ssl.keystore.password",
+            "ssl.keyStore.pasword",
+        ])
+    func `a secret is named but not shown`(variable: String, key: String) throws {
+        let text = try parse(environment: [variable: "-Dzookeeper.\(key)=plover"]).warnings
+            .map(\.description).joined()
+        #expect(text.contains(key))
+        #expect(!text.contains("plover"))
+    }
+
     /// Apache's server reads these from the file alone.
     @Test func `an option that Apache does not heed is not heeded`() throws {
         let (configuration, warnings) = try parse(

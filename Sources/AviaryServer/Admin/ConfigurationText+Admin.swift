@@ -9,26 +9,16 @@ extension ConfigurationText {
         guard let file = configuration.file, let text = try? readTextFile(file, mayBeLatin1: true)
         else { return "" }
         return text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
-            guard let equals = line.firstIndex(of: "="), Self.isSecret(line[..<equals]) else {
-                return String(line)
-            }
-            return "\(line[...equals])(hidden)"
+            guard let equals = line.firstIndex(of: "="), SecretSetting.matches(line[..<equals])
+            else { return String(line) }
+            return line[...equals] + SecretSetting.placeholder
         }.joined(separator: "\n")
     }
 
     /// The settings that differ from the defaults, as Java's properties.
     var properties: [(String, String)] {
-        configuration.changedSettings.map {
-            ("zookeeper.\($0.key)", Self.isSecret($0.key[...]) ? "(hidden)" : $0.value)
-        }.sorted { $0.0 < $1.0 }
-    }
-
-    private static func isSecret(_ key: Substring) -> Bool {
-        let key = key.lowercased()
-        if key.hasSuffix("passwordpath") { return false }
-        return ["password", "passwd", "secret", "superdigest", "token"].contains {
-            key.contains($0)
-        }
+        configuration.changedSettings.map { ("zookeeper.\($0.key)", $0.value) }
+            .sorted { $0.0 < $1.0 }
     }
 
     /// The newest snapshot's transaction, in Apache's form, and when it was written, in seconds since 1970.

@@ -15,7 +15,7 @@ package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
 
     /// - Parameter reason: reads on from the entry.
     init(file: String, _ entry: PropertiesText.Entry, _ reason: String) {
-        let given = entry.value.isEmpty ? entry.key : "\(entry.key)=\(entry.value)"
+        let given = entry.value.isEmpty ? entry.key : entry.redacted
         let isInFile = entry.source == nil
         self.init(
             file: entry.source ?? file, line: isInFile ? entry.line : nil,

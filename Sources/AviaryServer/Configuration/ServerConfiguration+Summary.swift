@@ -46,12 +46,6 @@ extension ServerConfiguration {
         defaults.dataLogDir = dataDir
         let value = setting.text(in: self)
         let isDefault = value == setting.text(in: defaults)
-        return (key.isSecret && !value.isEmpty ? "(hidden)" : value, isDefault)
-    }
-}
-
-extension ConfigurationKey {
-    fileprivate var isSecret: Bool {
-        name.lowercased().hasSuffix("password") || name.hasSuffix("superDigest")
+        return (SecretSetting.redacted(value, of: key.name), isDefault)
     }
 }

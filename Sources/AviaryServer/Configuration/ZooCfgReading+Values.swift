@@ -47,7 +47,7 @@ extension ZooCfgReading {
         warnings.append(
             ConfigurationWarning(
                 file: entry.source ?? file, line: isInFile ? entry.line : nil,
-                key: (isNote ? "\(entry.key)=\(entry.value)" : entry.key).onOneLine,
+                key: (isNote ? entry.redacted : entry.key).onOneLine,
                 message: message, isNote: isNote))
     }
 

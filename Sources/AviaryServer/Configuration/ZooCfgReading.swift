@@ -44,7 +44,9 @@ struct ZooCfgReading {
             entries: others.filter { last[$0.key] == $0 } + memberEntries)
         for entry in others where last[entry.key] == entry {
             try take(entry)
-            if entry.source.map(JavaOptions.variables.contains) == true {
+            // An unknown key does not count, and may be a misspelled one with a password.
+            let isKnown = ConfigurationKey.named(entry.key) != nil
+            if isKnown, entry.source.map(JavaOptions.variables.contains) == true {
                 warn(entry, "counts, as \(file) does not set it", isNote: true)
             }
         }
