@@ -113,8 +113,8 @@ class ExitCodes(ToolCase):
                       ['restore', data, 'new', '--to-zxid', '1', '--to-time', '1'],
                       ['restore', data, 'new', '--as', '/x'],
                       ['restore', data, 'new', '--subtree', '/zookeeper'],
-                      ['log', data, '--from-zxid', '100000010'],
-                      ['restore', data, 'new', '--to-zxid', '100000010'],
+                      ['log', data, '--from-zxid', '0x'],
+                      ['restore', data, 'new', '--to-zxid', '12g'],
                       ['backup', data, '--data-dir', data, 'out'],
                       ['restore', data, data], ['backup', '--data-dir', data, data]):
             if words == ['data']:
@@ -211,9 +211,13 @@ class ExitCodes(ToolCase):
         data = STORAGE / '01-history-quorum1' / 'data'
         marked = self.lines('log', data, '--from-zxid', '0x10000005a')
         self.assertEqual(1, len(marked))
-        for text in ('10000005a', 'log.10000005a'):
+        for text in ('10000005a', 'log.10000005a', str(0x10000005a)):
             self.assertEqual(marked, self.lines('log', data, '--from-zxid', text))
-        # It could be a decimal number.
+        session = marked[0]['session']
+        self.assertEqual(self.lines('log', data, '--session', session),
+                         self.lines('log', data, '--session', int(session, 16)))
+        self.assertIn('0x100000050', self.ends(0, 'restore', data, 'new', '--to-zxid', 0x100000050))
+        # Digits are decimal, but may have been copied from a file's name.
         run = self.run_tool('log', data, '--from-zxid', '100000010')
         self.assertIn('0x100000010', run.stderr)
         self.assertIn('0x5f5e10a', run.stderr)
@@ -342,6 +346,22 @@ class Backups(ToolCase):
         nodes = self.lines('snapshot', *words, '--data')
         return {node['path']: base64.b64decode(node['data']) for node in nodes
                 if node['path'].startswith('/w')}
+
+    def test_a_backup_fails_unless_it_finds_the_log(self):
+        logs = self.folder / 'logs'
+        server = harness.Server((f'dataLogDir={logs}',))
+        self.addCleanup(server.stop)
+        server.start()
+        self.ends(0, 'backup', server.configuration, 'before-any-write')
+        server.client().create('/w', b'acknowledged')
+        for words in ([], ['--json'], ['--all'], ['--log-dir', self.folder]):
+            self.ends(2, 'backup', server.data, 'out', *words)
+            self.assertEqual(['before-any-write', 'logs'], sorted(os.listdir(self.folder)))
+        self.assertIn('--log-dir', self.run_tool('restore', server.data, 'new', '--dry-run').stderr)
+        self.ends(0, 'backup', server.data, 'by-option', '--log-dir', logs)
+        self.ends(0, 'backup', server.configuration, 'by-file')
+        for backup in ('by-option', 'by-file'):
+            self.assertEqual({'/w': b'acknowledged'}, self.tree(backup, '--replay'))
 
     def test_a_backup_of_a_server_at_work_goes_back_to_any_transaction(self):
         self.goes_back()

@@ -32,8 +32,8 @@ struct BackupCommand: ParsableCommand {
               aviary backup /etc/zookeeper/conf/zoo.cfg /backup/today
 
             Exit status: 0 the backup is there; 1 the files are damaged, so that a server would \
-            not start on them; 2 wrong use, or something could not be read or written. Unless it \
-            is 0, there is no OUT.
+            not start on them; 2 wrong use, the transaction log was not found, or something \
+            could not be read or written. Unless it is 0, there is no OUT.
             """)
 
     @Option(
@@ -82,6 +82,7 @@ struct BackupCommand: ParsableCommand {
             let directories = try Place.directories(source, logDir: logDir)
             let files = try Place.open(directories.data, progress)
             let logs = try Place.open(directories.logs, progress)
+            try requireLog(in: logs)
             let tree = try copy(files, logs, to: target, &backup)
             progress.finish()
             report(backup, tree.snapshot, output)
@@ -90,6 +91,19 @@ struct BackupCommand: ParsableCommand {
             throw ToolExit.because(error)
         }
         try output.finish()
+    }
+
+    /// Without a log, a dataDir looks the same whether the server has logged nothing yet or logs elsewhere.
+    /// Only its zoo.cfg or the operator can say which.
+    private func requireLog(in logs: borrowing ServerFiles) throws(StorageError) {
+        guard try LogName.all(in: logs).isEmpty else { return }
+        let isStated = logDir != nil || FileKind(source) == .file
+        if isStated && logs.directory.hasSuffix("/\(Place.versionDirectory)") { return }
+        throw StorageError(
+            .failed,
+            "there is no transaction log in \(logs.directory), so the backup could lack acknowledged "
+                + "writes; pass the server's zoo.cfg instead of its dataDir, or its dataLogDir with "
+                + "--log-dir")
     }
 
     private func copy(

@@ -48,13 +48,13 @@ struct LogCommand: ParsableCommand {
     var path: PathArgument?
 
     @Option(help: ArgumentHelp("Only of this session, as in 0x1000027d5630000.", valueName: "id"))
-    var session: HexadecimalArgument?
+    var session: IDArgument?
 
     @Option(help: ArgumentHelp("The first zxid, as in 0x100000024.", valueName: "zxid"))
-    var fromZxid: HexadecimalArgument?
+    var fromZxid: IDArgument?
 
     @Option(help: ArgumentHelp("The last zxid.", valueName: "zxid"))
-    var toZxid: HexadecimalArgument?
+    var toZxid: IDArgument?
 
     @Option(
         help: ArgumentHelp(
@@ -77,9 +77,6 @@ struct LogCommand: ParsableCommand {
     var json = false
 
     func validate() throws {
-        try session?.check("--session")
-        try fromZxid?.check("--from-zxid")
-        try toZxid?.check("--to-zxid")
         if follow && files.count != 1 {
             throw ValidationError("--follow goes with one directory or file.")
         }
@@ -95,6 +92,9 @@ struct LogCommand: ParsableCommand {
         let output = Output()
         let progress = Progress()
         defer { progress.finish() }
+        session?.mentionRadix("--session")
+        fromZxid?.mentionRadix("--from-zxid")
+        toZxid?.mentionRadix("--to-zxid")
         since?.mentionZone("--since")
         until?.mentionZone("--until")
         var findings = 0

@@ -109,29 +109,25 @@ extension Recovery.Settings {
 
 // MARK: - Arguments
 
-/// A zxid or a session: `0x` and hexadecimal digits.
-///
-/// Without `0x` it may be from a file's name, which is hexadecimal, or from a program that prints decimal
-/// numbers. Where both can be meant, `check` says what to write.
-struct HexadecimalArgument: ExpressibleByArgument {
+/// A zxid or a session id: a decimal number, a hexadecimal one with `0x` or with letters, or a file's name.
+struct IDArgument: ExpressibleByArgument {
     let value: Int64
-    /// What to write instead; nil if it is clear what is meant.
-    private let hint: String?
+    /// Digits that were read as decimal, and mean another number in hexadecimal.
+    private var ambiguousDigits: String?
 
     init?(argument: String) {
+        // Java prints the sessions of servers above 127 as negative numbers.
+        if let decimal = Int64(argument) ?? UInt64(argument).map(Int64.init(bitPattern:)) {
+            value = decimal
+            if !(0...9).contains(decimal) { ambiguousDigits = argument }
+            return
+        }
         let isMarked = argument.hasPrefix("0x") || argument.hasPrefix("0X")
         let digits = isMarked ? String(argument.dropFirst(2)) : Self.ending(of: argument)
         guard digits.first != "-", digits.first != "+", let bits = UInt64(digits, radix: 16) else {
             return nil
         }
         value = Int64(bitPattern: bits)
-        let decimal = isMarked || digits != argument ? nil : UInt64(digits)
-        hint = decimal.flatMap { decimal in
-            decimal == bits
-                ? nil
-                : "write 0x\(digits) if it is from the name of a file, or "
-                    + "0x\(String(decimal, radix: 16)) if it is a decimal number"
-        }
     }
 
     /// What follows `log.` or `snapshot.`.
@@ -140,8 +136,14 @@ struct HexadecimalArgument: ExpressibleByArgument {
         return names.first { text.hasPrefix($0) }.map { String(text.dropFirst($0.count)) } ?? text
     }
 
-    func check(_ option: String) throws {
-        if let hint { throw ValidationError("\(option) is not clear: \(hint).") }
+    /// Says on standard error how digits were read: they may have been copied from a file's name.
+    func mentionRadix(_ option: String) {
+        guard let digits = ambiguousDigits else { return }
+        let mayBeHexadecimal = digits.first?.isNumber == true && UInt64(digits, radix: 16) != nil
+        writeToStandardError(
+            "aviary: \(option) \(digits) is read as decimal, which is "
+                + "0x\(String(UInt64(bitPattern: value), radix: 16))"
+                + (mayBeHexadecimal ? "; for hexadecimal write 0x\(digits)\n" : "\n"))
     }
 
     var zxid: Zxid { Zxid(value) }

@@ -54,7 +54,7 @@ struct RestoreCommand: ParsableCommand {
     var newDir: String
 
     @Option(help: ArgumentHelp("The last transaction to have.", valueName: "zxid"))
-    var toZxid: HexadecimalArgument?
+    var toZxid: IDArgument?
 
     @Option(
         help: ArgumentHelp(
@@ -99,7 +99,6 @@ struct RestoreCommand: ParsableCommand {
     ]
 
     func validate() throws {
-        try toZxid?.check("--to-zxid")
         if toZxid != nil && toTime != nil {
             throw ValidationError("Only one of --to-zxid and --to-time.")
         }
@@ -129,6 +128,7 @@ struct RestoreCommand: ParsableCommand {
         let output = Output()
         let progress = Progress()
         defer { progress.finish() }
+        toZxid?.mentionRadix("--to-zxid")
         toTime?.mentionZone("--to-time")
         let inner = "\(newDir)/\(Place.versionDirectory)"
         let allowed = Self.allowedNames + SetAside.names(in: newDir)
@@ -144,6 +144,9 @@ struct RestoreCommand: ParsableCommand {
             let logDirectory = try Place.directory(logDir ?? backup)
             let files = try Place.open(directory, progress)
             let logs = try Place.open(logDirectory, progress)
+            if try LogName.all(in: logs).isEmpty {
+                writeToStandardError("aviary: \(LogName.noteThatNoneIs(in: logs.directory))\n")
+            }
             var restoration = Restoration(try settings())
             var tree = try restoration.prepare(snapshots: files, logs: logs)
             let last = tree.lastProcessedZxid

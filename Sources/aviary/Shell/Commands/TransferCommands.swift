@@ -7,15 +7,16 @@ extension Command {
     static let transferCommands = [export, importTree]
 
     private static let export = Command(
-        "export", "path [file]",
+        "export", "[--base64] path [file]",
         "Writes a node and all below it as JSON lines, for 'import'; ephemeral nodes are left out.",
+        options: [CommandOption("base64", "the format of version 0.1, with base64 in \"data\"")],
         minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
         let top = try invocation.path(0)
         let records = try await ExportedNode.read(shell, top)
         var writer = [UInt8]()
         for record in records {
-            writer += record.json
+            writer += record.json(inBase64: invocation.has("base64"))
             writer.append(UInt8(ascii: "\n"))
         }
         guard let file = invocation.argument(1) else {

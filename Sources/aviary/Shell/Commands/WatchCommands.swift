@@ -67,23 +67,26 @@ extension Command {
     }
 
     private static let watch = Command(
-        "watch", "[-r] [--count number] path",
+        "watch", "[-r] [--count number] [--local-time] path",
         "Prints each change of a node as it comes, until Ctrl-C.",
         options: [
             CommandOption("r", "of all nodes below, too"),
             CommandOption("count", "number", "end after so many events"),
+            CommandOption("local-time", "local date and time in two columns, as in version 0.1"),
         ], minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
         let path = try invocation.path(0)
         let count: Int? = try invocation.number("count", orSay: "--count needs a number")
         let mode: AddWatchMode = invocation.has("r") ? .persistentRecursive : .persistent
         let watch = try await shell.ask(.addWatch(path, mode: mode))
-        try await shell.follow(watch, count: count ?? .max)
+        try await shell.follow(
+            watch, count: count ?? .max, inLocalTime: invocation.has("local-time"))
     }
 }
 
 extension Shell {
-    fileprivate func follow(_ watch: Watch, count: Int) async throws(ShellError) {
+    fileprivate func follow(_ watch: Watch, count: Int, inLocalTime: Bool) async throws(ShellError)
+    {
         var left = count
         if input != nil { console.error("Watching \(watch.path.shown); Ctrl-C ends it.") }
         console.flush()
@@ -91,7 +94,7 @@ extension Shell {
         defer { interruption?.end() }
         do throws(ClientError) {
             for try await event in watch where left > 0 {
-                printChange(event)
+                printChange(event, inLocalTime: inLocalTime)
                 console.flush()
                 left -= 1
                 if left == 0 { watch.cancel() }
@@ -101,7 +104,7 @@ extension Shell {
         }
     }
 
-    private func printChange(_ event: WatchEvent) {
+    private func printChange(_ event: WatchEvent, inLocalTime: Bool) {
         if form == .json {
             console.json { json in
                 json.beginObject()
@@ -113,7 +116,8 @@ extension Shell {
             }
             return
         }
-        let time = console.dim(UniversalTime.text(milliseconds: Self.now))
+        let format = inLocalTime ? LocalTime.short : UniversalTime.text
+        let time = console.dim(format(Self.now))
         let zxid = event.zxid.map { "  zxid \(PlainForm.hexadecimal($0))" } ?? ""
         let word = event.kind.word
         let gap = String(repeating: " ", count: 8 - min(word.count, 8))

@@ -91,15 +91,22 @@ struct ExportedNode {
 
     // MARK: As JSON
 
-    var json: [UInt8] {
+    /// - Parameter inBase64: use the format of version 0.1.
+    func json(inBase64: Bool) -> [UInt8] {
         var json = JSONWriter()
         json.beginObject()
-        json.add("format", Self.format)
+        if !inBase64 { json.add("format", Self.format) }
         json.add("path", path)
         json.add("kind", kind.rawValue)
         if let ttl { json.add("ttlMilliseconds", ttl) }
-        if createdChildren > 0 { json.add("createdChildren", createdChildren) }
-        json.add(textOf: data)
+        if !inBase64 {
+            if createdChildren > 0 { json.add("createdChildren", createdChildren) }
+            json.add(textOf: data)
+        } else if let data {
+            json.add("data", Base64.encode(data).description)
+        } else {
+            json.addNull("data")
+        }
         json.beginArray("acl")
         for entry in acl {
             json.add(

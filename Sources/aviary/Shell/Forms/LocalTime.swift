@@ -13,6 +13,11 @@ enum LocalTime {
         text(milliseconds, "%a %b %e %H:%M:%S %Y")
     }
 
+    /// `2026-11-21 02:00:38`.
+    static func short(milliseconds: Int64) -> String {
+        text(milliseconds, "%Y-%m-%d %H:%M:%S")
+    }
+
     private static func text(_ milliseconds: Int64, _ format: String) -> String {
         guard var parts = unsafe parts(milliseconds) else { return "\(milliseconds) ms" }
         var room = [CChar](repeating: 0, count: 96)
