@@ -6,6 +6,10 @@ public struct ClientConfiguration: Sendable {
     /// How long the ensemble keeps the session without a word from here. Servers have bounds of
     /// their own (2 and 20 ticks): ``ZooKeeper/negotiatedTimeout`` is what came of it.
     public var sessionTimeout: Duration = .seconds(10)
+    /// Whether the client considers its session expired after four thirds of the timeout without a connection,
+    /// as Java's client does. If false, only a server can expire it: the client keeps reconnecting, and its
+    /// session survives an outage of the whole ensemble, however long.
+    public var expiresSessionLocally = true
     /// For requests that bring no timeout of their own; nil is no limit.
     public var requestTimeout: Duration?
     /// How long requests and ``ZooKeeper/waitUntilConnected(timeout:)`` wait for the first connection. Then

@@ -94,6 +94,15 @@ struct ConnectingTests {
         #expect(bench.session.deadline == nil)
     }
 
+    @Test func `without local expiry a session outlasts any outage`() throws {
+        var bench = try SessionBench("a") { $0.configuration.expiresSessionLocally = false }
+        bench.connect()
+        bench.session.connectionLost(bench.attempt, at: bench.now)
+        for _ in 0..<600 { _ = bench.pass(.seconds(1)) }
+        #expect(bench.session.state == .suspended)
+        #expect(bench.session.deadline != nil)
+    }
+
     @Test func `there is no hope where names are unknown or nobody listens`() throws {
         for (failures, isHopeless) in [
             ([ConnectionFailure.refused, .unknownName], true), ([.refused, .silent], false),

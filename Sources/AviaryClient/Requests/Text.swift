@@ -1,10 +1,12 @@
 public import AviaryWire
 
-// Wherever bytes are given, text may be: it is sent as UTF-8.
+// Wherever bytes are given, text may be: it is sent as UTF-8. These overloads are disfavored so that a
+// reference without arguments, such as `zk.setData`, means the one for bytes.
 
 extension ZooKeeper {
     /// Makes a node that holds a text.
     @discardableResult
+    @_disfavoredOverload
     public func create(
         _ path: Path, _ text: String, acl: [ACL] = ACL.openToAll, mode: CreateMode = .persistent,
         ttl: Duration? = nil
@@ -14,6 +16,7 @@ extension ZooKeeper {
 
     /// `version`: the one the node must have; nil for any.
     @discardableResult
+    @_disfavoredOverload
     public func setData(
         _ path: Path, _ text: String, version: Int32? = nil
     ) async throws(ClientError) -> Stat {
@@ -24,6 +27,7 @@ extension ZooKeeper {
     /// "user:password")`.
     ///
     /// - Throws: if the server refuses it, and then the session is over for this client.
+    @_disfavoredOverload
     public func addAuth(scheme: String, _ credential: String) async throws(ClientError) {
         try await addAuth(scheme: scheme, Array(credential.utf8))
     }
@@ -31,6 +35,7 @@ extension ZooKeeper {
 
 extension Request where Reply == CreatedNode {
     /// A new node that holds a text.
+    @_disfavoredOverload
     public static func create(
         _ path: Path, _ text: String, acl: [ACL] = ACL.openToAll, mode: CreateMode = .persistent,
         ttl: Duration? = nil
@@ -41,6 +46,7 @@ extension Request where Reply == CreatedNode {
 
 extension Request where Reply == Stat {
     /// `version`: the one the node must have; nil for any.
+    @_disfavoredOverload
     public static func setData(_ path: Path, _ text: String, version: Int32? = nil) -> Request {
         setData(path, Array(text.utf8), version: version)
     }
@@ -48,6 +54,7 @@ extension Request where Reply == Stat {
 
 extension Request where Reply == Void {
     /// Adds an identity to the connection, and to each that follows it.
+    @_disfavoredOverload
     public static func addAuth(scheme: String, _ credential: String) -> Request {
         addAuth(scheme: scheme, Array(credential.utf8))
     }
@@ -56,6 +63,7 @@ extension Request where Reply == Void {
 extension Multi {
     /// A new node that holds a text.
     @discardableResult
+    @_disfavoredOverload
     public mutating func create(
         _ path: Path, _ text: String, acl: [ACL] = ACL.openToAll, mode: CreateMode = .persistent,
         ttl: Duration? = nil
@@ -65,6 +73,7 @@ extension Multi {
 
     /// `version`: the one the node must have; nil for any.
     @discardableResult
+    @_disfavoredOverload
     public mutating func setData(
         _ path: Path, _ text: String, version: Int32? = nil
     ) -> Result<Stat> {
@@ -73,6 +82,7 @@ extension Multi {
 }
 
 extension AuthCredential {
+    @_disfavoredOverload
     public init(scheme: String, credential: String) {
         self.init(scheme: scheme, credential: Array(credential.utf8))
     }

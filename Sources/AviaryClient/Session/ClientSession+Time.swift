@@ -13,7 +13,8 @@ extension ClientSession {
     /// is a connection. Deviation: Java counts from the last word of a server, which may have heard later ones
     /// from here. Source: ClientCnxn.expirationTimeout, ZooKeeper 3.9.5.
     private var expiry: NIODeadline? {
-        cutOffSince.map { $0 + .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 4) }
+        guard settings.configuration.expiresSessionLocally else { return nil }
+        return cutOffSince.map { $0 + .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 4) }
     }
 
     /// How long to wait for a first connection; nil: without a limit, or there has been one.
