@@ -2,10 +2,10 @@
 .PHONY: build run check format test crash torture fuzz simulate bench
 
 build:
-	swift build -c release --product aviary
+	Scripts/build
 
-run:
-	swift run -c release aviary server
+run: build
+	.build/release/aviary server
 
 check:
 	Scripts/check
@@ -25,8 +25,8 @@ torture:
 fuzz:
 	Scripts/fuzz
 
-simulate:
-	swift run -c release aviary simulate --seed $(or $(SEED),1) --count $(or $(COUNT),1)
+simulate: build
+	.build/release/aviary simulate --seed $(or $(SEED),1) --count $(or $(COUNT),1)
 
 bench:
 	Scripts/bench

@@ -51,7 +51,6 @@ let histogram = optional("Histogram", "hdrhistogram-swift", trait: "CommandLine"
 let optionalLifecycle = optional(
     "ServiceLifecycle", "swift-service-lifecycle", trait: "ServiceLifecycle")
 let metrics = optional("Metrics", "swift-metrics", trait: "Metrics")
-let metricsTestKit = optional("MetricsTestKit", "swift-metrics", trait: "Metrics")
 let crypto = Target.Dependency.product(name: "Crypto", package: "swift-crypto")
 let cryptoExtras = Target.Dependency.product(name: "CryptoExtras", package: "swift-crypto")
 let asn1 = Target.Dependency.product(name: "SwiftASN1", package: "swift-asn1")
@@ -60,7 +59,6 @@ let nioTLS = Target.Dependency.product(name: "NIOTLS", package: "swift-nio")
 let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
 let x509 = Target.Dependency.product(name: "X509", package: "swift-certificates")
 let tracing = optional("Tracing", "swift-distributed-tracing", trait: "Tracing")
-let inMemoryTracing = optional("InMemoryTracing", "swift-distributed-tracing", trait: "Tracing")
 
 let package = Package(
     name: "aviary",
@@ -245,8 +243,7 @@ let package = Package(
             name: "AviaryClientTests",
             dependencies: [
                 "AviaryClient", "AviaryServer", "AviarySimulation", "AviaryCore", "AviaryWire",
-                "CAllocationCounter", nioCore, nioPosix, logging, optionalLifecycle, metrics,
-                metricsTestKit, tracing, inMemoryTracing,
+                "CAllocationCounter", nioCore, nioPosix, logging,
             ], swiftSettings: relaxed),
         .testTarget(
             name: "AviaryTestingTests", dependencies: ["AviaryTesting", "AviaryClient"],
@@ -259,6 +256,24 @@ let package = Package(
             name: "AviaryFuzzingTests", dependencies: ["AviaryFuzzing"], swiftSettings: relaxed),
     ]
 )
+
+// Unit tests see the internals of these modules. The flag is here, not on the command line, where it would
+// apply to every dependency as well: this way one build serves the release and its tests.
+let testable = [
+    "AviaryWire", "AviaryTLS", "Zab", "AviaryCore", "AviaryStorage", "AviaryServer",
+    "AviarySimulation", "AviaryClient", "AviaryRecipes",
+]
+for target in package.targets where testable.contains(target.name) {
+    target.swiftSettings?.append(.unsafeFlags(["-enable-testing"]))
+}
+
+// Optimizing a test takes longer than running it. Tests that count allocations need it, though.
+for target in package.targets where target.isTest {
+    let countsAllocations = target.dependencies.contains {
+        if case .byNameItem("CAllocationCounter", _) = $0 { true } else { false }
+    }
+    if !countsAllocations { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
+}
 
 // The plugin is for those who make the documentation; nobody else has to fetch it.
 if Context.environment["AVIARY_DOCS"] != nil {

@@ -5,6 +5,8 @@ let settings: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
     .treatAllWarnings(as: .error),
+    // For these targets only, so that the tests share a build of Aviary and its dependencies.
+    .unsafeFlags(["-enable-testing"]),
 ]
 
 let client = Target.Dependency.product(name: "AviaryClient", package: "aviary")
@@ -26,7 +28,7 @@ func program(
 func tests(_ name: String, of programs: [Target.Dependency]) -> Target {
     .testTarget(
         name: name, dependencies: ["Shared", client, recipes, testing] + programs,
-        path: "Tests/" + name, swiftSettings: settings)
+        path: "Tests/" + name, swiftSettings: settings + [.unsafeFlags(["-Onone"])])
 }
 
 let package = Package(

@@ -59,7 +59,7 @@ needs_apache = unittest.skipUnless(
     harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
 needs_apache_39 = unittest.skipUnless(
     harness.has_other_jars(), "ZOOKEEPER_JARS does not name a directory with the jars of ZooKeeper 3.9")
-only_in_full = unittest.skipUnless(FULL, 'only with AVIARY_ENSEMBLES=full')
+only_in_full = unittest.skipUnless(FULL, 'runs with Scripts/test --full')
 
 
 class Member(harness.Server):

@@ -23,19 +23,24 @@ import unittest
 import rawclient
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / 'Scripts' / 'support'))
+import dependencies  # noqa: E402  (found through the line above)
+
+dependencies.activate()
 FIXTURES = ROOT / 'Tests' / 'Fixtures'
 JARS = '/usr/share/java/slf4j-simple.jar:/usr/share/java/zookeeper.jar'
 # Debian's zookeeper.jar names a part of Netty only, and TLS needs these as well.
 NETTY_JARS = '/usr/share/java/netty-codec.jar:/usr/share/java/netty-resolver.jar'
 NETTY_FACTORY = 'serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory'
-# A directory with the jars of another ZooKeeper, such as `lib` of its release 3.9.5.
+# A directory with the jars of ZooKeeper 3.9; by default those that the tests install.
 OTHER_JARS = os.environ.get('ZOOKEEPER_JARS', '')
 # Java before 18 hashes paths in the locale's charset, and the tree's digest would depend on it.
 JAVA = f'java -Xmx512m -Dfile.encoding=UTF-8 -cp {JARS}'
 APACHE = f'{JAVA} org.apache.zookeeper.server.quorum.QuorumPeerMain {{cfg}}'
-DEFAULT = '.build/release/aviary server {cfg}'
-# The programs of Examples/, where `swift build` leaves them, or elsewhere.
-EXAMPLES = pathlib.Path(os.environ.get('AVIARY_EXAMPLES') or ROOT / 'Examples' / '.build' / 'debug')
+# Where the programs under test are: `aviary`, the examples and the recipes' peer.
+BIN = ROOT / (os.environ.get('AVIARY_BIN') or '.build/release')
+DEFAULT = shlex.quote(str(BIN / 'aviary')) + ' server {cfg}'
+EXAMPLES = pathlib.Path(os.environ.get('AVIARY_EXAMPLES') or BIN)
 SUPER_USER = 'super:secret'
 SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4='
 LONGEST_START_SECONDS = 30.0

@@ -8,7 +8,7 @@ import rawclient
 from shell import Shell
 from test_cshell import CLI, DATE, needs_cli
 
-CSHELL = [str(harness.ROOT / '.build/release/aviary'), 'cshell']
+CSHELL = [str(harness.BIN / 'aviary'), 'cshell']
 STAT = (rf'\tctime = {DATE}', r'\tczxid={created}', rf'\tmtime={DATE}', r'\tmzxid={changed}',
         r'\tversion={version}\taversion=0', r'\tephemeralOwner = 0')
 

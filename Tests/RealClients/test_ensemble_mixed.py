@@ -9,7 +9,7 @@ import ensembles
 import harness
 import mixed_run
 import rawclient
-from ensembles import APACHE, AVIARY, needs_apache, needs_kazoo, only_in_full
+from ensembles import APACHE, APACHE_39, AVIARY, needs_apache, needs_apache_39, needs_kazoo, only_in_full
 
 if harness.optional('kazoo'):
     import ensemble_clients
@@ -113,6 +113,14 @@ class Mixed(GoesOn):
 
     def test_an_aviary_leader_with_an_apache_follower_and_an_apache_observer(self):
         self.lives_through_everything(APACHE, AVIARY, AVIARY, observer=APACHE)
+
+    @needs_apache_39
+    def test_an_apache_39_leader_with_an_aviary_follower_and_an_aviary_observer(self):
+        self.lives_through_everything(AVIARY, APACHE_39, APACHE_39, observer=AVIARY)
+
+    @needs_apache_39
+    def test_an_aviary_leader_with_an_apache_39_follower_and_an_apache_39_observer(self):
+        self.lives_through_everything(APACHE_39, AVIARY, AVIARY, observer=APACHE_39)
 
     def goes_from_one_observer_master_to_the_next(self, masters, observer):
         ensemble = self.start([masters] * 3, observer=observer, has_observer_masters=True)

@@ -14,9 +14,9 @@ from shell import Shell
 from test_aviary_cshell import CSHELL, SLIDES
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PRESENCE = ROOT / '.build' / 'release' / 'Presence'
+PRESENCE = harness.BIN / 'Presence'
 OPEN_NET_VM = harness.EXAMPLES / 'OpenNetVM'
-NOT_BUILT = 'not built: swift build --package-path Examples --product OpenNetVM'
+NOT_BUILT = 'not built: Scripts/build --package-path Examples --product OpenNetVM'
 ADDRESS = '02:00:00:00:00:07'
 
 
@@ -55,7 +55,7 @@ class Running:
         os.close(self.terminal)
 
 
-@unittest.skipUnless(PRESENCE.exists(), 'not built: swift build -c release --product Presence')
+@unittest.skipUnless(PRESENCE.exists(), 'not built: Scripts/build --product Presence')
 @unittest.skipIf(harness.is_apache(), 'one server is enough to show an example')
 class Presence(harness.ServerCase):
     def presence(self, name):

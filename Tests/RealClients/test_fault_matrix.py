@@ -11,7 +11,7 @@ from matrix_systems import SYSTEMS
 
 # What takes a machine of its own, or minutes.
 FOR_THE_WHOLE_MATRIX = ('slow disks', 'late packets', 'wrong clocks')
-NOT_BUILT = 'not built: swift build --package-path Examples'
+NOT_BUILT = 'not built: Scripts/build --package-path Examples'
 
 
 def seed() -> int:

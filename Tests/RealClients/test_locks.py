@@ -19,13 +19,13 @@ import torture_ensemble
 from harness import wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
-AVIARY = harness.ROOT / '.build' / 'release' / 'aviary'
+AVIARY = harness.BIN / 'aviary'
 WORKER = [sys.executable, '-S', '-E', str(HERE / 'lock_worker.py')]
 CURATOR_JARS = os.environ.get('CURATOR_JARS', '')
 ROUNDS = 60
 SESSION_SECONDS = 4.0
 
-needs_aviary = unittest.skipUnless(AVIARY.exists(), 'not built: swift build -c release --product aviary')
+needs_aviary = unittest.skipUnless(AVIARY.exists(), 'not built: Scripts/build')
 needs_kazoo = ensembles.needs_kazoo
 needs_curator = unittest.skipUnless(
     shutil.which('java') and list(pathlib.Path(CURATOR_JARS or os.devnull).glob('curator-recipes-*.jar')),

@@ -15,7 +15,7 @@ import unittest
 import harness
 
 HERE = pathlib.Path(__file__).resolve().parent
-PEER = pathlib.Path(os.environ.get('RECIPE_PEER') or HERE.parents[1] / '.build/release/RecipePeer')
+PEER = pathlib.Path(os.environ.get('RECIPE_PEER') or harness.BIN / 'RecipePeer')
 JARS = os.environ.get('CURATOR_JARS', '')
 COMMANDS = {
     'swift': [PEER],
@@ -77,7 +77,7 @@ class Peer:
         self.process.stdout.close()
 
 
-@unittest.skipUnless(PEER.exists(), 'not built: swift build -c release --product RecipePeer')
+@unittest.skipUnless(PEER.exists(), 'not built: Scripts/build --product RecipePeer')
 class Recipes(harness.ServerCase):
     def peer(self, language, *words):
         reason = missing(language)

@@ -19,7 +19,7 @@ import harness
 import rawclient
 import test_zkcli
 
-AVIARY = [str(harness.ROOT / '.build/release/aviary')]
+AVIARY = [str(harness.BIN / 'aviary')]
 SHELL = [*AVIARY, 'shell']
 ENVIRONMENT = dict(os.environ, LC_ALL='C.UTF-8', TZ='UTC', AVIARY_HISTORY='')
 

@@ -15,7 +15,7 @@ import unittest
 import harness
 import rawclient
 
-SHELL = [str(harness.ROOT / '.build/release/aviary'), 'shell']
+SHELL = [str(harness.BIN / 'aviary'), 'shell']
 PROMPT = r'\(CONNECTED\) \d+\] '
 UP, DOWN, LEFT = '\x1b[A', '\x1b[B', '\x1b[D'
 

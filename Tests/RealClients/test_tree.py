@@ -14,7 +14,7 @@ import harness
 import rawclient
 import test_shell_editor
 
-TREE = [str(harness.ROOT / '.build/release/aviary'), 'tree']
+TREE = [str(harness.BIN / 'aviary'), 'tree']
 ENVIRONMENT = dict(os.environ, LC_ALL='C.UTF-8', NO_COLOR='1')
 UP, DOWN, RIGHT, LEFT = '\x1b[A', '\x1b[B', '\x1b[C', '\x1b[D'
 PAGE_DOWN, END = '\x1b[6~', '\x1b[F'

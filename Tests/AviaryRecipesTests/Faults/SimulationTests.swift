@@ -4,23 +4,8 @@ import Testing
 /// What recipes promise, in a world where a seed decides everything. It has a process of its own, since
 /// it stands in for clocks and threads.
 @Suite(.serialized) struct SimulationTests {
-    /// Beside the tests if all is built in one go, or where Scripts/test builds programs: the newer one.
-    private static let program: URL = {
-        let root = (0..<4).reduce(URL(filePath: #filePath)) { url, _ in
-            url.deletingLastPathComponent()
-        }
-        // `CommandLine` names the runner, or the tests themselves.
-        let folders = [
-            Bundle.main.executableURL?.deletingLastPathComponent(),
-            root.appendingPathComponent(".build/release"),
-        ]
-        let programs = folders.compactMap { $0?.appendingPathComponent("RecipeSimulation") }
-        func date(_ program: URL) -> Date {
-            let attributes = try? FileManager.default.attributesOfItem(atPath: program.path)
-            return attributes?[.modificationDate] as? Date ?? .distantPast
-        }
-        return programs.max { date($0) < date($1) } ?? root
-    }()
+    private static let program = Bundle.main.executableURL?.deletingLastPathComponent()
+        .appendingPathComponent("RecipeSimulation")
 
     /// - Returns: what it printed, and whether nothing was violated.
     private func simulate(_ words: String...) async throws -> (text: String, isWell: Bool) {

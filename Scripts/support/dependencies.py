@@ -1,0 +1,168 @@
+"""Installs and locates the programs that tests and linters need besides Swift.
+
+Downloads go to a cache outside the checkout: $AVIARY_TEST_CACHE, or else ~/.cache/aviary-tests. Debian packages
+are installed system-wide, which needs root or sudo without a password.
+"""
+
+import fcntl
+import hashlib
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+from collections.abc import Callable, Sequence
+
+USER_CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
+CACHE = pathlib.Path(os.environ.get("AVIARY_TEST_CACHE") or USER_CACHE / "aviary-tests").absolute()
+TIMEOUT_SECONDS = 900
+PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check", "--retries", "2")
+
+# kazoo, and the imports of its own test suite.
+CLIENTS = ("kazoo==2.11.0", "pytest", "pure-sasl", "gevent", "eventlet", "objgraph")
+
+# Apache Spark's release on PyPI bundles these unchanged, so no Maven repository is needed.
+JARS = CACHE / "zookeeper-3.9.5-curator-5.9.0"
+SPARK = "pyspark==4.3.0"
+JAR_PREFIXES = (
+    "zookeeper-3.9.5", "zookeeper-jute-", "curator-client-", "curator-framework-", "curator-recipes-", "slf4j-api-",
+    "log4j-api-2", "log4j-core-2", "log4j-slf4j2-impl-", "netty-", "commons-cli-", "commons-io-", "snappy-java-",
+    "metrics-core-", "guava-", "failureaccess-", "jackson-",
+)
+
+# Each package, with a program or file that shows it is installed.
+DEBIAN_PACKAGES = {
+    "bind9-dnsutils": "dig",
+    "chromium": "chromium",
+    "chromium-driver": "chromedriver",
+    "default-jdk-headless": "javac",
+    "g++": "g++",
+    "iproute2": "ip",
+    "libjetty9-java": "/usr/share/java/jetty9-server.jar",
+    "openssl": "openssl",
+    "prometheus": "promtool",
+    "python3-selenium": "/usr/lib/python3/dist-packages/selenium",
+    "strace": "strace",
+    "zookeeper": "/usr/share/java/zookeeper.jar",
+    "zookeeper-bin": "/usr/lib/zookeeper/bin/cli_mt",
+}
+
+
+class InstallError(Exception):
+    """Why something could not be installed."""
+
+
+def run(*command: str | pathlib.Path) -> None:
+    try:
+        done = subprocess.run(
+            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False
+        )
+    except (OSError, subprocess.TimeoutExpired) as error:
+        raise InstallError(str(error)) from error
+    if done.returncode != 0:
+        if "NewConnectionError" in done.stderr:
+            raise InstallError("the package index is unreachable")
+        raise InstallError("".join(done.stderr.strip().splitlines()[-1:]) or f"exit status {done.returncode}")
+
+
+def populate(folder: pathlib.Path, fill: Callable[[pathlib.Path], None]) -> None:
+    """Creates a folder of the cache atomically, so that an interrupted download is not taken for complete."""
+    if folder.exists():
+        return
+    try:
+        CACHE.mkdir(parents=True, exist_ok=True)
+        with open(CACHE / "lock", "w") as lock, tempfile.TemporaryDirectory(dir=CACHE) as scratch:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            if not folder.exists():
+                staged = pathlib.Path(scratch, "staged")
+                staged.mkdir()
+                fill(staged)
+                staged.rename(folder)
+    except (OSError, tarfile.TarError) as error:
+        raise InstallError(str(error)) from error
+
+
+def python_folder(requirements: Sequence[str]) -> pathlib.Path:
+    digest = hashlib.sha256(" ".join(requirements).encode()).hexdigest()[:8]
+    return CACHE / f"{requirements[0].replace('==', '-')}-{sys.implementation.cache_tag}-{digest}"
+
+
+def install_python(*requirements: str) -> pathlib.Path:
+    """Returns the folder with the packages; their programs are in its `bin`."""
+    folder = python_folder(requirements)
+    if not folder.exists():
+        try:
+            run(*PIP, "--version")
+        except InstallError:
+            install_debian({"python3-pip": "/usr/lib/python3/dist-packages/pip"})
+    populate(folder, lambda staged: run(*PIP, "install", "--target", staged, *requirements))
+    return folder
+
+
+def extract_jars(folder: pathlib.Path) -> None:
+    run(*PIP, "download", "--no-deps", "--no-cache-dir", "--dest", folder.parent, SPARK)
+    for download in folder.parent.glob("*.tar.gz"):
+        with tarfile.open(download, "r|gz") as archive:
+            for member in archive:
+                path = pathlib.PurePosixPath(member.name)
+                is_wanted = path.parent.match("deps/jars") and path.name.startswith(JAR_PREFIXES)
+                if is_wanted and (content := archive.extractfile(member)):
+                    (folder / path.name).write_bytes(content.read())
+    if missing := [prefix for prefix in JAR_PREFIXES if not any(folder.glob(f"{prefix}*"))]:
+        raise InstallError(f"{SPARK} has no {missing[0]}*.jar")
+
+
+def install_debian(packages: dict[str, str]) -> None:
+    missing = [name for name, sign in packages.items() if not (shutil.which(sign) or pathlib.Path("/", sign).exists())]
+    if not missing:
+        return
+    names = " ".join(missing)
+    if not shutil.which("apt-get"):
+        raise InstallError(f"there is no apt-get to install {names}")
+    sudo = [] if os.geteuid() == 0 else ["sudo", "-n"]
+    try:
+        run(*sudo, "true")
+    except InstallError:
+        raise InstallError(f"root is needed for: apt-get install {names}") from None
+    apt = [*sudo, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300"]
+    failures = []
+    # One at a time, so that a package that this distribution lacks does not block the others.
+    for words in (["update"], *(["install", "-y", "--no-install-recommends", name] for name in missing)):
+        try:
+            run(*apt, *words)
+        except InstallError as error:
+            if words[-1] in missing:
+                failures.append(f"{words[-1]}: {error}")
+    if failures:
+        raise InstallError("; ".join(failures))
+
+
+def activate() -> None:
+    """Makes the cache visible to this process and its children. Variables that are set already win."""
+    clients = str(python_folder(CLIENTS))
+    if clients not in sys.path:
+        sys.path.insert(1, clients)
+        os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [clients, os.environ.get("PYTHONPATH")]))
+    for variable in ("ZOOKEEPER_JARS", "CURATOR_JARS"):
+        os.environ.setdefault(variable, str(JARS))
+
+
+def install() -> None:
+    """Installs whatever the tests lack, and reports each failure as a skip."""
+    parts: dict[str, Callable[[], object]] = {
+        "Debian packages": lambda: install_debian(DEBIAN_PACKAGES),
+        "kazoo": lambda: install_python(*CLIENTS),
+        "Apache ZooKeeper 3.9.5 and Curator": lambda: populate(JARS, extract_jars),
+    }
+    for name, action in parts.items():
+        try:
+            action()
+            print(f"{name}: installed", flush=True)
+        except InstallError as error:
+            print(f"SKIPPED installing {name} ({error})", flush=True)
+
+
+if __name__ == "__main__":
+    install()

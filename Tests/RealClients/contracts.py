@@ -1,0 +1,248 @@
+"""Observes the behavior that scripts and monitoring rely on, one fact a line, for Scripts/check-api.
+
+A fact is an exit status, a JSON field and its type, a line of text with its numbers masked, an HTTP status, or a
+metric with its type and labels. To guard a new command or route, add it here and run Scripts/check-api --update.
+"""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import socket
+import subprocess
+import tempfile
+
+import admin
+import harness
+import rawclient
+from ensembles import AVIARY
+from test_reconfig import Changing
+
+JSON_TYPES = {str: "string", bool: "boolean", int: "number", float: "number", list: "array", dict: "object"}
+VARIABLE = re.compile(r"\b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun) [A-Z][a-z]{2}\b|0x[0-9a-f]+|(?:(?<!\w)-)?\d+(?:\.\d+)*")
+
+# Each runs as text and with --json, in a new folder with `data`, `other`, `damaged` and `zoo.cfg`.
+FILE_COMMANDS = (
+    "log data --data", "log data --verify", "log damaged --verify", "log missing", "snapshot data --replay --data",
+    "snapshot data --verify", "snapshot data --largest 3", "snapshot data --diff data", "snapshot data --diff other",
+    "snapshot missing", "data verify data", "data verify damaged", "data verify missing", "data set-aside data",
+    "data set-aside missing", "backup data out", "backup damaged out", "backup data other", "restore data out",
+    "restore data out --to-zxid 0x7f00000000", "restore data other", "config check zoo.cfg", "config check missing",
+)
+# Their text is prose for people, so only JSON and exit statuses are recorded.
+SETUP_COMMANDS = (
+    "init orders --servers localhost,localhost,localhost --json", "certificates check orders --json",
+    "certificates renew orders --all --json", "certificates check missing", "simulate --seed 1 --json",
+    "doctor --list", "server missing", "no-such-command",
+)
+SHELL_COMMANDS = (
+    "create /shell text", "create /shell", "create -s /shell/item-", "get -s /shell", "get /missing", "ls -s /app",
+    "ls -R /app", "stat /app", "set -s /shell new", "set -v 9 /shell new", "getAcl /app", "getAllChildrenNumber /app",
+    "getEphemerals /", "setquota -n 5 /shell", "listquota /shell", "delquota /shell", "sync /app", "whoami", "du /app",
+    "find /app", "tree /app", "export /app", "export --base64 /app", "delete /shell", "deleteall /shell", "unknown",
+)
+SERVER_COMMANDS = (
+    "status {server}", "status {server} --json", "status {absent} --json", "tree /app --server {server} --json",
+    "tree /app --server {server}", "members /app --server {server} --json",
+    "lock /lock --server {server} -- sh -c 'exit 7'", "lock /lock --server {server} -- no-such-program",
+    "lock /lock --server {server} -- sh -c 'env | grep -o ^AVIARY_[A-Z_]*'",
+    "lock /lock --server {server} -- aviary members /lock --server {server} --json",
+    "lock /lock --server {server} -- aviary lock /lock --server {server} --timeout 0 -- true",
+    "elect /lead --server {server} -- sh -c 'exit 7'",
+    "bench {server} --operations 100 --nodes 10 --warm-up 0 --json", "doctor {absent} --json",
+)
+GET_ROUTES = (
+    "/", "/metrics", "/livez", "/readyz", "/missing", "/commands", "/api/state", "/api/ensemble", "/api/sessions",
+    "/api/watches", "/api/storage", "/api/findings", "/api/settings", "/api/login", "/api/children?path=/app",
+    "/api/node?path=/app", "/api/node?path=/missing", "/api/history?path=/app", "/api/below?path=/app", "/api/compare",
+)
+COMMAND_ALIASES = ("conf", "config", "cons", "crst", "env", "envi", "gtmk", "icfg", "isro", "lead", "lsnp", "mntr",
+                   "obsr", "orst", "srst", "srvr", "stat", "stmk", "sysp", "wchc", "wchp", "wchs", "snap", "rest")
+POST_ROUTES = {
+    "login": {"user": "super", "password": "secret"},
+    "unlock": {},
+    "create": {"path": "/page", "data": "", "acl": "world:anyone:cdrwa"},
+    "set": {"path": "/page", "data": "", "version": 0},
+    "acl": {"path": "/page", "acl": "world:anyone:cdrwa", "version": 0},
+    "delete": {"path": "/page", "version": 1, "below": 0},
+    "close": {"session": "0x1"},
+    "lock": {},
+    "logout": {},
+}
+
+
+def fields(value, path=""):
+    """Each field's path, and its type unless it is null. Keys that are data, such as ids, become `*`."""
+    if path:
+        yield path if value is None else f"{path} is {JSON_TYPES[type(value)]}"
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            yield from fields(inner, f"{path}.{'*' if re.match(r'[-/0-9]', key) else key}")
+    elif isinstance(value, list):
+        for inner in value:
+            yield from fields(inner, f"{path}[]")
+
+
+def shape(text):
+    """The fields of JSON or JSON lines, or else the masked lines."""
+    with contextlib.suppress(ValueError):
+        if text.lstrip().startswith(("{", "[")):
+            return list(fields(json.loads(text)))
+    lines = [line for line in text.replace(f"{socket.gethostname()}:", "HOST:").splitlines() if line.strip()]
+    if len(lines) > 1:
+        return [fact for line in lines for fact in shape(line)]
+    return ["prints " + " ".join(VARIABLE.sub("#", line).split())[:160].strip() for line in lines]
+
+
+def start(command, folder, **values):
+    environment = {"PATH": f"{harness.BIN}:{os.defpath}", "TZ": "UTC", "HOME": str(folder)}
+    return subprocess.Popen(
+        [harness.BIN / "aviary", *shlex.split(command.format(**values))], cwd=folder, env=environment, text=True,
+        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+    )
+
+
+def finish(process, command, folder):
+    try:
+        output = process.communicate(timeout=60)[0].replace(str(folder), ".")
+    finally:
+        process.kill()
+    return [f"{command}: {fact}" for fact in (f"exits with {process.returncode}", *shape(output))]
+
+
+def run(command, folder, **values):
+    return finish(start(command, folder, **values), command, folder)
+
+
+@contextlib.contextmanager
+def data_folder():
+    with tempfile.TemporaryDirectory(prefix="aviary-contracts-") as name:
+        folder = pathlib.Path(name).resolve()
+        for copy in ("data", "damaged"):
+            shutil.copytree(harness.FIXTURES / "storage/01-history-quorum1/data", folder / copy)
+        shutil.copytree(harness.FIXTURES / "releases/d29ff6c/data", folder / "other")
+        for log in folder.glob("damaged/version-2/log.*"):
+            content = bytearray(log.read_bytes())
+            content[40] ^= 1
+            log.write_bytes(content)
+        (folder / "zoo.cfg").write_text("dataDir=data\nclientPort=2181\nclientPortAddress=127.0.0.1\nunknown=1\n")
+        yield folder
+
+
+def offline_commands():
+    for command in FILE_COMMANDS:
+        for form in ("", " --json"):
+            with data_folder() as folder:
+                yield from run(command + form, folder)
+    with tempfile.TemporaryDirectory(prefix="aviary-contracts-") as folder:
+        for command in SETUP_COMMANDS:
+            yield from run(command, folder)
+
+
+def online_commands(server, client):
+    folder = server.directory
+    values = {"server": server.hosts, "absent": f"127.0.0.1:{harness.free_port()}"}
+    for shell in ("shell -q -server {server}", "shell -q --json -server {server}"):
+        for command in SHELL_COMMANDS:
+            yield from run(f"{shell} {command}", folder, **values)
+        for command in (f"{shell} watch --count 1 /app", f"{shell} watch --local-time --count 1 /app"):
+            watcher = start(command, folder, **values)
+
+            def has_seen_a_change(watcher=watcher):
+                client.call(rawclient.SET_DATA, rawclient.set_record("/app", b"text"))
+                return watcher.poll() is not None
+
+            harness.wait_until(has_seen_a_change)
+            yield from finish(watcher, command, folder)
+    for command in SERVER_COMMANDS:
+        yield from run(command, folder, **values)
+
+
+def ensemble_commands():
+    ensemble = Changing([AVIARY] * 3)
+    try:
+        ensemble.start().wait_until_in_step()
+        values = {"servers": ensemble.hosts, "auth": f"digest:{harness.SUPER_USER}"}
+        values["follower"] = ensemble.followers()[0].identity
+        for words in ("status", "status --json"):
+            yield from run(f"ensemble {words} --server {{servers}}", ensemble.directory, **values)
+        for words in ("transfer --dry-run", "remove 9", "demote {follower}", "promote {follower}"):
+            command = f"ensemble {words} --json --server {{servers}} --auth {{auth}}"
+            yield from run(command, ensemble.directory, **values)
+        for follower in ensemble.followers():
+            follower.kill()
+        yield from run("doctor {servers} --json", ensemble.directory, **values)
+    finally:
+        ensemble.stop()
+
+
+def response(route, status, headers, body):
+    kind = headers.get("Content-Type", "").partition(";")[0]
+    yield f"{route}: {status} {kind}".strip()
+    # The fields of `monitor` are recorded with the metrics; findings depend on the machine.
+    if kind == "application/json" and not route.endswith(("/monitor", "/findings", *COMMAND_ALIASES)):
+        yield from (f"{route}: {fact}" for fact in shape(body))
+    elif "/commands/" in route and kind == "application/json":
+        yield f"{route}: runs {json.loads(body)['command']}"
+
+
+def routes(http):
+    commands = re.findall(r'href="([^"]+)"', http.ask("/commands")[2])
+    for path in (*GET_ROUTES, *commands, *(f"/commands/{name}" for name in COMMAND_ALIASES)):
+        yield from response(f"GET {path}", *http.ask(path))
+    with contextlib.closing(http.connect()) as stream:
+        stream.request("GET", "/api/events")
+        events = stream.getresponse()
+        yield from response("GET /api/events", events.status, events.headers, "")
+    cookie = {}
+    for call, body in POST_ROUTES.items():
+        status, answer, given = http.send(call, body, cookie)
+        cookie = cookie or given
+        yield from (f"POST /api/{call}: {fact}" for fact in (status, *fields(answer)))
+    superuser = {"Authorization": f"digest {harness.SUPER_USER}"}
+    status, headers, snapshot = http.exchange("/commands/snapshot", "GET", superuser)
+    yield from response("GET /commands/snapshot as superuser", status, headers, "")
+    for path in ("/api/compare", "/commands/restore"):
+        status, headers, body = http.exchange(path, "POST", superuser, snapshot)
+        yield from response(f"POST {path} as superuser", status, headers, body.decode())
+
+
+def metrics(server, http):
+    page = http.metrics()
+    yield from (f"prometheus {name} is {kind}" for name, kind in page.types.items())
+    for name, samples in page.samples.items():
+        for labels in filter(None, samples):
+            yield f"prometheus {name} has labels " + ",".join(re.findall(r'(\w+)="', labels))
+    yield from (f"mntr {line.split()[0]}" for line in server.words("mntr").splitlines())
+    yield from (f"conf {line.partition('=')[0].strip()}" for line in server.words("conf").splitlines())
+    for word in ("ruok", "isro", "srvr", "wchs", "dirs"):
+        yield from (f"{word} {fact}" for fact in shape(server.words(word)))
+
+
+def observe():
+    """The facts, by the name of their file in Tests/Fixtures/api."""
+    server, http = admin.standalone(harness.SUPER_DIGEST)
+    ensemble, admins = admin.ensemble(4, observers=(4,))
+    try:
+        client = server.start().client(timeout_milliseconds=40_000)
+        client.create("/app", b"text")
+        client.create("/app/bytes", b"\xff")
+        client.create("/app/member", b"host", rawclient.EPHEMERAL)
+        client.call(rawclient.GET_DATA, rawclient.watch_record("/app/member", True))
+        facts = {"metrics": [*metrics(server, http)], "output": [*online_commands(server, client)]}
+        facts["http"] = [*routes(http)]
+        ensemble.start().wait_until_in_step()
+        for member in ensemble.members:
+            role = member.mode()
+            facts["metrics"] += [f"{role}: {fact}" for fact in metrics(member, admins[member.identity])
+                                 if fact not in facts["metrics"]]
+            for path in ("/readyz", "/api/ensemble", "/commands/leader", "/commands/voting_view", "/commands/zabstate"):
+                facts["http"] += response(f"{role}: GET {path}", *admins[member.identity].ask(path))
+    finally:
+        server.stop()
+        ensemble.stop()
+    facts["output"] += [*offline_commands(), *ensemble_commands()]
+    return facts

@@ -1,0 +1,33 @@
+// swift-tools-version: 6.2
+import PackageDescription
+
+// Uses the client as an application would, with each of its traits opposite to the default. The aliases let
+// these modules share a build folder, and so all dependencies, with the default build.
+let modules = ["AviaryClient", "AviaryWire", "AviaryDigests", "AviarySockets"]
+let aliases = Dictionary(uniqueKeysWithValues: modules.map { ($0, $0 + "WithTraits") })
+
+let package = Package(
+    name: "traits",
+    platforms: [.macOS(.v15)],
+    dependencies: [
+        // Without CommandLine, SwiftPM would delete that trait's packages from the shared folder.
+        .package(
+            name: "aviary", path: "../..",
+            traits: ["CommandLine", "Metrics", "ServiceLifecycle", "Tracing"]),
+        .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
+        .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
+    ],
+    targets: [
+        .testTarget(
+            name: "TraitTests",
+            dependencies: [
+                .product(name: "AviaryClient", package: "aviary", moduleAliases: aliases),
+                .product(name: "MetricsTestKit", package: "swift-metrics"),
+                .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
+            ], path: "TraitTests",
+            swiftSettings: [
+                .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
+                .treatAllWarnings(as: .error), .unsafeFlags(["-Onone"]),
+            ])
+    ]
+)

@@ -1,0 +1,1 @@
+../../AviaryClientTests/Proxy.swift
