@@ -43,6 +43,7 @@ class Step:
 
 
 def parse_step(title: str, status: int, seconds: int, log: str) -> Step:
+    log = re.sub(r"\x1b\[[0-9;]*m", "", log)
     swift_skips, swift_failures = SWIFT_SKIP.findall(log), SWIFT_FAILURE.findall(log)
     skips = [Skip(name, reason or "no reason given") for name, reason in SKIP.findall(log) + swift_skips]
     totals = [(int(passed), int(failed)) for passed, failed in TOTAL.findall(log)]

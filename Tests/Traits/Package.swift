@@ -5,6 +5,8 @@ import PackageDescription
 // these modules share a build folder, and so all dependencies, with the default build.
 let modules = ["AviaryClient", "AviaryWire", "AviaryDigests", "AviarySockets"]
 let aliases = Dictionary(uniqueKeysWithValues: modules.map { ($0, $0 + "WithTraits") })
+// Aliases apply only if the package is called by its identity, which is the name of its folder.
+let aviary = String(Context.packageDirectory.split(separator: "/").dropLast(2).last ?? "aviary")
 
 let package = Package(
     name: "traits",
@@ -12,7 +14,7 @@ let package = Package(
     dependencies: [
         // Without CommandLine, SwiftPM would delete that trait's packages from the shared folder.
         .package(
-            name: "aviary", path: "../..",
+            path: "../..",
             traits: ["CommandLine", "Metrics", "ServiceLifecycle", "Tracing"]),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
@@ -21,7 +23,7 @@ let package = Package(
         .testTarget(
             name: "TraitTests",
             dependencies: [
-                .product(name: "AviaryClient", package: "aviary", moduleAliases: aliases),
+                .product(name: "AviaryClient", package: aviary, moduleAliases: aliases),
                 .product(name: "MetricsTestKit", package: "swift-metrics"),
                 .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
             ], path: "TraitTests",
