@@ -4,6 +4,7 @@ The command of the server comes from --server or from AVIARY_SERVER; {cfg} in it
 configuration file. `apache` is short for Debian's Apache ZooKeeper.
 """
 import atexit
+import fcntl
 import importlib
 import os
 import pathlib
@@ -93,18 +94,21 @@ def optional(module):
 
 # Between a look at a port and the server that opens it, a second look may find it free as well.
 given_ports = set()
+# Test files run in parallel: each locks the bytes of this file at the numbers of its ports.
+port_locks = os.open(f'{tempfile.gettempdir()}/aviary-ports-{os.getuid()}', os.O_RDWR | os.O_CREAT, 0o600)
 
 
 def free_port():
-    """A port for a server that may be down for a while. It is below those that the system gives to
-    clients: a client's connection may have such a port, even one to the server that is down."""
+    """A port for a server that may be down for a while. It is below the fixed ports of other clients'
+    suites, and below ephemeral ports, one of which a connection to the server that is down could take."""
     while True:
-        port = random.randrange(10000, 32768)
+        port = random.randrange(10000, 20000)
         if port in given_ports:
             continue
         with socket.socket() as listener:
             try:
                 listener.bind(('', port))
+                fcntl.lockf(port_locks, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
             except OSError:
                 continue
         given_ports.add(port)

@@ -108,9 +108,11 @@ class Mixed(GoesOn):
         leader.spawn()
         self.assert_nothing_lost(ensemble, writers, holders)
 
+    @only_in_full
     def test_an_apache_leader_with_an_aviary_follower_and_an_aviary_observer(self):
         self.lives_through_everything(AVIARY, APACHE, APACHE, observer=AVIARY)
 
+    @only_in_full
     def test_an_aviary_leader_with_an_apache_follower_and_an_apache_observer(self):
         self.lives_through_everything(APACHE, AVIARY, AVIARY, observer=APACHE)
 

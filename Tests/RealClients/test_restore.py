@@ -115,7 +115,7 @@ class AfterARestore(unittest.TestCase):
     def test_a_server_that_lost_data_says_so_when_a_client_comes(self):
         server = self.serve()
         folder = server.directory / 'backup'
-        tool('backup', '--data-dir', server.data, folder)
+        tool('backup', '--data-dir', server.data, '--log-dir', server.data, folder)
         client = Client(self, server.hosts)
         client.kazoo.create('/lost')
         server.terminate()

@@ -249,6 +249,8 @@ class Shells(TLSCase):
 CONVERT = r' is a store of the type BCFKS, .*convert it: keytool -importkeystore '
 NO_KEY = ' has no private key; a key store needs one, with its certificate'
 KEY_STORES = {
+    'non-ascii.p12': r' .*another password',
+    'non-ascii.pem': r' .*password',
     'other-key-password.jks': r' has a key with a password of its own.* keytool -keypasswd ',
     'really-pkcs12.jks': None,
     'server-3des.p12': None,
