@@ -95,7 +95,7 @@ def optional(module):
 # Between a look at a port and the server that opens it, a second look may find it free as well.
 given_ports = set()
 # Test files run in parallel: each locks the bytes of this file at the numbers of its ports.
-port_locks = os.open(f'{tempfile.gettempdir()}/aviary-ports-{os.getuid()}', os.O_RDWR | os.O_CREAT, 0o600)
+port_locks = os.open(f'{tempfile.gettempdir()}/aviary-port-locks-{os.getuid()}', os.O_RDWR | os.O_CREAT, 0o600)
 
 
 def free_port():
