@@ -77,7 +77,7 @@ def deno(files: list[str]) -> bool:
     program = dependencies.install_python("deno==2.9.8") / "bin/deno"
     # These two rules are about Deno's runtime; the console runs in a browser.
     rules = "--rules-exclude=no-window,no-window-prefix"
-    return succeeds(program, "lint", "--no-config", rules, *files, DENO_NO_UPDATE_CHECK="1")
+    return succeeds(program, "lint", "--no-config", rules, *files, DENO_NO_UPDATE_CHECK="1", NO_COLOR="1")
 
 
 def is_test(name: str) -> bool:
