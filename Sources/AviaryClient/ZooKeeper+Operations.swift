@@ -67,6 +67,18 @@ extension ZooKeeper {
         try await ask(.sync(path))
     }
 
+    /// A read that sees every write which completed before it began, whichever client made it:
+    /// `try await zk.linearizable(.getData("/config"))`. Plain reads may lag behind other clients' writes.
+    ///
+    /// It is sent together with a sync, in one round trip. Under an Apache leader the result may still be stale
+    /// during a partition.
+    public func linearizable<Reply>(_ read: Request<Reply>) async throws(ClientError) -> Reply {
+        let barrier = submit(.sync(.root))
+        let reply = submit(read)
+        try await barrier.value
+        return try await reply.value
+    }
+
     /// All of the operations, or none.
     ///
     /// - Throws: for a refused operation its reason, and which it was in

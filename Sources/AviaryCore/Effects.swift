@@ -11,6 +11,7 @@ package struct StepEffects: ~Copyable, Sendable {
         /// Answered by `QuorumPeer.Event.epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
         /// See `QuorumPeer.Effect`.
+        case quarantine
         case savePast(Past)
         case noteCommitted(Zxid)
         /// The members that are decided, and those that are proposed.

@@ -59,6 +59,8 @@ package struct ServerCore: ~Copyable, Sendable {
     var reaper: ContainerReaper
     var clientsAhead = ClientsAhead()
     var audits = AuditBook()
+    /// After one mismatch, every later digest differs too.
+    var mismatchNotices = NoticePace(perMinute: 5)
     /// Nil unless somebody looks at the console.
     package var observedChanges: ObservedChanges?
     /// The tree's digest after every 128th transaction, the newest last.

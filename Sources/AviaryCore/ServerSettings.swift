@@ -74,6 +74,8 @@ package struct ServerSettings: Hashable, Sendable {
     package var requiredSchemes: [ByteString] = []
     /// `reconfigEnabled`: a standalone server cannot do it then either, but says so differently.
     package var reconfigEnabled = false
+    /// `multiAddress.enabled`.
+    package var allowsSeveralAddresses = false
     /// A reconfiguration leaves so many at least: 2, or 1 where one voter is an ensemble
     /// (`standaloneEnabled=false`).
     package var minimumVoters = 2

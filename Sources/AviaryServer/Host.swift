@@ -347,7 +347,7 @@ final class Host: Sendable {
         case .treeChanged(let type, let path, let zxid):
             viewers.note(type, path, zxid, of: self)
         case .roleChanged(let role): tell(role)
-        case .quorum(let report): logger.log(report, dataDir: disk.dataDir)
+        case .quorum(let report): logger.log(report, dataArguments: disk.dataArguments)
         case .readOnlyBegun: logger.notice("serves clients that only read, until there is a leader")
         case .unreadableTransaction(let zxid, let error):
             failed(

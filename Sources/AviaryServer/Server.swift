@@ -28,15 +28,8 @@ package struct Server: Sendable {
     ) async throws(LaunchError) -> Server {
         let fileLimit = raiseFileLimit()
         Memory.tune(loops: loopCount)
-        let authentication: Authentication
-        do throws(ConfigurationError) {
-            authentication = try Authentication(
-                configuration.security, certificates: configuration.takesCertificates,
-                membersUseJAAS: configuration.encryption.memberSASL.isEnabled
-            ) { logger.warning("\($0)") }
-        } catch {
-            throw LaunchError(message: error.description, exitCode: 2)
-        }
+        var configuration = configuration
+        let authentication = try authentication(configuration, logger)
         let tls = try ClientTLS(configuration, logger)
         let memberTLS = try MemberTLS(configuration, tls, logger)
         let memberSASL = try MemberSASL(configuration)
@@ -48,6 +41,7 @@ package struct Server: Sendable {
         let data = try recover(configuration)
         for note in data.notes { logger.warning("recovery", metadata: ["note": "\(note)"]) }
         let replayed = data.replayed
+        configuration.adopt(data.membership)
         let core = ServerCore(
             settings: configuration.coreSettings(fileLimit: fileLimit), tree: data.tree,
             authentication: authentication,
@@ -90,6 +84,19 @@ package struct Server: Sendable {
         } catch {
             await end(host, disk, group, logger)
             throw error
+        }
+    }
+
+    private static func authentication(
+        _ configuration: ServerConfiguration, _ logger: Logger
+    ) throws(LaunchError) -> Authentication {
+        do throws(ConfigurationError) {
+            return try Authentication(
+                configuration.security, certificates: configuration.takesCertificates,
+                membersUseJAAS: configuration.encryption.memberSASL.isEnabled
+            ) { logger.warning("\($0)") }
+        } catch {
+            throw LaunchError(message: error.description, exitCode: 2)
         }
     }
 

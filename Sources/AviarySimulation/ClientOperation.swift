@@ -26,9 +26,8 @@ struct ClientOperation {
     let invokedAt: Int64
     /// The highest zxid of a write that was answered, to anyone, before this was asked.
     let floor: Zxid
-    /// For a sync: what was committed, and how many epochs had begun, when it was asked.
+    /// For a sync: what was committed when it was asked.
     let committed: Zxid
-    let epochs: Int
 
     var isWrite: Bool {
         switch request {

@@ -30,6 +30,7 @@ enum Happening {
     /// The fault of this number of the scenario.
     case scripted(Int)
     case inspect
+    case probe
 
     /// The number of its kind, for the trace.
     var code: Int64 {
@@ -54,6 +55,7 @@ enum Happening {
         case .scripted: 20
         case .arriveMore: 19
         case .listen: 21
+        case .probe: 22
         }
     }
 
@@ -69,7 +71,7 @@ enum Happening {
         case .opened(let wire), .announce(let wire), .unpark(let wire), .arriveMore(let wire):
             wire[.acceptor].node
         case .arrive(let wire, let side): wire[side].node
-        case .resume, .dialed, .client, .mischief, .scripted, .inspect: nil
+        case .resume, .dialed, .client, .mischief, .scripted, .inspect, .probe: nil
         }
     }
 }

@@ -31,10 +31,12 @@ extension Knobs {
         settings.tickTime = tickMilliseconds
         settings.initLimit = initLimit
         settings.syncLimit = syncLimit
-        settings.minimumNotificationInterval = max(1, tickMilliseconds / 5)
-        settings.maximumNotificationInterval = tickMilliseconds * maximumNotificationTicks
-        settings.finalizeWait = max(1, tickMilliseconds / 5)
-        settings.leaderConnectDelay = max(1, tickMilliseconds / 10)
+        if !realTimeouts {
+            settings.minimumNotificationInterval = max(1, tickMilliseconds / 5)
+            settings.maximumNotificationInterval = tickMilliseconds * maximumNotificationTicks
+            settings.finalizeWait = max(1, tickMilliseconds / 5)
+            settings.leaderConnectDelay = max(1, tickMilliseconds / 10)
+        }
         settings.historyLimit = historyLimit
         settings.readsLog = readsLog
         settings.prefersSnapshots = prefersSnapshots
@@ -114,7 +116,9 @@ extension Knobs {
             ("localSessionsUpgrading", localSessionsUpgrading), ("readOnlyMode", readOnlyMode),
             ("hasForeignRequests", hasForeignRequests), ("killsProcesses", killsProcesses),
             ("losesDisks", losesDisks), ("grows", grows), ("reconfigures", reconfigures),
-            ("observerMasters", observerMasters),
+            ("observerMasters", observerMasters), ("realTimeouts", realTimeouts),
+            ("separateLogDisk", separateLogDisk), ("damagesFiles", damagesFiles),
+            ("syncsOften", syncsOften),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

@@ -62,6 +62,14 @@ package struct Knobs: Sendable {
     var reconfigures = false
     /// Whether observers come to followers, in place of the leader.
     var observerMasters = false
+    /// Whether timeouts are those of real ensembles, with links and disks as fast as real ones. Then the
+    /// guarantees about time are checked during faults.
+    var realTimeouts = false
+    var separateLogDisk = false
+    /// Whether files get flipped bits, lose their ends, or vanish.
+    var damagesFiles = false
+    /// Whether every second client mostly syncs: behind a write, a sync would never reach a deposed leader.
+    var syncsOften = false
     /// Who observes is only known where that does not change.
     var hasObserverMasters: Bool { observerMasters && !reconfigures }
     /// The longest transaction that a server reads. Only a scenario makes it short.
@@ -132,6 +140,33 @@ package struct Knobs: Sendable {
         reconfigures = random.below(4) == 0 && grouping == .majority && !losesDisks && !grows
         observerMasters =
             random.below(3) == 0 && observers > 0 && !reconfigures && habits.isEmpty
+    }
+
+    /// How ensembles are deployed. Scenarios have none of this unless they say so.
+    mutating func drawDeployment(_ random: inout SeededRandom) {
+        separateLogDisk = random.below(2) == 0
+        damagesFiles = random.below(3) == 0 && !grows && habits.isEmpty
+        // A snapshot hides damage to the logs before it.
+        if damagesFiles, random.below(2) == 0 { (snapCount, logSizeLimitBytes) = (100_000, 0) }
+        syncsOften = random.below(3) == 0
+        guard random.below(3) == 0 else { return }
+        useRealTimeouts(tick: [500_000, 2_000_000, 3_000_000][random.below(3)])
+        initLimit = [5, 10][random.below(2)]
+        syncLimit = tick > 500_000 && random.below(3) == 0 ? 2 : 5
+    }
+
+    mutating func useRealTimeouts(tick: Int64) {
+        realTimeouts = true
+        habits.remove(.listensLate)
+        self.tick = tick
+        (initLimit, syncLimit) = (10, 5)
+        linkDelay = min(linkDelay, 3000)
+        diskDelay = min(diskDelay, 3000)
+        thinkTime = 1_000_000
+        faultTicks = Int(80_000_000 / tick)
+        faultGap = 16_000_000
+        faultLength = 40_000_000
+        endOfEpoch = .max
     }
 
     var tickMilliseconds: Int64 { tick / 1000 }

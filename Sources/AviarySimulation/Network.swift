@@ -19,6 +19,8 @@ struct Network {
         var lastArrival: Int64 = 0
         /// So many arrivals are of a connection that is no more.
         var lost = 0
+        /// Since when a vote waits for a cut to end.
+        var stuckSince: Int64?
     }
 
     init(nodes: Int, members: Int) {
@@ -30,6 +32,13 @@ struct Network {
     func isCut(from: Int, to: Int, at time: Int64) -> Bool { cuts[from][to] > time }
 
     func cutEnd(from: Int, to: Int) -> Int64 { cuts[from][to] }
+
+    /// When TCP gets a segment through a cut: it retransmits after 200 ms, and then ever more rarely.
+    static func retransmission(ofSegmentSentAt sent: Int64, after cutEnd: Int64) -> Int64 {
+        var (time, pause) = (sent, 200_000 as Int64)
+        while time < cutEnd { (time, pause) = (time + pause, pause * 2) }
+        return time
+    }
 
     mutating func cut(from: Int, to: Int, until end: Int64) {
         cuts[from][to] = max(cuts[from][to], end)

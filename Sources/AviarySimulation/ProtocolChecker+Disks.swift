@@ -86,6 +86,7 @@ extension ProtocolChecker {
                     + " \(last)")
         }
         replicas[member] = Replica(at: end)
+        replicas[member].restoredAt = replica.restoredAt
         replicas[member].known = ledger.last(of: end, upTo: committed)
         if last <= .zero {
             replicas[member].emptySince = now

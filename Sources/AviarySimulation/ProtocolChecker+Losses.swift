@@ -14,6 +14,9 @@ extension ProtocolChecker {
         replicas[member].isUnseen = true
     }
 
+    /// A member's files were damaged, and nobody knows yet what is left.
+    mutating func mayLoseData(_ member: Int) { replicas[member].isUnseen = true }
+
     /// What an ensemble had before this run.
     mutating func begins(with end: Ledger.Place, at member: Int) {
         replicas[member] = Replica(at: end)
@@ -32,6 +35,9 @@ extension ProtocolChecker {
     /// Whether one of two members has what the other knows to be committed.
     func goTogether(_ one: Int, _ other: Int) -> Bool {
         let beginnings = [one, other].map { ledger.first(of: replicas[$0].log) }
+        if replicas[one].restoredAt != replicas[other].restoredAt, !beginnings.contains(.start) {
+            return false
+        }
         // Each goes on from an epoch that began without the other's.
         if beginnings[0] != beginnings[1], !beginnings.contains(.start) { return false }
         return ledger.holds(replicas[one].log, replicas[other].known)

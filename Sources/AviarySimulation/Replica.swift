@@ -21,6 +21,9 @@ struct Replica {
     /// Its disk is another than when it ran last, so that nobody can know what is on it.
     var isUnseen = false
     var emptySince: Int64?
+    /// The epoch of the restore that its history begins with; 0 if there was none. A restore begins another
+    /// history, even with the same transactions.
+    var restoredAt: Int64 = 0
     /// Whether it takes what is in its tree to be committed.
     var isServing = false
     /// The epoch that it leads, from synchronization on.

@@ -1,3 +1,5 @@
+import Zab
+
 /// Mistakes that the simulation makes on purpose, in what it does for a server: its checkers must
 /// find each of them. Most are known from ZooKeeper's history.
 package enum Sabotage: String, Hashable, Sendable, CaseIterable {
@@ -29,6 +31,25 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case countsUnsynced = "counts-unsynced"
     case createsTreesAtOnce = "creates-trees-at-once"
     case decidesInOneQuorum = "decides-in-one-quorum"
+    case leadsWithoutQuorum = "leads-without-quorum"
+    case skipsSyncConfirmation = "skips-sync-confirmation"
+    case backsAnyCandidate = "backs-any-candidate"
+    case ignoresGaps = "ignores-gaps"
+    case ignoresLostTails = "ignores-lost-tails"
+    case waitsForOwnDisk = "waits-for-own-disk"
+    case lagsWithoutLimit = "lags-without-limit"
+
+    /// The rules of the protocol that this mistake turns off.
+    var safeguards: Set<Safeguard> {
+        switch self {
+        case .leadsWithoutQuorum: [.stepDown]
+        case .skipsSyncConfirmation: [.syncConfirmation]
+        case .backsAnyCandidate: [.candidateCheck]
+        case .waitsForOwnDisk: [.diskBypass]
+        case .lagsWithoutLimit: [.lagLimit]
+        default: []
+        }
+    }
 
     package var explanation: String {
         switch self {
@@ -56,6 +77,13 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
             "servers without data elect each other before they have heard of all others"
         case .decidesInOneQuorum:
             "a server that starts asks only the old members, though new ones are proposed"
+        case .leadsWithoutQuorum: "a leader that has lost its quorum serves until syncLimit"
+        case .skipsSyncConfirmation: "a leader answers syncs without asking a quorum"
+        case .backsAnyCandidate: "voters take restored data for none, and back it for its epoch"
+        case .ignoresGaps: "a member serves though the middle of its log is missing"
+        case .ignoresLostTails: "a member votes though its log ends before what it has committed"
+        case .waitsForOwnDisk: "a leader commits nothing while its own disk hangs"
+        case .lagsWithoutLimit: "a learner keeps serving however far it falls behind"
         }
     }
 }

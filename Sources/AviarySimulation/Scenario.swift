@@ -26,9 +26,12 @@ package struct Scenario: Sendable {
         case crash(Target)
         case kill(Target)
         case backUp(Target)
+        case damage(Target)
         case replaceDisk(Target, Simulator.Replacement)
         case pause(Target, for: Int64)
         case isolate(Target, for: Int64)
+        case depose(Target, for: Int64)
+        case throttle(Target, for: Int64)
         case cut(Int, Int, for: Int64)
         case stallDisk(Target, for: Int64)
         case failPower
@@ -120,6 +123,8 @@ extension Scenario.Fault {
             case "copy": self = .backUp(target)
             case "empty": self = .replaceDisk(target, .empty)
             case "restore": self = .replaceDisk(target, .backup)
+            case "rebuild": self = .replaceDisk(target, .restoration)
+            case "damage": self = .damage(target)
             case "exchange": self = .replaceDisk(target, .foreign)
             default: return nil
             }
@@ -132,6 +137,8 @@ extension Scenario.Fault {
         switch (words[0], Scenario.Target(words[1])) {
         case ("pause", let target?) where words.count == 4: self = .pause(target, for: time)
         case ("isolate", let target?) where words.count == 4: self = .isolate(target, for: time)
+        case ("depose", let target?) where words.count == 4: self = .depose(target, for: time)
+        case ("throttle", let target?) where words.count == 4: self = .throttle(target, for: time)
         case ("stall", let target?) where words.count == 4: self = .stallDisk(target, for: time)
         case ("cut", .member(let one)?) where words.count == 5:
             guard let other = Int(words[2]), other > 0 else { return nil }

@@ -115,8 +115,7 @@ extension SimulatedClient {
     func ask(_ request: ClientOperation.Request, _ simulator: Simulator) {
         let operation = ClientOperation(
             xid: nextXid(), request: request, invokedAt: simulator.now,
-            floor: simulator.contract.lastWritten, committed: simulator.checker.history.last,
-            epochs: simulator.undisputedEpochs)
+            floor: simulator.contract.lastWritten, committed: simulator.checker.history.last)
         var frame = ByteBuffer()
         let start = frame.beginFrame()
         operation.write(to: &frame)

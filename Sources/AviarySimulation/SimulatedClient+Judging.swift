@@ -93,8 +93,6 @@ extension SimulatedClient {
     ) {
         guard header.error == 0 else { return }
         simulator.statistics[.syncsAnswered] += 1
-        // As in ZooKeeper, a leader that has been replaced and has not noticed answers too.
-        guard operation.epochs >= 0, operation.epochs == simulator.undisputedEpochs else { return }
         if header.zxid < operation.committed {
             simulator.fail(
                 .syncSeesCommitted,

@@ -69,6 +69,7 @@ final class SimulatedClient {
     func makeRequest() -> ClientOperation.Request {
         if let request = makeCountedRequest() { return request }
         if knobs.reconfigures, random.below(25) == 0 { return makeReconfiguration() }
+        if knobs.syncsOften, index % 2 == 1, random.below(8) > 0 { return .sync(path()) }
         let watch = random.below(3) == 0
         switch random.below(20) {
         case 0...2: return .create(path(), data: data(), .persistent)

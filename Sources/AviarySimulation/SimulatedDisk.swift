@@ -49,7 +49,7 @@ final class SimulatedDisk {
 
     /// The files as a crash at this moment would leave them.
     struct Image {
-        fileprivate var files: [(name: String, bytes: [UInt8])] = []
+        var files: [(name: String, bytes: [UInt8])] = []
 
         static let empty = Image()
     }
@@ -57,6 +57,9 @@ final class SimulatedDisk {
     var image: Image {
         Image(files: durableNames.map { ($0.text, inodes[$0.inode].durable) })
     }
+
+    /// The files with what is not synced yet.
+    var cachedImage: Image { Image(files: names.map { ($0.text, inodes[$0.inode].bytes) }) }
 
     /// Another disk is in its place.
     func becomes(_ image: Image) {

@@ -11,6 +11,8 @@ final class SimulatedMember {
     let settings: ServerSettings
     let quorum: QuorumSettings
     let disk: SimulatedDisk
+    /// The same as `disk`, unless the log has one of its own.
+    let logDisk: SimulatedDisk
     /// Who the members are, as its disk has it; nil: as in the beginning.
     var membership: Membership?
     /// Nil while it is down.
@@ -24,6 +26,15 @@ final class SimulatedMember {
     var backlog: [Happening] = []
     var diskStalledUntil: Int64 = 0
     var diskFaultsUntil: Int64 = 0
+    var diskSlowUntil: Int64 = 0
+    var diskFullUntil: Int64 = 0
+    /// What its leader sends arrives later and later.
+    var linkSlowUntil: Int64 = 0
+    var portBlockedUntil: Int64 = 0
+    /// Set from damage to its files until the next start: what its lineage still says to be committed.
+    var damage: Zxid?
+    var wasDamaged = false
+    var beforeDamage = Replica()
     /// A copy of the disk, and what was on it.
     var backup: (image: SimulatedDisk.Image, replica: Replica)?
 
@@ -33,6 +44,33 @@ final class SimulatedMember {
         settings = knobs.serverSettings(of: Knobs.id(of: index))
         quorum = knobs.quorumSettings(of: index)
         disk = SimulatedDisk(directory: "disk\(index + 1)", seed: diskSeed)
+        logDisk =
+            knobs.separateLogDisk
+            ? SimulatedDisk(directory: "log\(index + 1)", seed: ~diskSeed) : disk
+    }
+
+    var disks: [SimulatedDisk] { logDisk === disk ? [disk] : [disk, logDisk] }
+
+    /// The durable files of both disks.
+    var image: SimulatedDisk.Image {
+        get {
+            SimulatedDisk.Image(files: disks.flatMap(\.image.files).sorted { $0.name < $1.name })
+        }
+        set {
+            for each in disks {
+                let files = newValue.files.filter {
+                    each === (LogName.isLog($0.name) ? logDisk : disk)
+                }
+                each.becomes(SimulatedDisk.Image(files: files))
+            }
+        }
+    }
+
+    func losePower() { for disk in disks { disk.crash() } }
+
+    /// - Parameter operations: after how many the power fails; nil: never.
+    func failPower(after operations: Int?) {
+        for disk in disks { disk.operationsLeft = operations }
     }
 
     var id: ServerID { settings.server }
@@ -84,6 +122,7 @@ final class LiveServer {
     var toldUntil: Int64 = 0
     /// Something failed after which what is in memory is not to be trusted.
     var mustStop = false
+    var repair: Repair?
     // The snapshot thread.
     var snapshots: Deque<TreeSnapshot> = []
     var isSnapshotBusy = false

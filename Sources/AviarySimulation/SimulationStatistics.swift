@@ -33,6 +33,10 @@ package struct SimulationStatistics: Hashable, Sendable {
         case disksEmptied
         case disksRestored
         case foreignDisks
+        case filesDamaged
+        case repairs
+        /// Times that a healthy majority was required to serve while a minority had a fault.
+        case progressChecks
         /// Members whose data an operator sets aside, so that they can follow.
         case dataSetAside
         /// Quorums that began anew without what only a lost disk, or a member that was away, had.

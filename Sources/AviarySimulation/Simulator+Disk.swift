@@ -17,16 +17,18 @@ extension Simulator {
     private func diskDelay(of server: LiveServer) -> Int64 {
         let stall = members[server.member].diskStalledUntil - now
         let usual = oneIn(30) ? upTo(10 * Int64(knobs.diskDelay)) : upTo(Int64(knobs.diskDelay))
-        return max(stall, usual)
+        let slowness = min(2_000_000, members[server.member].diskSlowUntil - now)
+        return max(stall, slowness, usual)
     }
 
     /// Writes what has gathered with one sync, and looks for more.
     func workDisk(_ server: LiveServer) {
         let member = members[server.member]
         let hasFaults = knobs.diskFaults && now < member.diskFaultsUntil
-        member.disk.operationsPerFault = hasFaults ? 6 : nil
-        let isDone = writeOrders(server, limit: 1 + random.below(12))
-        member.disk.operationsPerFault = nil
+        let rate = now < member.diskFullUntil ? 1 : hasFaults ? 6 : nil
+        for disk in member.disks { disk.operationsPerFault = rate }
+        let isDone = writeOrders(server, limit: knobs.realTimeouts ? .max : 1 + random.below(12))
+        for disk in member.disks { disk.operationsPerFault = nil }
         // A driver has to stop the process here, and so does this one.
         if server.mustStop { return stop(server.member) }
         if isDone && server.isStalled {
@@ -67,7 +69,8 @@ extension Simulator {
     private func isGathered(_ order: StepEffects.Disk) -> Bool {
         switch order {
         case .append, .rollLog, .writeSnapshot, .noteCommitted: true
-        case .saveEpochs, .savePast, .saveMembership, .truncate, .installSnapshot: false
+        case .quarantine, .saveEpochs, .savePast, .saveMembership, .truncate, .installSnapshot:
+            false
         }
     }
 
@@ -88,11 +91,19 @@ extension Simulator {
                 zxid: proposal.zxid, payload: proposal.bytes.readableBytesSpan)
             server.unflushed = proposal.zxid
         case .rollLog: try server.log.roll()
-        case .writeSnapshot(let snapshot): begin(snapshot, server)
+        case .writeSnapshot(let snapshot):
+            try flush(server)
+            begin(snapshot, server)
+        case .quarantine: try server.repair?.begin(in: &server.store)
         case .saveEpochs(let accepted, let current):
             var files = SimulatedFiles(disk: members[server.member].disk)
             if sabotage != .losesEpochs {
                 try EpochFiles.save(accepted: accepted, current: current, in: &files)
+            }
+            if current > 0, let repair = server.repair {
+                try repair.finish(in: &files)
+                server.repair = nil
+                statistics[.repairs] += 1
             }
             report(.epochsSaved, to: server)
         case .savePast(let past):
@@ -142,11 +153,11 @@ extension Simulator {
         note("\(member.id) replaces all it has by a snapshot of \(snapshot.zxid)")
         drop(server) { _ in true }
         checker.replaces(server.member)
-        let old = sabotage == .keepsOldLog ? FileCopies(member.disk, "log.") { _ in true } : nil
+        let old = sabotage == .keepsOldLog ? FileCopies(member.logDisk, "log.") { _ in true } : nil
         if sabotage != .installsInMemory {
             try server.log.replace(with: snapshot, in: &server.store)
         }
-        old?.putBack(member.disk)
+        old?.putBack(member.logDisk)
         checker.hasReplaced(server.member)
         statistics[.snapshotsInstalled] += 1
         report(.snapshotInstalled, to: server)
@@ -245,14 +256,17 @@ extension Simulator {
         from start: Zxid, through end: Zxid, for link: LinkID, of server: LiveServer
     ) {
         statistics[.logsRead] += 1
-        let files = SimulatedFiles(disk: members[server.member].disk)
+        let files = SimulatedFiles(disk: members[server.member].logDisk)
         var proposals: [Proposal]?
         do throws(StorageError) {
             let entries = try LogHistory.read(
                 from: start, through: end, limitBytes: 100_000, in: files)
             proposals = entries?.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
         } catch {
-            fail(.recovery, "the log of \(members[server.member].id): \(error.message)")
+            // A start does not read the logs before its snapshot, so damage there shows only now.
+            if !members[server.member].wasDamaged {
+                fail(.recovery, "the log of \(members[server.member].id): \(error.message)")
+            }
         }
         report(.logRead(oneIn(8) ? nil : proposals, link), to: server)
     }

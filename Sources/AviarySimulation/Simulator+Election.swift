@@ -46,7 +46,7 @@ extension Simulator {
         guard !isCut, let other = members[to].server, members[from].pausedUntil == nil else {
             if network[from, to].waiting != nil {
                 network[from, to].isDialing = true
-                schedule(.dialed(from, to), in: knobs.tick / 2)
+                schedule(.dialed(from, to), in: min(knobs.tick / 2, 1_000_000))
             }
             return
         }
@@ -78,9 +78,11 @@ extension Simulator {
             return
         }
         if network.isCut(from: from, to: to, at: now) {
+            if knobs.realTimeouts { return retransmitVote(from, to) }
             let end = network.cutEnd(from: from, to: to)
             return schedule(.vote(from: from, to: to), at: end + upTo(Int64(knobs.linkDelay)))
         }
+        network[from, to].stuckSince = nil
         guard var frame = network[from, to].underway.popFirst() else { return }
         dispatch(from, to)
         guard let server = members[to].server else { return }
@@ -98,6 +100,16 @@ extension Simulator {
         } catch {
             fail(.codec, "a vote from \(members[from].id) cannot be read: \(error)")
         }
+    }
+
+    /// As the server's sockets do: a connection whose data stays unacknowledged for `leaderTimeout` is closed.
+    private func retransmitVote(_ from: Int, _ to: Int) {
+        let since = network[from, to].stuckSince ?? now
+        let limit = since + members[from].quorum.silenceLimit * 1000
+        network[from, to].stuckSince = now < limit ? since : nil
+        if now >= limit { breakElection(from, to) }
+        let next = Network.retransmission(ofSegmentSentAt: since, after: now + 1)
+        schedule(.vote(from: from, to: to), at: min(next, limit))
     }
 
     /// The connection is no more; who is still there hears of it, or does not.

@@ -9,6 +9,9 @@ extension Simulator {
         schedule(.mischief, in: min(knobs.tick / 2 + upTo(Int64(knobs.faultGap)), faultsEnd - now))
         if isPowerFailing { return failPower() }
         if knobs.losesDisks, oneIn(5) { return changeDisks() }
+        if knobs.damagesFiles, oneIn(4) { return damageSomebody() }
+        if knobs.realTimeouts, oneIn(3) { return beginGrayFailure() }
+        if knobs.syncsOften, oneIn(3), let leader { return depose(leader, until: faultEnd) }
         if knobs.killsProcesses, oneIn(4) { return killEverybody() }
         if knobs.crashesOnly { return crashSomebody() }
         switch random.below(14) {
@@ -54,7 +57,7 @@ extension Simulator {
         statistics[.powerFailures] += 1
         note("the power fails")
         for member in members {
-            if member.server == nil { member.disk.crash() } else { crash(member.index) }
+            if member.server == nil { member.losePower() } else { crash(member.index) }
         }
     }
 
@@ -77,6 +80,18 @@ extension Simulator {
         }
         for client in clients where oneIn(3) {
             cut(index, members.count + client.index, until: end, isOneWay: false, breaks: false)
+        }
+    }
+
+    /// A firewall rejects packets to the leader: its learners know at once, and it hears nothing.
+    func depose(_ index: Int, until end: Int64) {
+        for other in members where other.index != index {
+            cut(index, other.index, until: end, isOneWay: false, breaks: false)
+            guard other.pausedUntil == nil, let wire = other.server?.leader,
+                wire[.acceptor].node == index,
+                wire.state == .open, !wire[.initiator].isGone
+            else { continue }
+            hear(theEndOf: wire, .initiator)
         }
     }
 
@@ -114,6 +129,7 @@ extension Simulator {
     private func breakLink(_ one: Int, _ other: Int) {
         guard one < members.count, other < members.count else { return }
         statistics[.linksBroken] += 1
+        availability.changedAt = now
         breakElection(one, other)
         for (learner, leader) in [(one, other), (other, one)] {
             guard let wire = members[learner].server?.leader, wire[.acceptor].node == leader,
@@ -145,8 +161,23 @@ extension Simulator {
             members[index].diskFaultsUntil = end
         } else {
             statistics[.diskStalls] += 1
-            members[index].diskStalledUntil = end
+            members[index].diskStalledUntil = max(members[index].diskStalledUntil, end)
         }
+    }
+
+    /// A member stays up, and a part of it works badly or not at all.
+    private func beginGrayFailure() {
+        let faults: [(String, ReferenceWritableKeyPath<SimulatedMember, Int64>)] = [
+            ("a hanging disk", \.diskStalledUntil), ("a slow disk", \.diskSlowUntil),
+            ("a full disk", \.diskFullUntil), ("a slow link", \.linkSlowUntil),
+            ("a blocked quorum port", \.portBlockedUntil),
+        ]
+        let (name, until) = faults[random.below(faults.count)]
+        // A slow link is a learner's, and its backlog takes a while to build up.
+        let isLink = until == \.linkSlowUntil
+        let member = members[(!isLink && oneIn(2) ? leader : nil) ?? random.below(members.count)]
+        member[keyPath: until] = max(member[keyPath: until], isLink ? faultsEnd : faultEnd)
+        note("\(member.id) has \(name) until \(Journal.milliseconds(member[keyPath: until]))")
     }
 
     private func moveWallClock() {
@@ -242,10 +273,5 @@ extension Simulator {
                     "\(member.id) has \(count) nodes, and the history \(history.model.count)")
             }
         }
-    }
-
-    /// How many epochs there have been, if nobody else believes to lead; else -1.
-    var undisputedEpochs: Int {
-        members.filter { $0.role == .leading }.count == 1 ? statistics[.epochs] : -1
     }
 }

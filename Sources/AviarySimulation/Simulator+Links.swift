@@ -61,7 +61,7 @@ extension Simulator {
         case .parking:
             if hasClosedPorts { return false }
             server.parked.append(wire)
-            schedule(.unpark(wire), in: 2 * knobs.tick)
+            schedule(.unpark(wire), in: min(2 * knobs.tick, 1_000_000))
         }
         return true
     }
@@ -185,7 +185,7 @@ extension Simulator {
         for message in acknowledging(message, on: wire) { message.write(to: &bytes) }
         addForeign(message, to: &bytes)
         send(bytes, from: .initiator, on: wire)
-        if case .ping = message {
+        if case .ping(let zxid, _) = message, zxid.round == nil {
             wire.touches.append((behind: wire.sentToAcceptor, sessions: server.touched))
             server.touched = []
         }
@@ -262,6 +262,8 @@ extension Simulator {
                 &wire[.initiator].input, zxid: snapshot.zxid)
             guard let tree else { return false }
             wire.snapshot = nil
+            checker.replicas[server.member].restoredAt =
+                checker.replicas[wire[.acceptor].node].restoredAt
             checker.received(wire.sentTree, as: snapshot.zxid, by: server.member)
             step(server) { core, now, effects in
                 guard let tree = tree.take() else { return }

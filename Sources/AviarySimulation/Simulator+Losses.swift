@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryStorage
 import AviaryWire
 import Zab
 
@@ -10,13 +11,16 @@ extension Simulator {
         case backup
         /// That of a member of another ensemble.
         case foreign
+        /// What `aviary restore` makes of the last copy.
+        case restoration
     }
 
     /// Copies a disk, or replaces one.
     func changeDisks() {
         let index = random.below(members.count)
         switch random.below(8) {
-        case 0...3: backUp(index)
+        case 0...2: backUp(index)
+        case 3: replaceDisk(of: index, by: .restoration)
         case 4, 5: replaceDisk(of: index, by: .empty)
         case 6: replaceDisk(of: index, by: .backup)
         default: replaceDisk(of: index, by: .foreign)
@@ -25,16 +29,18 @@ extension Simulator {
 
     func backUp(_ index: Int) {
         let member = members[index]
+        if member.wasDamaged { return }
         var replica = checker.replicas[index]
         replica.isServing = false
         replica.epoch = nil
-        member.backup = (member.disk.image, replica)
+        member.backup = (member.image, replica)
         note("the disk of \(member.id) is copied")
     }
 
     func replaceDisk(of index: Int, by replacement: Replacement) {
         let member = members[index]
-        if case .backup = replacement, member.backup == nil { return }
+        if replacement == .restoration, member.backup == nil { backUp(index) }
+        if replacement == .backup || replacement == .restoration, member.backup == nil { return }
         stop(index)
         note("\(member.id) gets another disk: \(replacement)")
         switch replacement {
@@ -45,6 +51,16 @@ extension Simulator {
             guard let (image, replica) = member.backup else { return }
             statistics[.disksRestored] += 1
             exchangeDisk(of: index, for: image, replica)
+        case .restoration:
+            guard let (image, replica) = member.backup, let (restored, last, epoch) = restore(image)
+            else { return }
+            statistics[.disksRestored] += 1
+            let log =
+                replica.isReplacing && replica.received.zxid == last
+                ? replica.received.place : replica.log
+            exchangeDisk(
+                of: index, for: restored, Replica(at: checker.ledger.last(of: log, upTo: last)))
+            checker.replicas[index].restoredAt = epoch
         case .foreign:
             statistics[.foreignDisks] += 1
             guard let (image, end) = diskOfAnother(voters: 3) else { return }
@@ -55,8 +71,33 @@ extension Simulator {
     private func exchangeDisk(
         of index: Int, for image: SimulatedDisk.Image, _ replica: Replica
     ) {
-        members[index].disk.becomes(image)
+        members[index].image = image
+        members[index].damage = nil
         checker.replacesDisk(of: index, by: replica)
+    }
+
+    /// - Returns: the restored files, their last transaction and their new epoch; nil if the copy has none.
+    private func restore(_ image: SimulatedDisk.Image) -> (SimulatedDisk.Image, Zxid, epoch: Int64)?
+    {
+        let source = SimulatedFiles(disk: SimulatedDisk(directory: "backup", seed: 1))
+        var target = SimulatedFiles(disk: SimulatedDisk(directory: "restored", seed: 1))
+        source.disk.becomes(image)
+        do throws(StorageError) {
+            var restoration = Restoration(.init(recovery: Recovery.Settings(hashSeed: 1)))
+            var tree = try restoration.prepare(snapshots: source, logs: source)
+            let last = tree.lastProcessedZxid
+            // As if days had passed since the last restore.
+            let days = Int64(1 + statistics[.disksRestored])
+            let epoch = try RestoredEpoch.choose(
+                named: nil, after: try NewestZxid.epoch(snapshots: source, logs: source),
+                atMilliseconds: members[0].now(at: now).wallMilliseconds + days * 86_400_000)
+            tree.beginEpoch(epoch)
+            _ = try Restoration.write(tree.snapshot, epoch: epoch, epochsFrom: source, to: &target)
+            return last.counter > 0 ? (target.disk.image, last, epoch) : nil
+        } catch {
+            note("the copy cannot be restored: \(error.message)")
+            return nil
+        }
     }
 
     /// The disk of a member of another ensemble, whose history becomes known to the checker.
@@ -80,13 +121,13 @@ extension Simulator {
             return nil
         }
         let end = checker.ledger.adopt(other.checker.history.end, of: other.checker.ledger)
-        return (other.members[0].disk.image, end)
+        return (other.members[0].image, end)
     }
 
     /// One server has served, and now there are to be several.
     func beginGrown() {
         guard let (image, end) = diskOfAnother(voters: 1) else { return }
-        members[0].disk.becomes(image)
+        members[0].image = image
         checker.begins(with: end, at: 0)
     }
 
@@ -135,7 +176,12 @@ extension Simulator {
         }
         for index in others where leader != nil && members[index].server?.isAhead != true {
             let ledger = checker.ledger
-            if ledger.holds(checker.replicas[kept].log, checker.replicas[index].log) {
+            let lost =
+                members[index].server?.repair == nil
+                ? checker.replicas[index] : members[index].beforeDamage
+            if lost.restoredAt == checker.replicas[kept].restoredAt,
+                ledger.holds(checker.replicas[kept].log, lost.log)
+            {
                 fail(
                     .liveness,
                     "\(members[index].id) stays out, and \(members[kept].id) has all that it has")
@@ -174,9 +220,21 @@ extension Simulator {
         return nil
     }
 
+    /// Whether a damaged member waits for transactions that no voter has any more.
+    private func isBeyondRepair(_ index: Int) -> Bool {
+        let lost = members[index].beforeDamage
+        return members[index].server?.repair != nil
+            && !checker.voters.contains {
+                knobs.mayLead($0) && members[$0].server?.repair == nil
+                    && checker.replicas[$0].log != .start
+                    && checker.replicas[$0].restoredAt == lost.restoredAt
+                    && checker.ledger.holds(checker.replicas[$0].log, lost.known)
+            }
+    }
+
     private func areAtOne(_ one: Int, _ other: Int) -> Bool {
         guard let first = members[one].server, let second = members[other].server,
-            !first.isTorn, !second.isTorn
+            !first.isTorn, !second.isTorn, !isBeyondRepair(one), !isBeyondRepair(other)
         else { return false }
         return !first.strangers.contains(members[other].id)
             && !second.strangers.contains(members[one].id)

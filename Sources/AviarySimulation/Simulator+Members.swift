@@ -13,13 +13,14 @@ extension Simulator {
         if let until = member.pausedUntil { return schedule(.start(index), at: until) }
         member.life += 1
         // The power may fail again while it starts.
-        if now < faultsEnd, oneIn(10) { member.disk.operationsLeft = random.below(12) }
+        if now < faultsEnd, oneIn(10) { member.failPower(after: random.below(12)) }
         do throws(StorageError) {
             let server = try recovered(member)
-            member.disk.operationsLeft = nil
+            member.failPower(after: nil)
             member.server = server
             let durable = checker.zxid(checker.replicas[index].durable)
             note("\(member.id) starts with \(server.last), has to have \(durable)")
+            judgeDamage(of: server)
             checker.recovered(server.last, committed: server.past?.committed ?? .zero, by: index)
             step(server) { core, now, effects in core.step(.started, at: now, into: &effects) }
         } catch {
@@ -28,7 +29,7 @@ extension Simulator {
                 return
             }
             note("\(member.id) loses power while it starts")
-            member.disk.crash()
+            member.losePower()
             schedule(.start(index), in: upTo(knobs.tick))
         }
     }
@@ -39,29 +40,30 @@ extension Simulator {
     /// As `DataDirectory` does it.
     private func recovered(_ member: SimulatedMember) throws(StorageError) -> LiveServer {
         var files = SimulatedFiles(disk: member.disk)
-        var logFiles = SimulatedFiles(disk: member.disk)
+        var logFiles = SimulatedFiles(disk: member.logDisk)
         var settings = Recovery.Settings(hashSeed: random.next())
         settings.historyLimit = knobs.historyLimit
         settings.keepsOrphans = true
-        var recovery = Recovery(settings)
-        member.disk.ignoresSyncs = sabotage == .countsUnsynced
-        defer { member.disk.ignoresSyncs = false }
-        let tree = try recovery.recover(snapshots: &files, logs: &logFiles)
-        member.disk.ignoresSyncs = false
+        var start = MemberRecovery(settings, hasPeers: !isAlone)
+        start.checksLineage = sabotage != .ignoresGaps && sabotage != .ignoresLostTails
+        member.logDisk.ignoresSyncs = sabotage == .countsUnsynced
+        defer { member.logDisk.ignoresSyncs = false }
+        let tree = try start.recover(snapshots: &files, logs: &logFiles)
+        member.logDisk.ignoresSyncs = false
         let last = tree.lastProcessedZxid
-        let epochs = try EpochFiles.load(last: last, in: files)
-        try EpochFiles.save(accepted: epochs.accepted, current: epochs.current, in: &files)
-        let past = try LineageFile.load(last: last, in: files)
+        let (recovery, epochs, past) = (start.recovery, start.epochs, start.past)
         var store = SnapshotStore(files: files, logFiles: logFiles)
         if recovery.isNew || sabotage == .keepsSnapshots { try store.write(tree.snapshot) }
         let log = TransactionLog(
-            files: SimulatedFiles(disk: member.disk), preallocateBytes: knobs.preallocateBytes,
+            files: SimulatedFiles(disk: member.logDisk), preallocateBytes: knobs.preallocateBytes,
             sizeLimitBytes: knobs.logSizeLimitBytes, lastZxid: last)
         var recovered = QuorumPeer.Recovered(lastZxid: last)
         recovered.acceptedEpoch = epochs.accepted
         recovered.currentEpoch = epochs.current
         recovered.floor = recovery.floor
-        recovered.past = past
+        recovered.past = past.map(mistaken(own:))
+        if start.hasDigestMismatch, sabotage != .ignoresGaps { recovered.condition = .suspect }
+        if let repair = start.repair { recovered.condition = .damaged(known: repair.known) }
         recovered.mayHaveLostData =
             last <= .zero && epochs.current == 0 && sabotage != .createsTreesAtOnce
         recovered.history = recovery.history.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
@@ -72,6 +74,7 @@ extension Simulator {
         }
         quorum.epochByClock = Zxid.epochByClock(
             atMilliseconds: member.now(at: now).wallMilliseconds)
+        quorum.disabled = sabotage?.safeguards ?? []
         quorum.markSeed = marks.next()
         let core = ServerCore(
             settings: member.settings, tree: tree, authentication: Authentication(digest: nil),
@@ -79,6 +82,7 @@ extension Simulator {
             randomSeed: random.next(), at: member.now(at: now))
         let server = LiveServer(member, core: core, log: log, store: store)
         server.past = past
+        server.repair = start.repair
         return server
     }
 
@@ -100,7 +104,7 @@ extension Simulator {
     }
 
     private func writeSome(_ server: LiveServer) {
-        members[server.member].disk.operationsLeft = random.below(14)
+        members[server.member].failPower(after: random.below(14))
         if oneIn(3) { writeNextSnapshot(server) }
         writeOrders(server, limit: 8)
     }
@@ -110,15 +114,16 @@ extension Simulator {
         guard let server = member.server else { return }
         note("\(member.id) crashes as \(server.core.role)")
         statistics[.crashes] += 1
+        availability.changedAt = now
         member.server = nil
         member.pausedUntil = nil
         let backlog = member.backlog
         member.backlog = []
         if losesPower {
-            member.disk.crash()
+            member.losePower()
         } else {
             statistics[.processesKilled] += 1
-            member.disk.losesProcess()
+            for disk in member.disks { disk.losesProcess() }
         }
         checker.crashed(index)
         dropLinks(of: server)
@@ -228,10 +233,10 @@ extension Simulator {
     /// A server that was held up hears its clients before it takes them for dead. As `Host` does it.
     func timerFired(_ server: LiveServer) {
         guard server.timerAt <= now else { return }
-        let isLate = now - server.timerDue > knobs.tick / 4 && !server.hasWaited
+        let isLate = now - server.timerDue > min(knobs.tick / 4, 500_000) && !server.hasWaited
         server.hasWaited = isLate
         if isLate {
-            server.timerAt = now + knobs.tick / 10
+            server.timerAt = now + min(knobs.tick / 10, 200_000)
             server.timerDue = server.timerAt
             return schedule(.timer(server.member, life: server.life), at: server.timerAt)
         }

@@ -7,6 +7,15 @@ extension Simulator {
         sabotage == .followsTheForgetful || sabotage == .yieldsToStrangers
     }
 
+    /// Without its mark, a restored history looks like one that has nothing to lose.
+    func mistaken(own past: Past) -> Past {
+        guard sabotage == .backsAnyCandidate, past.last.counter == 0, past.lineage.epochs.count == 1
+        else { return past }
+        var lineage = Lineage()
+        lineage.append(Lineage.Epoch(number: past.lineage.epochs[0].number, mark: 0, base: .zero))
+        return Past(lineage: lineage, last: past.last, committed: past.committed)
+    }
+
     func mistaken(_ vote: Notification, heardBy server: LiveServer) -> Notification {
         guard hidesPasts, let past = vote.past else { return vote }
         var vote = vote

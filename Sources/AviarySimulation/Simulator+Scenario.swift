@@ -24,6 +24,11 @@ extension Simulator {
             guard let index = find(target) else { return }
             statistics[.diskStalls] += 1
             members[index].diskStalledUntil = now + length
+        case .depose(let target, let length):
+            if let index = find(target) { depose(index, until: now + length) }
+        case .throttle(let target, let length):
+            if let index = find(target) { members[index].linkSlowUntil = now + length }
+        case .damage(let target): if let index = find(target) { damageFiles(of: index) }
         case .failPower: failPower()
         }
     }
@@ -60,7 +65,9 @@ extension Knobs {
             "localSessionsUpgrading": \.localSessionsUpgrading, "readOnlyMode": \.readOnlyMode,
             "hasForeignRequests": \.hasForeignRequests, "killsProcesses": \.killsProcesses,
             "losesDisks": \.losesDisks, "grows": \.grows, "reconfigures": \.reconfigures,
-            "observerMasters": \.observerMasters,
+            "observerMasters": \.observerMasters, "realTimeouts": \.realTimeouts,
+            "separateLogDisk": \.separateLogDisk, "damagesFiles": \.damagesFiles,
+            "syncsOften": \.syncsOften,
         ]
     }
 
@@ -80,6 +87,7 @@ extension Knobs {
         if let habit = ApacheHabit(rawValue: name) {
             if value == 1 { habits.insert(habit) } else { habits.remove(habit) }
         }
+        if name == "realTimeouts", value == 1 { useRealTimeouts(tick: 2_000_000) }
         if name == "tickMilliseconds" { tick = Int64(value) * 1000 }
         if name == "endOfEpoch" { endOfEpoch = UInt32(value) }
     }

@@ -21,8 +21,11 @@ extension Simulator {
     func open(_ wire: Wire) {
         guard wire.state == .opening, !wire[.initiator].isGone else { return }
         let (from, to) = (wire[.initiator].node, wire[.acceptor].node)
-        let cutEnd = max(network.cutEnd(from: from, to: to), network.cutEnd(from: to, to: from))
+        let cutEnd = max(
+            network.cutEnd(from: from, to: to), network.cutEnd(from: to, to: from),
+            portBlockEnd(wire))
         if cutEnd > now {
+            if knobs.realTimeouts { return schedule(.opened(wire), in: 1_000_000) }
             let timeout = wire.openedAt + 4 * knobs.tick
             if cutEnd < timeout { return schedule(.opened(wire), at: cutEnd + upTo(knobs.tick)) }
             return refuse(wire, in: timeout - now)
@@ -72,7 +75,17 @@ extension Simulator {
     }
 
     private func put(_ segment: Wire.Segment, from side: Wire.Side, _ wire: Wire) {
-        put(segment, toward: side.other, of: wire, at: now + upTo(Int64(knobs.linkDelay)))
+        var arrival = now + upTo(Int64(knobs.linkDelay))
+        if side == .acceptor, case .quorum = wire.purpose {
+            let slowUntil = members[wire[.initiator].node].linkSlowUntil
+            let previous = wire.pipes[Wire.Side.initiator.rawValue].lastArrival
+            arrival = max(arrival, min(slowUntil, max(now, previous) + 400_000))
+        }
+        put(segment, toward: side.other, of: wire, at: arrival)
+    }
+
+    private func portBlockEnd(_ wire: Wire) -> Int64 {
+        if case .quorum = wire.purpose { members[wire[.acceptor].node].portBlockedUntil } else { 0 }
     }
 
     private func put(
@@ -104,7 +117,11 @@ extension Simulator {
             return
         }
         let (from, to) = (wire[side.other].node, wire[side].node)
-        let due = max(first.at, network.cutEnd(from: from, to: to))
+        let cutEnd = max(network.cutEnd(from: from, to: to), portBlockEnd(wire))
+        let due =
+            knobs.realTimeouts
+            ? Network.retransmission(ofSegmentSentAt: first.at, after: cutEnd)
+            : max(first.at, cutEnd)
         if due > now { return scheduleArrival(wire, side, at: due) }
         let isBusy = !wire.pipes[side.rawValue].isReaderBusy && oneIn(knobs.busyReaders)
         wire.pipes[side.rawValue].isReaderBusy = isBusy
@@ -152,7 +169,7 @@ extension Simulator {
         }
     }
 
-    private func hear(theEndOf wire: Wire, _ side: Wire.Side) {
+    func hear(theEndOf wire: Wire, _ side: Wire.Side) {
         wire[side].isGone = true
         switch wire.purpose {
         case .client:
@@ -178,7 +195,18 @@ extension Simulator {
     func close(_ wire: Wire, by side: Wire.Side) {
         if wire[side].isGone { return }
         wire[side].isGone = true
-        if wire.state == .open { put(.end, from: side, wire) }
+        guard wire.state == .open else { return }
+        dropBacklog(of: wire, from: side)
+        put(.end, from: side, wire)
+    }
+
+    /// The backlog of a slow link is in the sender's socket, and a reset or a crash discards it.
+    private func dropBacklog(of wire: Wire, from side: Wire.Side) {
+        guard side == .acceptor, case .quorum = wire.purpose,
+            members[wire[.initiator].node].linkSlowUntil > now
+        else { return }
+        wire.pipes[Wire.Side.initiator.rawValue].segments.removeAll()
+        wire.pipes[Wire.Side.initiator.rawValue].lastArrival = now
     }
 
     /// The connection breaks: what is on its way may be cut short, even in a message, and each side
@@ -199,6 +227,7 @@ extension Simulator {
     }
 
     private func cutShort(_ wire: Wire, toward side: Wire.Side, within limit: Int64) {
+        dropBacklog(of: wire, from: side.other)
         var segments = wire.pipes[side.rawValue].segments
         segments.removeLast(segments.count - random.below(segments.count + 1))
         if case .bytes(var bytes)? = segments.last?.segment, oneIn(2) {

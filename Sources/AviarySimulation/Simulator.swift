@@ -22,6 +22,7 @@ package final class Simulator {
     var wireCount = 0
     var checker: ProtocolChecker
     var contract = ClientChecker()
+    var availability = AvailabilityChecker()
     /// When faults end, and no more begin.
     let faultsEnd: Int64
     var ending = Ending.faults
@@ -61,6 +62,7 @@ package final class Simulator {
         var knobs = Knobs(&random)
         var rare = SeededRandom(seed: ~seed)
         knobs.drawRare(&rare)
+        if scenario == nil { knobs.drawDeployment(&rare) }
         for setting in scenario?.settings ?? [] { knobs.set(setting.name, to: setting.value) }
         script = scenario?.faults ?? []
         self.knobs = knobs
@@ -73,7 +75,7 @@ package final class Simulator {
             let drift = knobs.clockDrift
             let clock = SimulatedClock(
                 offset: uptime + Int64(random.below(1_000_000_000)),
-                wallOffset: 1_700_000_000_000_000 + Int64(random.below(10_000_000)),
+                wallOffset: 1_800_000_000_000_000 + Int64(random.below(10_000_000)),
                 drift: Int64(random.below(2 * drift + 1) - drift))
             return SimulatedMember(index, told, clock: clock, diskSeed: random.next())
         }
@@ -95,6 +97,7 @@ package final class Simulator {
         for (index, fault) in script.enumerated() { schedule(.scripted(index), at: fault.at) }
         schedule(.mischief, at: script.isEmpty ? 5 * knobs.tick : faultsEnd)
         schedule(.inspect, in: knobs.tick)
+        if knobs.realTimeouts { schedule(.probe, in: 0) }
         while violation == nil, ending != .done, let (time, next) = agenda.next() {
             now = max(now, time)
             checker.now = now
@@ -185,6 +188,7 @@ package final class Simulator {
         case .mischief: makeMischief()
         case .scripted(let number): carryOut(script[number].fault)
         case .inspect: inspect()
+        case .probe: probeAvailability()
         }
     }
 

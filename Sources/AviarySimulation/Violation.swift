@@ -52,6 +52,11 @@ package struct Violation: Hashable, Sendable {
         case readOnlyChangesNothing = "ReadOnlyChangesNothing"
         case refusedOnlyIfEnded = "RefusedOnlyIfEnded"
 
+        // During faults.
+        case minorityStopsServing = "MinorityStopsServing"
+        case majorityMakesProgress = "MajorityMakesProgress"
+        case lagIsBounded = "LagIsBounded"
+
         case liveness = "Liveness"
     }
 

@@ -30,7 +30,7 @@ package enum EpochFiles {
     /// The epoch of the log, where that is later than the current one.
     private static let announced = "currentEpoch.tmp"
     /// Tells a member's directory, whose epochs must not be missing, from a standalone server's.
-    private static let member = "member"
+    static let member = "member"
     /// The current epoch, which is raised after the accepted one, first.
     package static let names = [current, accepted]
 
@@ -145,8 +145,7 @@ package enum EpochFiles {
     ) throws(StorageError) {
         precondition(current >= 0, "an epoch is not negative")
         precondition(current <= accepted, "an epoch is accepted before it is entered")
-        try raise(Self.accepted, to: accepted, in: &files)
-        try raise(Self.current, to: current, in: &files)
+        try raise([Self.accepted: accepted, Self.current: current], in: &files)
         try removeLeftovers(enteredEpoch: current, &files)
         if try !files.list().contains(where: { $0.name == member }) {
             let text =
@@ -162,19 +161,29 @@ package enum EpochFiles {
     ) throws(StorageError) {
         guard let current = try Self.epoch(current, in: files), current < epoch else { return }
         // If the log is ahead already, it must not be taken for one that has the history of this epoch.
-        try raise(Self.current, to: Int64(last.epoch), in: &files)
+        try raise([Self.current: Int64(last.epoch)], in: &files)
         try files.replace(announced, with: "\(epoch)")
     }
 
     private static func raise<Files: FileSystem & ~Copyable>(
-        _ name: String, to epoch: Int64, in files: inout Files
+        _ epochs: KeyValuePairs<String, Int64>, in files: inout Files
     ) throws(StorageError) {
-        if let saved = try Self.epoch(name, in: files), saved >= epoch {
-            // An earlier attempt may have come so far and no further.
-            try files.syncDirectory()
-        } else {
+        var isSynced = false
+        for (name, epoch) in epochs where try Self.epoch(name, in: files) ?? -1 < epoch {
             try files.replace(name, with: "\(epoch)")
+            isSynced = true
         }
+        // An earlier attempt may have come so far and no further.
+        if !isSynced { try files.syncDirectory() }
+    }
+
+    /// Overwrites both files, whatever they hold, for a member that begins again without data.
+    static func reset<Files: FileSystem & ~Copyable>(
+        accepted: Int64, in files: inout Files
+    ) throws(StorageError) {
+        try files.replace(Self.accepted, with: "\(accepted)")
+        try files.replace(current, with: "0")
+        try removeLeftovers(enteredEpoch: .max, &files)
     }
 
     private static func removeLeftovers<Files: FileSystem & ~Copyable>(

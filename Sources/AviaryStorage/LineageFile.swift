@@ -5,13 +5,14 @@ package import AviaryWire
 ///
 /// ```
 /// committed 0x0000000300000012 0x0000000300000012
+/// checksum 0x6d2f1379
 /// epoch 1 0x5cf81a27b3c9e04d 0x0
 /// epoch 3 0x91d2b60c3fe5a871 0x100000207
 /// ```
 ///
 /// An epoch's line has its number, its mark, and the last transaction before it. The first line is
 /// written over in place now and then, and not synced: it is there twice, and the lesser number holds
-/// wherever such a write may have stopped.
+/// wherever such a write may have stopped. The checksum covers the epochs; earlier releases wrote none.
 package enum LineageFile {
     package static let name = "lineage"
     /// Far more than `Lineage.maximumCount` lines need.
@@ -20,7 +21,7 @@ package enum LineageFile {
     /// Nil if there is none, or it is not understood: then nothing is known, as of a directory of
     /// Apache's.
     package static func load<Files: FileSystem & ~Copyable>(
-        last: Zxid, in files: borrowing Files
+        last: Zxid, named name: String = name, in files: borrowing Files
     ) throws(StorageError) -> Past? {
         guard let entry = try files.list().first(where: { $0.name == name }),
             entry.size <= maximumByteCount
@@ -32,7 +33,8 @@ package enum LineageFile {
             let one = number(first[1]), let other = number(first[2])
         else { return nil }
         var past = Past(last: last, committed: Zxid(Int64(bitPattern: min(one, other))))
-        for line in lines.dropFirst() {
+        let stored = lines.dropFirst().first.flatMap { $0.first == "checksum" ? $0.last : nil }
+        for line in lines.dropFirst(stored == nil ? 1 : 2) {
             guard line.count == 4, line[0] == "epoch", let epoch = Int64(line[1]),
                 epoch > past.lineage.epochs.last?.number ?? -1, let mark = number(line[2]),
                 let base = number(line[3])
@@ -40,7 +42,18 @@ package enum LineageFile {
             past.lineage.append(
                 Lineage.Epoch(number: epoch, mark: mark, base: Zxid(Int64(bitPattern: base))))
         }
-        return past
+        guard let stored else { return past }
+        return stored == checksum(of: text(of: past.lineage)) ? past : nil
+    }
+
+    private static func text(of lineage: Lineage) -> String {
+        lineage.epochs.map { "epoch \($0.number) 0x\(String($0.mark, radix: 16)) \($0.base)\n" }
+            .joined()
+    }
+
+    package static func checksum(of text: String) -> String {
+        let bytes = Array(text.utf8)
+        return "0x" + String(Adler32.checksum(bytes.raw), radix: 16)
     }
 
     private static func number(_ text: Substring) -> UInt64? {
@@ -49,14 +62,13 @@ package enum LineageFile {
 
     /// Returns when it would outlive a crash.
     package static func save<Files: FileSystem & ~Copyable>(
-        _ past: Past, in files: inout Files
+        _ past: Past, named name: String = name, in files: inout Files
     ) throws(StorageError) {
-        let epochs = past.lineage.epochs.map { epoch in
-            "epoch \(epoch.number) 0x\(String(epoch.mark, radix: 16)) \(epoch.base)\n"
-        }
+        let epochs = text(of: past.lineage)
         // `note` holds the old one open.
         try files.close(name)
-        try files.replace(name, with: line(past.committed) + epochs.joined())
+        try files.replace(
+            name, with: line(past.committed) + "checksum \(checksum(of: epochs))\n" + epochs)
     }
 
     /// Notes what is committed, in the file that is there. Only a crash of the machine may lose it.

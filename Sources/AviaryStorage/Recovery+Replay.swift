@@ -122,7 +122,8 @@ extension Recovery {
         let zxid = entry.header.zxid
         let last = tree.lastProcessedZxid
         if zxid <= last { return }
-        let expected = zxid.successor(of: last)
+        let hasGap = zxid.epoch != last.epoch && last < recordedEnd(before: zxid.epoch)
+        let expected = hasGap ? last.next : zxid.successor(of: last)
         guard zxid == expected else {
             let snapshot = missed.map { " (\($0.reason.message))" } ?? ""
             throw StorageError(
@@ -136,6 +137,27 @@ extension Recovery {
         replayed += 1
         logs[logs.count - 1].count += 1
         digests.replayed(entry, tree.digest)
+    }
+
+    /// The last transaction before an epoch, as far as Aviary's leaders have recorded it. The logs alone do not
+    /// show whether the end of an epoch is missing.
+    private func recordedEnd(before epoch: UInt32) -> Zxid {
+        let epochs = (settings.past?.lineage.epochs ?? []).filter { $0.number <= Int64(epoch) }
+        guard epochs.last?.number == Int64(epoch) else { return .zero }
+        return epochs.last { $0.mark != 0 && $0.base.counter > 0 }?.base ?? .zero
+    }
+
+    /// A lost tail looks like a write that was never acknowledged, unless the member knows better.
+    func checkCommitted<Files: FileSystem & ~Copyable>(
+        _ last: Zxid, _ files: borrowing Files
+    ) throws(StorageError) {
+        guard let noted = settings.past?.committed else { return }
+        let committed = noted.counter > 0 ? noted : recordedEnd(before: noted.epoch)
+        guard last < committed else { return }
+        throw StorageError(
+            .missing,
+            "the logs in \(files.directory) end at \(last), but \(committed) was committed; check that "
+                + "dataLogDir is right and its disk mounted")
     }
 
     // MARK: Putting the last log right

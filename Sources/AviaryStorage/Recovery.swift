@@ -22,6 +22,8 @@ package struct Recovery: Sendable {
         /// A database without snapshots and logs is what it should be: `db.autocreate` is true, or
         /// there is the file `Recovery.initializeFile`. If not, the data may have been lost.
         package var trustsEmptyDatabase = true
+        /// What a member has recorded of its history. The logs must have all of it that was committed.
+        package var past: Past?
         /// Milliseconds of any clock, to see what takes how long.
         package var clock: @Sendable () -> Int64 = { 0 }
 
@@ -137,6 +139,7 @@ package struct Recovery: Sendable {
         snapshotTime = loaded - began
         logTime = settings.clock() - loaded
         try checkThatNothingIsMissed(tree.lastProcessedZxid, files)
+        try checkCommitted(tree.lastProcessedZxid, logFiles)
         let isNothing = candidates.isEmpty && tree.lastProcessedZxid == .zero
         isUninitialized = isNothing && !settings.trustsEmptyDatabase
         isNew = candidates.isEmpty && !isUninitialized

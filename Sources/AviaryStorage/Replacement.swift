@@ -15,7 +15,7 @@ struct Replacement {
     /// For Apache it is the last log, and a damaged one (FileTxnLog.FileTxnIterator, ZooKeeper 3.9.5), or
     /// a log in the wrong directory. It is no log here, as more than a zxid follows the prefix.
     private static let barrier = "log.7fffffffffffffff.replacement"
-    private static let markers = [marker, barrier]
+    static let markers = [marker, barrier]
     static let unfinishedName = FileNames.unfinished(marker)
 
     /// The marker's name.

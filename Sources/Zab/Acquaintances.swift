@@ -12,9 +12,11 @@ struct Acquaintances: Hashable, Sendable {
     private var pasts: [ServerID: Past] = [:]
     /// Voters of whom something was heard in this election.
     private(set) var heard: [ServerID] = []
+    /// Voters that announce no `leaderTimeout`: Apache's, and those of earlier releases.
+    private(set) var legacy: Set<ServerID> = []
     private var reported: [ServerID] = []
     /// Whether this server's staying out is reported.
-    private var isOut = false
+    private(set) var isOut = false
     /// Voters whose history this server, being without any, does not help to prevail.
     private var outsiders: [ServerID] = []
     private var isTorn = false
@@ -43,6 +45,7 @@ struct Acquaintances: Hashable, Sendable {
         into effects: inout [FastLeaderElection.Effect]
     ) {
         if !heard.contains(sender) { heard.append(sender) }
+        if vote.past?.leaderTimeout == nil { legacy.insert(sender) } else { legacy.remove(sender) }
         if let past = Past(of: sender, in: vote) {
             pasts[sender] = past
             if outsiders.contains(sender), goesWithInsiders(past) {
@@ -69,6 +72,11 @@ struct Acquaintances: Hashable, Sendable {
     mutating func note(_ past: Past, of server: ServerID) { pasts[server] = past }
 
     func past(of server: ServerID) -> Past? { pasts[server] }
+
+    /// Whether a candidate is known to lack what this server knows to be committed.
+    func lacksCommitted(_ vote: Vote) -> Bool {
+        pasts[vote.leader].map { $0.last == vote.zxid && !$0.covers(own) } ?? false
+    }
 
     /// Whether one of these is known to have another history than this server.
     func areStrangers(_ servers: ServerID...) -> Bool {

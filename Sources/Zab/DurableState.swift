@@ -26,6 +26,10 @@ struct DurableState: Sendable {
     private var notedCommitted: Zxid
     /// Who the members are. What an election and a tally go by is read here.
     private(set) var membership: Membership
+    var condition: DataCondition
+    /// The disk is more than a heartbeat behind, so commits do not wait for it.
+    private var isDiskLagging = false
+    private let leaderTimeout: Int64
     private var saving: Epochs?
     /// The log is being cut, or replaced by a snapshot.
     private var isReplacing = false
@@ -37,6 +41,8 @@ struct DurableState: Sendable {
 
     init(_ recovered: QuorumPeer.Recovered, _ settings: QuorumSettings) {
         membership = settings.membership
+        condition = recovered.condition
+        leaderTimeout = settings.silenceLimit
         appended = recovered.lastZxid
         persisted = recovered.lastZxid
         applied = recovered.lastZxid
@@ -48,7 +54,9 @@ struct DurableState: Sendable {
         let least = Past(logEndingWith: recovered.lastZxid, in: currentEpoch)
         if let past = recovered.past, past.isOf(recovered, in: currentEpoch) {
             lineage = past.lineage
-            committed = max(least.committed, past.committed)
+            // The note is not synced and has no checksum.
+            let isPlausible = past.committed.beginsEpoch || past.holds(past.committed, mark: 0)
+            committed = max(least.committed, isPlausible ? past.committed : .zero)
         } else {
             lineage = least.lineage
             committed = least.committed
@@ -69,7 +77,26 @@ struct DurableState: Sendable {
         var known = lineage
         // The log can have a part of an epoch whose leader was lost before this member had entered it.
         known.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
-        return Past(lineage: known, last: appended, committed: committed)
+        var past = Past(lineage: known, last: appended, committed: committed)
+        past.leaderTimeout = leaderTimeout
+        return past
+    }
+
+    /// How far committed transactions may be applied. Normally a member's own log has whatever its clients
+    /// see; with a lagging disk, the logs of a quorum are enough.
+    var applicable: Zxid { isDiskLagging ? appended : persisted }
+
+    /// To be called at each heartbeat of a serving member.
+    ///
+    /// - Returns: false if the disk is more than `syncLimit` behind.
+    mutating func checkDisk(
+        against timeline: ZxidTimeline, _ settings: QuorumSettings, at now: Instant
+    ) -> Bool {
+        isDiskLagging =
+            persisted < timeline.position(settings.pingInterval / 2, before: now)
+            && !settings.disabled.contains(.diskBypass)
+        return persisted >= timeline.position(settings.syncTime, before: now)
+            || settings.disabled.contains(.lagLimit)
     }
 
     private static func epoch(of zxid: Zxid) -> Int64 { zxid == .none ? 0 : Int64(zxid.epoch) }
@@ -135,9 +162,11 @@ struct DurableState: Sendable {
 
     /// Has the disk note, now and then, what is committed. It need not outlive a crash of the machine.
     mutating func noteCommitted(into effects: inout [QuorumPeer.Effect]) {
-        if committed <= notedCommitted { return }
-        notedCommitted = committed
-        effects.append(.noteCommitted(committed))
+        // A note beyond the end of the log would look like a lost tail.
+        let logged = committed.beginsEpoch ? committed : min(committed, persisted)
+        if logged <= notedCommitted { return }
+        notedCommitted = logged
+        effects.append(.noteCommitted(logged))
     }
 
     private mutating func save(_ epochs: Epochs, into effects: inout [QuorumPeer.Effect]) {
@@ -160,7 +189,7 @@ struct DurableState: Sendable {
     }
 
     mutating func commit(upTo zxid: Zxid, into effects: inout [QuorumPeer.Effect]) {
-        precondition(zxid <= persisted || zxid.beginsEpoch, "only what is safe is applied")
+        precondition(zxid <= applicable || zxid.beginsEpoch, "only what is safe is applied")
         applied = max(applied, zxid)
         committed = max(committed, zxid)
         history.trim(committed: zxid)
@@ -185,6 +214,7 @@ struct DurableState: Sendable {
         guard let saving else { preconditionFailure("no epochs are being saved") }
         acceptedEpoch = saving.accepted
         currentEpoch = saving.current
+        if currentEpoch > 0, condition != .suspect { condition = .sound }
         self.saving = nil
     }
 
@@ -205,6 +235,7 @@ struct DurableState: Sendable {
         persisted = snapshot
         applied = snapshot
         floor = snapshot
+        if condition == .suspect { condition = .sound }
         history.reset(to: snapshot)
     }
 }

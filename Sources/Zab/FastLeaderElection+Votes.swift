@@ -38,6 +38,7 @@ extension FastLeaderElection {
         guard membership.verifier.isQuorum(agreeing) else { return }
         let isUnanimous = membership.verifier.voters.allSatisfy {
             agreeing.contains($0) || unreachable.contains($0) || acquaintances.areStrangers($0)
+                || passesOver($0, at: now)
         }
         if isUnanimous {
             decide(vote, into: &effects)

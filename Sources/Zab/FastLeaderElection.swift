@@ -47,6 +47,8 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// Why this server holds its vote back, if it does.
     private(set) var patience: Patience?
     private let mayHaveLostData: Bool
+    private(set) var candidacy = Candidacy()
+    var failed = FailedLeaders()
     /// Whether a reconfiguration has named the leader.
     private(set) var isAppointment = false
     /// Servers without a vote that were answered while looking, and when.
@@ -77,7 +79,8 @@ package struct FastLeaderElection: Hashable, Sendable {
     ///   - lastZxid: the end of the log, as far as it would outlive a crash.
     ///   - past: what there is; nil if only the log's end is known.
     package mutating func start(
-        lastZxid: Zxid, currentEpoch: Int64, past: Past? = nil, at now: Instant,
+        lastZxid: Zxid, currentEpoch: Int64, past: Past? = nil, condition: DataCondition = .sound,
+        at now: Instant,
         into effects: inout [Effect]
     ) {
         round += 1
@@ -88,11 +91,16 @@ package struct FastLeaderElection: Hashable, Sendable {
         let hasNothing = mayHaveLostData && lastZxid == .zero && currentEpoch == 0
         patience = hasNothing && membership.isVoter ? Patience(settings, membership) : nil
         patience?.begin(at: now, into: &effects)
-        initialVote =
-            membership.isVoter && membership.mayLead(settings.server)
-            ? Vote(
-                leader: settings.server, zxid: patience == nil ? lastZxid : .none,
-                peerEpoch: currentEpoch) : .nobody
+        candidacy = Candidacy(
+            own: Vote(leader: settings.server, zxid: lastZxid, peerEpoch: currentEpoch),
+            required: condition.lostHistory)
+        if settings.joinsOnly, candidacy.stands, lastZxid <= .zero, currentEpoch == 0 {
+            candidacy.required = Past(last: .zero, committed: .zero)
+        }
+        if condition == .suspect {
+            candidacy.yieldsUntil = now.adding(milliseconds: settings.silenceLimit)
+        }
+        initialVote = ownVote
         tally.clear()
         established.clear()
         answered.removeAll()
@@ -101,6 +109,12 @@ package struct FastLeaderElection: Hashable, Sendable {
         resendAt = now.adding(milliseconds: interval)
         propose(initialVote, into: &effects)
         judge(at: now, into: &effects)
+    }
+
+    private var ownVote: Vote {
+        guard membership.isVoter, membership.mayLead(settings.server) else { return .nobody }
+        if patience != nil { return Vote(leader: settings.server, zxid: .none, peerEpoch: 0) }
+        return candidacy.stands ? candidacy.own : .nobody
     }
 
     /// What this server has may have grown since the election.
@@ -134,6 +148,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// Source: QuorumPeer.updateElectionVote, ZooKeeper 3.9.5.
     package mutating func confirm(epoch: Int64) {
         vote.peerEpoch = epoch
+        failed = FailedLeaders()
     }
 
     package mutating func step(
@@ -143,7 +158,10 @@ package struct FastLeaderElection: Hashable, Sendable {
         case .received(let notification, let sender):
             unreachable.removeAll { $0 == sender }
             receive(notification, from: sender, at: now, into: &effects)
-        case .found(let server): unreachable.removeAll { $0 == server }
+        case .found(let server):
+            unreachable.removeAll { $0 == server }
+            // It has restarted, or the network is back.
+            failed.servers.removeAll { $0 == server }
         case .lost(let server):
             if !unreachable.contains(server) { unreachable.append(server) }
             if finalizeAt != nil { judge(at: now, into: &effects) }
@@ -152,9 +170,14 @@ package struct FastLeaderElection: Hashable, Sendable {
             if let patience, patience.isOver(at: now) { endPatience(at: now, into: &effects) }
             if let finalizeAt {
                 if finalizeAt <= now { decide(vote, into: &effects) }
+            } else if let end = candidacy.yieldsUntil, end <= now, vote == .nobody {
+                candidacy.yieldsUntil = nil
+                initialVote = ownVote
+                giveUpVote(into: &effects)
+                judge(at: now, into: &effects)
             } else if let resendAt, resendAt <= now {
                 broadcast(into: &effects)
-                interval = min(interval * 2, settings.maximumNotificationInterval)
+                interval = min(interval * 2, settings.voteInterval)
                 self.resendAt = now.adding(milliseconds: interval)
             }
         }
@@ -195,6 +218,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         let cast = CastVote(
             vote: Vote(leader: heard.leader, zxid: heard.zxid, peerEpoch: heard.peerEpoch),
             electionEpoch: heard.electionEpoch, state: heard.state, version: heard.version)
+        if heard.state == .looking, ignores(cast.vote, at: now) { return }
         if membership.isVoter, heard.state == .looking, heard.electionEpoch == round,
             vote.isBetter(than: cast.vote, in: membership.verifier)
         {
@@ -243,7 +267,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         if !patience.awaited.isEmpty {
             effects.append(.report(.awaitedInVain(patience.awaited)))
         }
-        initialVote.zxid = .zero
+        initialVote = ownVote
         propose(initialVote, into: &effects)
         judge(at: now, into: &effects)
         for held in patience.votes where state == .looking {

@@ -61,16 +61,25 @@ extension Leader {
             }
             // The second half of the voters acknowledges what is committed.
             if zxid > lastCommitted { commit(&durable, into: &effects) }
-        case .request, .revalidate, .ping:
+        case .echo(let time): send(.echo(time), to: index, into: &effects)
+        case .digestMismatch: handlers[index].mismatchSince = now
+        case .ping(let zxid, _):
+            if let round = zxid.round {
+                handlers[index].confirmedRound = round
+                countConfirmations(durable, into: &effects)
+            } else {
+                handlers[index].received = zxid
+            }
+            fallthrough
+        case .request, .revalidate:
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         case .followerInfo, .observerInfo, .ackEpoch: refuse(message, from: index, into: &effects)
-        case .unknown: break
+        case .catchingUp, .unknown: break
         }
     }
 
-    /// Commits what a quorum has in its logs, this server always included: it applies nothing that
-    /// its own log could lose (ZOOKEEPER-4882). ZooKeeper does not wait for the leader's log.
+    /// Commits what a quorum has in its logs. That includes this server, unless its disk lags.
     ///
     /// An acknowledgement counts as long as the connection it came on: a learner that has come
     /// anew may have been told to truncate what it had acknowledged.
@@ -85,6 +94,7 @@ extension Leader {
             }
             // Whoever comes after it may be decided by others.
             commit(upTo: Zxid(next.version.rawValue - 1), &durable, into: &effects)
+            answerSyncs(upTo: lastCommitted, isConfirmed: true, into: &effects)
             commit(next, &durable, into: &effects)
         }
     }
@@ -97,7 +107,7 @@ extension Leader {
             progress.append(
                 LearnerProgress(server: handler.server, acknowledged: handler.acknowledged))
         }
-        return min(durable.persisted, durable.membership.verifier.reached(by: progress))
+        return min(durable.applicable, durable.membership.verifier.reached(by: progress))
     }
 
     private mutating func commit(
@@ -105,18 +115,18 @@ extension Leader {
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard reached > lastCommitted else { return }
+        // A sync is answered before what was proposed after it is committed: the client that asked for it
+        // is answered in the order of its requests.
+        while let sync = pendingSyncs.first, sync.zxid < reached {
+            tell(committed: sync.zxid, durable, into: &effects)
+            answerSyncs(upTo: sync.zxid, isConfirmed: true, into: &effects)
+        }
         if handlers.contains(where: \.isForwarded) {
-            // A sync is answered before what was proposed after it is committed: the client that
-            // asked for it is answered in the order of its requests.
-            while let sync = pendingSyncs.first, sync.zxid <= reached {
-                tell(committed: sync.zxid, durable, into: &effects)
-                answerSyncs(upTo: sync.zxid, into: &effects)
-            }
             tell(committed: reached, durable, into: &effects)
         }
         lastCommitted = reached
-        durable.commit(upTo: reached, into: &effects)
         answerSyncs(upTo: reached, into: &effects)
+        durable.commit(upTo: reached, into: &effects)
     }
 
     /// Tells every learner that serves, and every observer, what is committed since the last time.
@@ -137,24 +147,6 @@ extension Leader {
         durable.history.forEach(after: Zxid(first.rawValue - 1), upTo: end) { proposal in
             let message = LeaderMessage.inform(proposal.zxid, proposal.bytes)
             effects.append(.sendToLearners(message, observers.links))
-        }
-    }
-
-    mutating func answerSyncs(
-        upTo zxid: Zxid, into effects: inout [QuorumPeer.Effect]
-    ) {
-        while let sync = pendingSyncs.first, sync.zxid <= zxid {
-            pendingSyncs.removeFirst()
-            answer(.sync, to: sync.link, into: &effects)
-        }
-    }
-
-    /// Answers a learner's sync when everything proposed before it is committed.
-    mutating func sync(for link: LinkID, into effects: inout [QuorumPeer.Effect]) {
-        if lastProposed > lastCommitted {
-            pendingSyncs.append((lastProposed, link))
-        } else {
-            answer(.sync, to: link, into: &effects)
         }
     }
 }

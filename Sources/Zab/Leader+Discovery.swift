@@ -17,6 +17,7 @@ extension Leader {
                 "what is asked for comes after what is acknowledged")
             receive(messages[index], from: link, at: now, &durable, into: &effects)
         }
+        if let index = index(of: link) { noteAlive(index, at: now) }
     }
 
     private mutating func receive(
@@ -24,9 +25,16 @@ extension Leader {
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         guard let index = index(of: link) else { return }
+        if case .catchingUp(let progress) = message, handlers[index].hasHeartbeats {
+            if note(progress: progress, of: index, at: now, into: &effects), stage == .synchronizing
+            {
+                prolongSynchronization(at: now)
+            }
+            return
+        }
         noteHeard(index, at: now)
         switch handlers[index].phase {
-        case .connected: introduce(index, message, &durable, into: &effects)
+        case .connected: introduce(index, message, at: now, &durable, into: &effects)
         case .invited: accept(index, message, at: now, &durable, into: &effects)
         case .synchronizing, .synchronized:
             synchronized(index, message, at: now, &durable, into: &effects)
@@ -37,7 +45,7 @@ extension Leader {
     }
 
     private mutating func introduce(
-        _ index: Int, _ message: LearnerMessage, _ durable: inout DurableState,
+        _ index: Int, _ message: LearnerMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         let given: LearnerInfo?
@@ -56,6 +64,7 @@ extension Leader {
         guard let info = given else { return refuse(message, from: index, into: &effects) }
         handlers[index].server = info.server
         handlers[index].phase = .introduced
+        handlers[index].hasHeartbeats = info.past?.leaderTimeout != nil
         let acceptedEpoch = accepted.rawValue >> 32
         if acceptedEpoch == 0, !handlers[index].isObserver { hasForgetfulVoter = true }
         if let past = info.past { acquaintances.note(past, of: info.server) }
@@ -71,14 +80,14 @@ extension Leader {
             return resign(.voterAhead(info.server, epoch: acceptedEpoch))
         }
         dropOlderLink(than: index, into: &effects)
-        advance(&durable, at: nil, into: &effects)
+        advance(&durable, at: now, into: &effects)
     }
 
     /// Tells a learner which epoch it cannot follow in, so that it does not come again before the next.
     private mutating func turnAway(
         _ index: Int, _ reason: QuorumPeer.Dismissal, into effects: inout [QuorumPeer.Effect]
     ) {
-        if stage > .savingAccepted { send(invitation, to: index, into: &effects) }
+        if stage > .gathering { send(invitation, to: index, into: &effects) }
         disconnect(index, reason, into: &effects)
     }
 
@@ -114,47 +123,55 @@ extension Leader {
         handlers[index].hasAcceptedHere = hasAcceptedHere && lastZxid != .none
         handlers[index].phase = .accepted
         advance(&durable, at: now, into: &effects)
-        // It may have been dropped since.
-        if stage >= .synchronizing, let index = self.index(of: handlers[index].link) {
-            synchronize(index, at: now, durable, into: &effects)
-        }
     }
 
     /// Goes on as soon as a quorum has done what is waited for.
-    ///
-    /// - Parameter now: nil if no stage can end that the time is measured from.
     mutating func advance(
-        _ durable: inout DurableState, at now: Instant?, into effects: inout [QuorumPeer.Effect]
+        _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
-        switch stage {
-        case .gathering:
-            let verifier = durable.membership.verifier.current
-            guard verifier.isQuorum(servers { $0.phase >= .introduced }) else { return }
-            stage = .savingAccepted
-            stageDeadline = nil
+        let voters = durable.membership.verifier.current
+        if stage == .gathering {
+            guard voters.isQuorum(servers { $0.phase >= .introduced }) else { return }
+            begin(.inviting, at: now)
             chooseEpoch(durable)
             chooseConfiguration(&durable, into: &effects)
             durable.accept(epoch, into: &effects)
-        case .inviting:
-            invite(into: &effects)
-            let verifier = durable.membership.verifier.current
-            guard verifier.isQuorum(servers { $0.hasAcceptedHere }.filter(mayConsent)) else {
-                return
-            }
-            stage = .savingCurrent
-            stageDeadline = nil
+        }
+        invite(into: &effects)
+        if stage == .inviting {
+            // Proposed members may have been committed elsewhere, and start the same epoch among themselves.
+            let accepting = servers { $0.hasAcceptedHere }
+            guard durable.acceptedEpoch == epoch, durable.membership.verifier.isQuorum(accepting),
+                voters.isQuorum(accepting.filter(mayConsent))
+            else { return }
+            begin(.synchronizing, at: now)
             durable.join(lineage, into: &effects)
             durable.enter(epoch, with: initialZxid, into: &effects)
-        case .savingAccepted: break
-        case .savingCurrent: invite(into: &effects)
-        case .synchronizing:
-            invite(into: &effects)
-            if durable.membership.verifier.isQuorum(servers { $0.phase >= .synchronized }) {
-                establish(&durable, into: &effects)
-            }
-        case .broadcasting:
-            invite(into: &effects)
-            activate(into: &effects)
+            durable.adopt(into: &effects)
+        }
+        for link in handlers.filter({ $0.phase == .accepted && !$0.isReadingLog }).map(\.link) {
+            if let index = index(of: link) { synchronize(index, at: now, durable, into: &effects) }
+        }
+        if stage == .synchronizing {
+            guard durable.currentEpoch == epoch,
+                durable.membership.verifier.isQuorum(servers { $0.phase >= .synchronized })
+            else { return }
+            establish(&durable, at: now, into: &effects)
+        }
+        activate(into: &effects)
+    }
+
+    private mutating func begin(_ stage: Stage, at now: Instant) {
+        self.stage = stage
+        stageDeadline = now.adding(milliseconds: settings.initTime)
+        holdsUpSince = nil
+    }
+
+    /// A learner that the quorum may need is making progress, so the leader and the finished ones wait for it.
+    private mutating func prolongSynchronization(at now: Instant) {
+        stageDeadline = now.adding(milliseconds: settings.initTime)
+        for index in handlers.indices where handlers[index].phase == .synchronized {
+            noteHeard(index, at: now)
         }
     }
 
@@ -211,7 +228,8 @@ extension Leader {
     }
 
     private var invitation: LeaderMessage {
-        let past = Past(lineage: lineage, last: lastProposed, committed: knownCommitted)
+        var past = Past(lineage: lineage, last: lastProposed, committed: knownCommitted)
+        past.leaderTimeout = settings.silenceLimit
         return .leaderInfo(epochZxid, protocolVersion: LearnerInfo.currentProtocol, past: past)
     }
 
@@ -222,25 +240,5 @@ extension Leader {
             handlers[index].phase = .invited
             send(message, to: index, into: &effects)
         }
-    }
-
-    mutating func epochsSaved(
-        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
-    ) {
-        switch stage {
-        case .savingAccepted: stage = .inviting
-        case .savingCurrent:
-            stage = .synchronizing
-            durable.adopt(into: &effects)
-            let links = handlers.filter { $0.phase == .accepted }.map(\.link)
-            for link in links {
-                guard let index = index(of: link) else { continue }
-                synchronize(index, at: now, durable, into: &effects)
-            }
-        case .gathering, .inviting, .synchronizing, .broadcasting:
-            preconditionFailure("a leader saves its epochs twice, each in its turn")
-        }
-        stageDeadline = now.adding(milliseconds: settings.initTime)
-        advance(&durable, at: now, into: &effects)
     }
 }

@@ -97,7 +97,10 @@ extension Leader {
 
     /// Whether voters of a configuration that could decide in it hear each proposal already.
     func canDecide(in next: EnsembleConfiguration) -> Bool {
-        isBroadcasting && next.verifier.isQuorum(servers { $0.phase == .active && !$0.isObserver })
+        let alive = servers {
+            $0.phase == .active && !$0.isObserver && $0.aliveUntil >= nextPing ?? $0.aliveUntil
+        }
+        return isBroadcasting && next.verifier.isQuorum(alive)
     }
 
     /// Whoever follows hears of the new leader, and leaves. The last to leave ends this server's time;

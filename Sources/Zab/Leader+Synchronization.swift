@@ -50,10 +50,13 @@ extension Leader {
 
     /// A quorum has our history, so all of it is committed.
     mutating func establish(
-        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+        _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
         stage = .broadcasting
         stageDeadline = nil
+        quorumDeadline = now.adding(milliseconds: settings.silenceLimit)
+        for index in handlers.indices { noteAlive(index, at: now) }
+        durable.condition = .sound
         lastProposed = epochZxid
         lastCommitted = epochZxid
         durable.hasEstablished(epoch)
@@ -62,14 +65,12 @@ extension Leader {
         if let next = durable.membership.proposed {
             activate(next, at: epochZxid, &durable, into: &effects)
         }
-        activate(into: &effects)
     }
 
     /// Lets those serve that are as far as the quorum.
     mutating func activate(into effects: inout [QuorumPeer.Effect]) {
         for index in handlers.indices where handlers[index].phase == .synchronized {
-            handlers[index].phase = .active
-            send(.upToDate, to: index, into: &effects)
+            activate(index, into: &effects)
             if !handlers[index].isObserver { catchUp(index, into: &effects) }
         }
     }

@@ -10,13 +10,9 @@ struct Leader: LearnerMaster, Sendable {
     enum Stage: Comparable, Sendable {
         /// A quorum's accepted epochs.
         case gathering
-        /// The new epoch on the own disk, as accepted.
-        case savingAccepted
-        /// A quorum that has accepted it.
+        /// A quorum that has accepted the new epoch, this server included. All sync their disks in parallel.
         case inviting
-        /// The new epoch on the own disk, as current.
-        case savingCurrent
-        /// A quorum that has the leader's history.
+        /// A quorum that has the leader's history and has entered the epoch, this server included.
         case synchronizing
         /// Not left.
         case broadcasting
@@ -47,8 +43,20 @@ struct Leader: LearnerMaster, Sendable {
     var isSettling = false
     /// Since when those are waited for.
     var awaitsSince: Instant?
-    /// Syncs that wait for a commit.
-    var pendingSyncs: Deque<(zxid: Zxid, link: LinkID)> = []
+    /// Learners' syncs that wait for a commit or for a confirmation round.
+    var pendingSyncs: Deque<(zxid: Zxid, round: Int64, link: LinkID)> = []
+    var rounds = ConfirmationRounds()
+    var timeline = ZxidTimeline()
+    /// When this server steps down, unless it has heard from a quorum since.
+    var quorumDeadline = Instant(milliseconds: .max)
+    /// See `QuorumSettings.startupLimit`.
+    var startupLimit: Int64 = 0
+    /// Since when a quorum of others has finished a stage that the own disk has not.
+    var holdsUpSince: Instant?
+    /// This server has handed over for its disk and was elected again: the others have no quorum without it.
+    var isIndispensable = false
+    /// This server's own tree does not match the digests that it has predicted.
+    var hasMismatch = false
     /// When the stage must be over.
     var stageDeadline: Instant?
     var nextPing: Instant?
@@ -69,8 +77,6 @@ struct Leader: LearnerMaster, Sendable {
     private var disloyal: [ServerID] = []
     /// Voters without a connection to their election port.
     private var unreachable: [ServerID] = []
-    /// The oldest proposal that the own disk is known to owe, and since when.
-    private var ownOwed: (zxid: Zxid, since: Instant)?
     /// Why this server does not lead any more.
     private(set) var resignation: QuorumPeer.Resignation?
 
@@ -91,7 +97,7 @@ struct Leader: LearnerMaster, Sendable {
 
     init(
         elected settings: QuorumSettings, by election: FastLeaderElection,
-        _ durable: borrowing DurableState, after accepted: Int64, at now: Instant
+        _ durable: borrowing DurableState, after accepted: Int64, failures: Int, at now: Instant
     ) {
         self.settings = settings
         round = election.round
@@ -106,6 +112,10 @@ struct Leader: LearnerMaster, Sendable {
         lastProposed = durable.persisted
         lastCommitted = durable.persisted
         stageDeadline = now.adding(milliseconds: settings.initTime)
+        startupLimit =
+            election.hasLegacyVoters
+            ? settings.initTime : settings.startupLimit(afterFailures: failures)
+        quorumDeadline = now.adding(milliseconds: startupLimit)
         nextPing = now.adding(milliseconds: settings.pingInterval)
     }
 
@@ -119,7 +129,7 @@ struct Leader: LearnerMaster, Sendable {
 
     var deadline: Instant? {
         guard let nextPing else { return nil }
-        return min(nextPing, stageDeadline ?? nextPing)
+        return min(nextPing, quorumDeadline, stageDeadline ?? nextPing)
     }
 
     mutating func resign(_ reason: QuorumPeer.Resignation) {
@@ -131,48 +141,6 @@ struct Leader: LearnerMaster, Sendable {
     mutating func lost(_ link: LinkID) {
         if let index = index(of: link) { handlers.remove(at: index) }
         if let successor, handlers.allSatisfy(\.isObserver) { resign(.replaced(by: successor.id)) }
-    }
-
-    // MARK: Time
-
-    mutating func deadlinePassed(
-        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
-    ) {
-        if let stageDeadline, stageDeadline <= now {
-            resign(.noQuorum)
-            return
-        }
-        guard let nextPing, nextPing <= now else { return }
-        self.nextPing = now.adding(milliseconds: settings.pingInterval)
-        if isOwnDiskStalled(durable, at: now) {
-            resign(.diskStalled)
-            return
-        }
-        dropSilent(at: now, into: &effects)
-        if isHandedOver() { return }
-        if stage == .broadcasting, !hasQuorum(durable, at: now) {
-            resign(.noQuorum)
-            return
-        }
-        for index in handlers.indices where handlers[index].isForwarded {
-            send(.ping(lastProposed), to: index, into: &effects)
-        }
-        durable.noteCommitted(into: &effects)
-    }
-
-    /// A leader commits nothing that its own log lacks, so with a disk that hangs it must not stay.
-    private mutating func isOwnDiskStalled(
-        _ durable: borrowing DurableState, at now: Instant
-    ) -> Bool {
-        guard stage == .broadcasting, durable.persisted < durable.appended else {
-            ownOwed = nil
-            return false
-        }
-        if let owed = ownOwed, owed.zxid > durable.persisted {
-            return owed.since.adding(milliseconds: settings.syncTime) <= now
-        }
-        ownOwed = (durable.appended, now)
-        return false
     }
 
     /// Those that are sent what is proposed.

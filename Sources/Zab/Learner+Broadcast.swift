@@ -4,7 +4,7 @@ import DequeModule
 /// Source: Follower.processPacket, Observer.processPacket and SendAckRequestProcessor, 3.9.5.
 extension Learner {
     mutating func hear(
-        _ message: LeaderMessage, _ durable: inout DurableState,
+        _ message: LeaderMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         switch message {
@@ -32,7 +32,16 @@ extension Learner {
             applyCommitted(&durable, into: &effects)
         case .ping(let zxid):
             effects.append(.answerPing(zxid, link))
+            requestEcho(at: now, into: &effects)
+            timeline.record(durable.appended, at: now, horizon: settings.syncTime)
+            if !durable.checkDisk(against: timeline, settings, at: now) { resign(.diskStalled) }
+            applyCommitted(&durable, into: &effects)
             durable.noteCommitted(into: &effects)
+        case .echo(let time): echoes?.returned = min(now, Instant(milliseconds: time))
+        case .confirm(let round): send(.ping(Zxid(round: round), touched: []), into: &effects)
+        case .digestMismatch:
+            durable.condition = .suspect
+            resign(.digestMismatch)
         case .revalidated: effects.append(.receivedFromLeader(message))
         case .sync:
             late.append((committed, message))
@@ -80,13 +89,13 @@ extension Learner {
         }
     }
 
-    /// What is committed is applied once it is in the own log for good (ZOOKEEPER-4882). A sync is
+    /// What is committed is applied once it is in the own log, unless the disk lags. A sync is
     /// answered when everything that was committed before it can be read, and before what was
     /// committed after it is applied: a client is answered in the order of its requests.
     mutating func applyCommitted(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        let end = min(committed, durable.persisted)
+        let end = min(committed, durable.applicable)
         while let first = late.first, first.after <= max(end, durable.applied) {
             apply(upTo: first.after, &durable, into: &effects)
             late.removeFirst()

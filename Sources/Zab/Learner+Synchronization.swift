@@ -22,23 +22,21 @@ extension Learner {
         _ message: LeaderMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        if stage == .active, case .ping = message {
-            pulse.beat(at: now, tickTime: settings.tickTime)
-        }
-        heard(at: now)
+        defer { heard(at: now) }
+        if !isActive, case .ping = message { return }
         switch stage {
-        case .introduced: receiveEpoch(message, &durable, into: &effects)
+        case .introduced: receiveEpoch(message, at: now, &durable, into: &effects)
         case .accepted: receivePlan(message, &durable, into: &effects)
         case .truncating, .receivingSnapshot, .installingSnapshot: held.append(message)
         case .synchronizing, .persisting, .savingCurrent, .synchronized:
             receiveHistory(message, &durable, into: &effects)
-        case .active: hear(message, &durable, into: &effects)
+        case .active: hear(message, at: now, &durable, into: &effects)
         case .connecting, .savingAccepted: refuse(message)
         }
     }
 
     private mutating func receiveEpoch(
-        _ message: LeaderMessage, _ durable: inout DurableState,
+        _ message: LeaderMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard case .leaderInfo(let zxid, _, let past) = message else {
@@ -46,8 +44,11 @@ extension Learner {
             return
         }
         epoch = zxid.rawValue >> 32
+        leaderTimeout = past?.leaderTimeout
+        if leaderTimeout != nil { nextHeartbeat = now.adding(milliseconds: settings.pingInterval) }
+        let lost = durable.condition.lostHistory
         if let past {
-            guard past.covers(durable.past) else {
+            guard past.covers(durable.past), lost.map(past.covers) ?? true else {
                 resign(.committedMissing(disagreement(durable, theirs: past.last)))
                 return
             }
@@ -57,7 +58,14 @@ extension Learner {
             if past.lineage.contradicts(durable.lineage, upTo: durable.appended.epoch) {
                 needsSnapshot = true
             }
+            // A tree named after an epoch that the leader does not know may be anything.
+            let last = durable.appended
+            if last > .zero, last.beginsEpoch, !past.lineage.contains(last.epoch) {
+                wantsSnapshot = true
+            }
         }
+        if durable.condition == .suspect { wantsSnapshot = true }
+        if lost != nil, epoch >= durable.acceptedEpoch { effects.append(.quarantine) }
         if epoch > durable.acceptedEpoch {
             stage = .savingAccepted
             durable.accept(epoch, into: &effects)
@@ -77,7 +85,8 @@ extension Learner {
     private func disagreement(
         _ durable: borrowing DurableState, theirs: Zxid
     ) -> QuorumPeer.Disagreement {
-        QuorumPeer.Disagreement(other: leader, committed: durable.committed, theirs: theirs)
+        let committed = durable.condition.lostHistory?.committed ?? durable.committed
+        return QuorumPeer.Disagreement(other: leader, committed: committed, theirs: theirs)
     }
 
     private mutating func acknowledgeEpoch(
@@ -85,7 +94,11 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         stage = .accepted
-        let lastZxid = needsSnapshot ? Zxid.none : durable.persisted
+        // The leader cannot see that a learner without a position is ahead of it, so that one must not count.
+        if wantsSnapshot, (durable.currentEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid) {
+            needsSnapshot = true
+        }
+        let lastZxid = needsSnapshot ? Zxid.none : wantsSnapshot ? .beforeAll : durable.persisted
         send(
             .ackEpoch(
                 lastZxid: lastZxid,
@@ -112,7 +125,8 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         switch message {
-        case .diff:
+        case .diff(let zxid):
+            if durable.condition.lostHistory != nil, !keeps(zxid, durable) { return }
             join(&durable, into: &effects)
             stage = .synchronizing
             committed = durable.appended
@@ -127,7 +141,7 @@ extension Learner {
             durable.truncate(after: zxid, into: &effects)
         case .snap(let zxid):
             if keeps(zxid, durable) { stage = .receivingSnapshot }
-        case .ping, .unknown: break
+        case .unknown: break
         default: refuse(message)
         }
     }
@@ -135,7 +149,8 @@ extension Learner {
     /// Whether a history that ends here still has all that is known to be committed. A leader that
     /// tells its lineage was asked before.
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
-        if lineage != nil || end >= durable.past.lastCommitted ?? .zero { return true }
+        let known = durable.condition.lostHistory ?? durable.past
+        if lineage != nil || end >= known.lastCommitted ?? .zero { return true }
         resign(.committedMissing(disagreement(durable, theirs: end)))
         return false
     }
@@ -206,7 +221,7 @@ extension Learner {
                 return
             }
             serve(&durable, into: &effects)
-        case .ping, .sync, .revalidated, .unknown: break
+        case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .unknown: break
         case .leaderInfo, .diff, .trunc, .snap: refuse(message)
         }
     }
@@ -256,6 +271,7 @@ extension Learner {
         joinMembers(&durable, into: &effects)
         if resignation != nil { return }
         stage = .active
+        nextHeartbeat = nil
         send(.ack(Zxid(epoch: epoch)), into: &effects)
         acknowledge(durable, into: &effects)
         applyCommitted(&durable, into: &effects)

@@ -55,6 +55,8 @@ struct Learner: Sendable {
     var epoch: Int64 = 0
     /// The log cannot be cut as the leader asks, so that it has to send a snapshot instead.
     var needsSnapshot = false
+    /// The log's position is valid, but the tree has to be replaced.
+    var wantsSnapshot = false
     /// What came while the log is replaced.
     var held: Deque<LeaderMessage> = []
     /// Proposed, and not known to be committed.
@@ -75,14 +77,26 @@ struct Learner: Sendable {
     var leaves: (after: Zxid, for: ServerID)?
     /// What the leader said about everything that is committed so far, which is not applied yet.
     var late: Deque<(after: Zxid, message: LeaderMessage)> = []
-    var pulse = LeaderPulse()
+    /// The leader's own, if it has announced one. A leader that has not keeps serving for `syncLimit` after it
+    /// loses its quorum, so it must not be replaced any sooner.
+    var leaderTimeout: Int64?
+    private let startupLimit: Int64
+    var catchUp: CatchUp
+    /// When the leader is next told of the catch-up.
+    var nextHeartbeat: Instant?
+    var timeline = ZxidTimeline()
+    /// The times in the last echo that was sent, and in the last that came back.
+    var echoes: (sent: Instant, returned: Instant)?
+    private var hasMismatch = false
+    /// What the leader was elected with.
+    let vote: Vote
     /// Nil unless it follows, and observers are to come to it.
     var observerMaster: ObserverMaster?
     private(set) var resignation: QuorumPeer.Resignation?
 
     init(
         of leader: ServerID, _ settings: QuorumSettings, by election: FastLeaderElection,
-        _ membership: Membership, lastLink: LinkID, at now: Instant,
+        _ membership: Membership, lastLink: LinkID, failures: Int, at now: Instant,
         into effects: inout [QuorumPeer.Effect]
     ) {
         self.settings = settings
@@ -97,8 +111,16 @@ struct Learner: Sendable {
         let ticks = settings.connectToLearnerMasterLimit
         connectDeadline = now.adding(
             milliseconds: ticks > 0 ? ticks * settings.tickTime : settings.initTime)
+        vote = election.vote
+        catchUp = CatchUp(since: now)
+        startupLimit = settings.startupLimit(afterFailures: failures)
         silenceDeadline = connectDeadline
-        connect(into: &effects)
+        if masters == [leader], !election.acquaintances.legacy.contains(leader) {
+            leaderTimeout = election.acquaintances.past(of: leader)?.leaderTimeout
+            silenceDeadline = min(connectDeadline, now.adding(milliseconds: startupLimit))
+        }
+        let delay = settings.retryDelay(afterFailures: failures)
+        if delay > 0 { retryAt = now.adding(milliseconds: delay) } else { connect(into: &effects) }
     }
 
     var isActive: Bool { stage == .active }
@@ -110,7 +132,8 @@ struct Learner: Sendable {
     }
 
     var deadline: Instant {
-        min(retryAt ?? silenceDeadline, observerMaster?.deadline ?? silenceDeadline)
+        let other = retryAt ?? nextHeartbeat ?? observerMaster?.deadline
+        return min(silenceDeadline, other ?? silenceDeadline)
     }
 
     mutating func resign(_ reason: QuorumPeer.Resignation) {
@@ -177,6 +200,7 @@ struct Learner: Sendable {
             return
         }
         needsSnapshot = true
+        nextHeartbeat = nil
         held.removeAll()
         pending.removeAll()
         unacknowledged.removeAll()
@@ -187,11 +211,39 @@ struct Learner: Sendable {
 
     mutating func deadlinePassed(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         observerMaster?.deadlinePassed(at: now, into: &effects)
-        if let retryAt, retryAt <= now {
+        if let retryAt, retryAt <= min(now, silenceDeadline) {
             connect(into: &effects)
         } else if silenceDeadline <= now {
             resign(.leaderSilent)
+        } else if let nextHeartbeat, nextHeartbeat <= now {
+            self.nextHeartbeat = now.adding(milliseconds: settings.pingInterval)
+            send(.catchingUp(progress: catchUp.progress), into: &effects)
         }
+    }
+
+    mutating func progressed(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+        if isActive { return }
+        catchUp.advance(to: catchUp.progress + 1, of: nil, at: now, into: &effects)
+    }
+
+    /// A backlog on a slow link keeps delivering the pings of a leader that has long stopped.
+    mutating func requestEcho(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+        guard let leaderTimeout, !settings.disabled.contains(.lagLimit) else { return }
+        guard let last = echoes else {
+            echoes = (now, now)
+            return
+        }
+        guard last.sent.adding(milliseconds: leaderTimeout / 2) <= now else { return }
+        echoes?.sent = now
+        send(.echo(now.milliseconds), into: &effects)
+    }
+
+    /// The leader decides whose tree is wrong.
+    mutating func reportMismatch(into effects: inout [QuorumPeer.Effect]) {
+        guard isActive, !hasMismatch else { return }
+        hasMismatch = true
+        observerMaster?.hasMismatch = true
+        if leaderTimeout != nil { send(.digestMismatch, into: &effects) }
     }
 
     func isPatient(_ stage: Stage) -> Bool {
@@ -203,7 +255,8 @@ struct Learner: Sendable {
 
     mutating func heard(at now: Instant) {
         var limit = isPatient(stage) ? settings.initTime : settings.syncTime
-        if stage == .active, let suspicion = pulse.longestSilence { limit = min(limit, suspicion) }
-        silenceDeadline = now.adding(milliseconds: limit)
+        if let leaderTimeout { limit = isActive ? leaderTimeout : max(leaderTimeout, startupLimit) }
+        let current = echoes?.returned.adding(milliseconds: settings.syncTime) ?? now
+        silenceDeadline = min(now, current).adding(milliseconds: limit)
     }
 }

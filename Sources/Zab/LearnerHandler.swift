@@ -50,12 +50,24 @@ struct LearnerHandler: Sendable {
     var timed: (zxid: Zxid, since: Instant)?
     /// When it has been silent for too long.
     var deadline: Instant
+    /// Until when it counts as following, unless it is heard again.
+    var aliveUntil = Instant(milliseconds: .min)
+    /// Whether it announced `Past.leaderTimeout`, and so exchanges heartbeats while it catches up.
+    var hasHeartbeats = false
+    var catchUp: CatchUp
+    /// Everything up to here has reached it, as its answers to pings show. Nil until the first answer.
+    var received: Zxid?
+    /// The last round in which it confirmed that it follows.
+    var confirmedRound: Int64 = 0
+    /// When it reported that its tree differs.
+    var mismatchSince: Instant?
     /// Whether it is brought up to date by a snapshot.
     var takesSnapshot = false
     /// Whether the log is being read for it.
     var isReadingLog = false
 
-    init(link: LinkID, deadline: Instant) {
+    init(link: LinkID, at now: Instant, deadline: Instant) {
+        catchUp = CatchUp(since: now)
         self.link = link
         self.deadline = deadline
     }

@@ -8,6 +8,7 @@ protocol LearnerMaster {
     var settings: QuorumSettings { get }
     /// By the time of their coming.
     var handlers: [LearnerHandler] { get set }
+    var timeline: ZxidTimeline { get }
 }
 
 extension LearnerMaster {
@@ -16,13 +17,33 @@ extension LearnerMaster {
     mutating func connected(_ link: LinkID, at now: Instant) {
         precondition(index(of: link) == nil, "a link connects once")
         let deadline = now.adding(milliseconds: settings.initTime)
-        handlers.append(LearnerHandler(link: link, deadline: deadline))
+        handlers.append(LearnerHandler(link: link, at: now, deadline: deadline))
     }
 
     /// Until a learner has all of a tree, it cannot say anything.
     mutating func progressed(_ link: LinkID, at now: Instant) {
         guard let index = index(of: link), handlers[index].phase == .synchronizing else { return }
         handlers[index].deadline = now.adding(milliseconds: settings.initTime)
+    }
+
+    /// A learner that catches up may take as long as it makes progress.
+    ///
+    /// - Returns: whether it has made any.
+    @discardableResult
+    mutating func note(
+        progress: Int64, of index: Int, at now: Instant, into effects: inout [QuorumPeer.Effect]
+    ) -> Bool {
+        guard progress > handlers[index].catchUp.progress else { return false }
+        let server = handlers[index].server
+        handlers[index].catchUp.advance(to: progress, of: server, at: now, into: &effects)
+        noteHeard(index, at: now)
+        return true
+    }
+
+    func ping(_ zxid: Zxid, into effects: inout [QuorumPeer.Effect]) {
+        for handler in handlers where handler.isForwarded || handler.hasHeartbeats {
+            effects.append(.sendToLearner(.ping(zxid), handler.link))
+        }
     }
 
     func index(of link: LinkID) -> Int? {
@@ -74,14 +95,26 @@ extension LearnerMaster {
         send(message, to: index, into: &effects)
     }
 
+    /// Lets a learner serve. Its lag counts from now, so that it is dropped before a long backlog delivers this.
+    mutating func activate(_ index: Int, into effects: inout [QuorumPeer.Effect]) {
+        handlers[index].phase = .active
+        if handlers[index].hasHeartbeats { handlers[index].received = timeline.latest }
+        send(.upToDate, to: index, into: &effects)
+    }
+
     /// Source: LearnerHandler.ping and SyncLimitCheck.check, ZooKeeper 3.9.5.
     mutating func dropSilent(
         at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
         let owedSince = now.adding(milliseconds: -settings.syncTime)
+        let due =
+            settings.disabled.contains(.lagLimit)
+            ? .none : timeline.position(settings.syncTime, before: now)
         for index in handlers.indices.reversed() {
-            if let owed = handlers[index].owed, owed.since <= owedSince {
+            if let owed = handlers[index].owed, owed.since <= owedSince || owed.zxid <= due {
                 disconnect(index, .slow(owed.zxid), into: &effects)
+            } else if let received = handlers[index].received, received < due {
+                disconnect(index, .slow(due), into: &effects)
             } else if handlers[index].deadline <= now {
                 disconnect(index, .silent, into: &effects)
             }

@@ -9,6 +9,9 @@ struct ObserverMaster: LearnerMaster, Sendable {
     let epoch: Int64
     var handlers: [LearnerHandler] = []
     private var observers = LearnerAudience(where: \.isForwarded)
+    private(set) var timeline = ZxidTimeline()
+    /// This follower's tree does not match the digests either, so it is no better than an observer's.
+    var hasMismatch = false
     private var nextPing: Instant?
     /// Everything up to here is in the tree. An epoch before its first transaction counts, once it has
     /// begun there.
@@ -34,10 +37,9 @@ struct ObserverMaster: LearnerMaster, Sendable {
     mutating func deadlinePassed(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         guard let nextPing, nextPing <= now else { return }
         self.nextPing = now.adding(milliseconds: settings.pingInterval)
+        timeline.record(last, at: now, horizon: settings.syncTime)
         dropSilent(at: now, into: &effects)
-        for index in handlers.indices where handlers[index].isForwarded {
-            send(.ping(last), to: index, into: &effects)
-        }
+        ping(last, into: &effects)
     }
 
     // MARK: What observers say
@@ -48,6 +50,11 @@ struct ObserverMaster: LearnerMaster, Sendable {
     ) {
         for message in messages {
             guard let index = index(of: link) else { return }
+            if case .catchingUp(let progress) = message {
+                note(progress: progress, of: index, at: now, into: &effects)
+                continue
+            }
+            if case .ping(let zxid, _) = message { handlers[index].received = zxid }
             noteHeard(index, at: now)
             receive(message, from: index, durable, into: &effects)
         }
@@ -66,10 +73,12 @@ struct ObserverMaster: LearnerMaster, Sendable {
             handlers[index].phase = .accepted
             synchronize(index, durable, into: &effects)
         case (.synchronizing, .ack(epochZxid, _)):
-            handlers[index].phase = .active
-            send(.upToDate, to: index, into: &effects)
+            activate(index, into: &effects)
         // Some of Apache's acknowledge each transaction.
         case (.synchronizing, .ack), (.active, .ack), (_, .unknown): break
+        case (.active, .echo(let time)): send(.echo(time), to: index, into: &effects)
+        case (.active, .digestMismatch):
+            if !hasMismatch { send(.digestMismatch, to: index, into: &effects) }
         case (.active, .request), (.active, .revalidate), (.active, .ping):
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
@@ -87,6 +96,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
         }
         handlers[index].server = info.server
         handlers[index].isObserver = true
+        handlers[index].hasHeartbeats = info.past?.leaderTimeout != nil
         handlers[index].phase = .invited
         // Of this epoch the leader has all that an observer can have, even if it is not here yet.
         var past = durable.past

@@ -6,6 +6,8 @@ extension Lineage {
         epochs.first { $0.number == Int64(epoch) }?.mark ?? 0
     }
 
+    func contains(_ epoch: UInt32) -> Bool { epochs.contains { $0.number == Int64(epoch) } }
+
     /// Whether one of another's epochs was led by somebody else here: so it is also known of epochs that
     /// are forgotten.
     func contradicts(_ other: Lineage, upTo last: UInt32) -> Bool {
@@ -70,6 +72,8 @@ extension Past {
     var lastCommitted: Zxid? {
         if committed.counter > 0 { return committed }
         let epoch = lineage.epochs.first { $0.number == Int64(committed.epoch) }
+        // The first epoch identifies a history, and a restored one has all its data there.
+        if let epoch, epoch.base == .zero, epoch.mark != 0 { return committed }
         return epoch?.base.next == committed ? nil : epoch?.base
     }
 
@@ -85,6 +89,8 @@ extension Past {
         }
         let epoch = epochs[index]
         guard epoch.number == Int64(zxid.epoch) else {
+            // An Apache leader's epoch without transactions, which this history has skipped.
+            if zxid.beginsEpoch, mark == 0, index > 0, !epoch.beganInDoubt { return true }
             // Before the first epoch that is known, forgotten, or left out between two.
             let isForgotten = index == 0 ? epoch.base > .zero : index == 1 && lineage.hasGap
             return isForgotten && (zxid.counter == 0 || zxid <= epoch.base)

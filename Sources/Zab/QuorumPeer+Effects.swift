@@ -16,6 +16,7 @@ extension QuorumPeer {
         package var past: Past?
         /// There was no data, and no word of an operator that there should be none: others may have it.
         package var mayHaveLostData = false
+        package var condition = DataCondition.sound
 
         package init(lastZxid: Zxid) {
             self.lastZxid = lastZxid
@@ -66,6 +67,8 @@ extension QuorumPeer {
         case truncated(after: Zxid)
         /// The snapshot that was received is all there is, on disk and as the tree.
         case snapshotInstalled(Zxid)
+        /// More of that snapshot has been written.
+        case installProgressed
 
         // The quorum port, to a leader.
         case learnerConnected(LinkID)
@@ -94,6 +97,10 @@ extension QuorumPeer {
         case propose(Proposal)
         /// A learner has asked for a sync, and everything that was asked before it is proposed.
         case answerSync(LinkID)
+        /// A client of this leader has asked for a sync, which waits for `nextSyncRound`.
+        case confirmLeadership
+        /// The tree does not match the digest of a transaction.
+        case digestMismatch
         /// The answer to a `revalidate`.
         case answer(LeaderMessage, LinkID)
         /// A request, a `revalidate` or a `ping` for the leader. Lost unless this server follows.
@@ -103,6 +110,8 @@ extension QuorumPeer {
     package enum Effect: Hashable, Sendable {
         // Disk, in order.
         case append(Proposal)
+        /// Move damaged files out of the way, unless that was done: a leader has their content. Not answered.
+        case quarantine
         /// Both epoch files; answered by `epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
         /// Where the history that is logged from here on comes from. Not answered: durable before what

@@ -3,13 +3,16 @@ package import AviaryWire
 extension QuorumPeer {
     /// Why a server does not lead or follow any more.
     package enum Resignation: Hashable, Sendable {
+        case diskStalled
+        /// A quorum has another tree than this server.
+        case digestMismatch
+
         // A leader's reasons.
         /// Too few voters followed in time, or follow still.
         case noQuorum
         /// Enough voters wish for another leader.
         case notWanted
         case zxidsUsedUp
-        case diskStalled
         /// After a reconfiguration another server leads.
         case replaced(by: ServerID)
         /// A voter has accepted a later epoch, and can only follow in one that is later still.
@@ -77,6 +80,8 @@ extension QuorumPeer {
         case torn([ServerID], [ServerID])
         /// It votes now, though nothing was heard of these.
         case awaitedInVain([ServerID])
+        /// A long catch-up of this server, or of one of its learners, is making progress.
+        case catchingUp(learner: ServerID?, seconds: Int64)
     }
 }
 

@@ -43,6 +43,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     package private(set) var lastResignation: Resignation?
     /// A voter has accepted this epoch, and was not heard before this server had chosen an earlier one.
     private var epochToPass: Int64 = 0
+    /// Roles in a row that ended before they served.
+    private var failures = 0
     /// Who leads next, without an election.
     private var appointed: ServerID?
     package private(set) var statistics = QuorumStatistics()
@@ -102,6 +104,26 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     package var membership: Membership { durable.membership }
 
+    package var condition: DataCondition { durable.condition }
+
+    /// Whether this server has left its role, and cannot take another before its disk catches up.
+    package var isWaitingForDisk: Bool { phase.part == .leaving }
+
+    /// Whether the others have a leader whose history conflicts with this server's.
+    package var staysOut: Bool { election.acquaintances.isOut }
+
+    /// The confirmation round for a sync that arrives now at this leader; 0 if it needs none.
+    package var nextSyncRound: Int64 {
+        isAlone ? 0 : phase.leader?.round(following: [settings.server], membership) ?? 0
+    }
+
+    package var confirmedRound: Int64 { phase.leader?.rounds.confirmed ?? 0 }
+
+    /// For how many milliseconds a deposed leader's side may still answer clients.
+    package var overlap: Int64 {
+        voterCount == 1 ? 0 : settings.overlap(hasLegacyVoters: election.hasLegacyVoters)
+    }
+
     /// Whether those that have all transactions could decide in a configuration. False unless this
     /// server leads.
     package func canDecide(in next: EnsembleConfiguration) -> Bool {
@@ -144,7 +166,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         election.update(durable.membership)
         election.start(
             lastZxid: durable.persisted, currentEpoch: durable.currentEpoch, past: durable.past,
-            at: now, into: &electionEffects)
+            condition: durable.condition, at: now, into: &electionEffects)
         carryOut(at: now, into: &effects)
     }
 
@@ -199,9 +221,12 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private mutating func take(_ vote: Vote, at now: Instant, into effects: inout [Effect]) {
         statistics.elections.add(now.milliseconds - lookingSince.milliseconds)
         electedAt = now
+        if election.failed.passedOverUntil <= now { election.failed = FailedLeaders() }
         if vote.leader == settings.server {
             var leader = Leader(
-                elected: settings, by: election, durable, after: epochToPass, at: now)
+                elected: settings, by: election, durable, after: epochToPass, failures: failures,
+                at: now)
+            leader.isIndispensable = lastResignation == .diskStalled
             leader.advance(&durable, at: now, into: &effects)
             phase = Phase(leading: leader)
             effects.append(.listen)
@@ -209,7 +234,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             phase = Phase(
                 learning: Learner(
                     of: vote.leader, settings, by: election, durable.membership,
-                    lastLink: lastLink, at: now, into: &effects))
+                    lastLink: lastLink, failures: failures, at: now, into: &effects))
         }
     }
 
@@ -230,6 +255,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     }
 
     private mutating func noteServing(at now: Instant) {
+        failures = 0
         let taken = now.milliseconds - electedAt.milliseconds
         switch role {
         case .following: statistics.followerSyncs.add(taken)
@@ -259,13 +285,23 @@ package struct QuorumPeer: ~Copyable, Sendable {
             if let leader = phase.learner?.leader { election.refuse(leader, in: phase.epoch) }
         case .reconfigured(let leader), .replaced(let leader): appointed = leader
         case .voterAhead(_, let epoch): epochToPass = max(epochToPass, epoch)
+        case .leaderLost, .leaderSilent:
+            // A leader that gives up at once has merely lost a race.
+            let hasWaited = electedAt.adding(milliseconds: settings.silenceLimit / 3) <= now
+            if let leader = phase.learner?.leader, hasWaited {
+                election.failed.servers.removeAll { $0 == leader }
+                election.failed.servers.append(leader)
+                election.failed.passedOverUntil = now.adding(milliseconds: settings.passOverTime)
+            }
         case .notWanted: statistics.unwantedLeaderships += 1
         default: break
         }
         if phase.part == .leading || phase.learner?.observerMaster != nil {
             effects.append(.disconnectLearners)
         }
-        if role != .looking {
+        if role == .looking {
+            failures += 1
+        } else {
             role = .looking
             effects.append(.changed(.looking))
         }
@@ -336,7 +372,7 @@ extension Leader {
         switch event {
         case .propose(let proposal): propose(proposal, at: now, &durable, into: &effects)
         case .persisted: if isBroadcasting { commit(&durable, into: &effects) }
-        case .epochsSaved: epochsSaved(at: now, &durable, into: &effects)
+        case .epochsSaved: advance(&durable, at: now, into: &effects)
         case .learnerConnected(let link): connected(link, at: now)
         case .learnerLost(let link): lost(link)
         case .learnerProgressed(let link): progressed(link, at: now)
@@ -344,14 +380,16 @@ extension Leader {
             receive(messages, from: link, at: now, &durable, into: &effects)
         case .logRead(let log, let link):
             logRead(log, for: link, at: now, durable, into: &effects)
-        case .answerSync(let link): sync(for: link, into: &effects)
+        case .answerSync(let link): sync(for: link, durable, into: &effects)
+        case .confirmLeadership: requestConfirmation(into: &effects)
+        case .digestMismatch: if lastCommitted > epochZxid { hasMismatch = true }
         case .answer(let message, let link): answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
         case .vote(let vote, let sender): heard(vote, from: sender, durable)
         case .voterLost(let server): voterLost(server, durable)
         case .voterFound(let server): voterFound(server)
         case .started, .truncated, .snapshotReceived,
-            .snapshotInstalled,
+            .snapshotInstalled, .installProgressed,
             .leaderConnected, .leaderLost, .leaderProgressed, .receivedFromLeader, .forward:
             break
         }
@@ -364,7 +402,11 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         switch event {
-        case .persisted: persistedMore(&durable, into: &effects)
+        case .persisted:
+            progressed(at: now, into: &effects)
+            persistedMore(&durable, into: &effects)
+        case .installProgressed: progressed(at: now, into: &effects)
+        case .digestMismatch: reportMismatch(into: &effects)
         case .epochsSaved: epochsSaved(at: now, &durable, into: &effects)
         case .truncated, .snapshotInstalled: replaced(at: now, &durable, into: &effects)
         case .snapshotReceived(let zxid, let link):
@@ -374,7 +416,9 @@ extension Learner {
         case .leaderLost(let link):
             if link == self.link { lost(at: now) }
         case .leaderProgressed(let link):
-            if link == self.link { heard(at: now) }
+            guard link == self.link else { return }
+            heard(at: now)
+            progressed(at: now, into: &effects)
         case .receivedFromLeader(let messages, let link):
             receive(messages, over: link, at: now, &durable, into: &effects)
         case .forward(let message): if isActive { send(message, into: &effects) }
@@ -394,7 +438,7 @@ extension Learner {
         case .vote(let vote, let sender): heard(vote, from: sender)
         case .voterLost(let server): if server == leader { isLeaderHeard = false }
         case .voterFound(let server): if server == leader { isLeaderHeard = true }
-        case .started, .answerSync: break
+        case .started, .answerSync, .confirmLeadership: break
         }
     }
 }

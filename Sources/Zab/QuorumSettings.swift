@@ -15,6 +15,12 @@ package struct QuorumSettings: Hashable, Sendable {
     package var initLimit: Int64 = 10
     /// Ticks that a synchronized peer may be silent, and a proposal without an answer.
     package var syncLimit: Int64 = 5
+    /// How long a leader and its quorum may be out of touch. The other timeouts derive from it.
+    package var leaderTimeout: Int64 = 1500
+    /// `joinOnly`: without data, this server never helps to found an ensemble.
+    package var joinsOnly = false
+    /// Safeguards that a simulation turns off, to show that its checkers notice.
+    package var disabled: Set<Safeguard> = []
     /// `fastleader.minNotificationInterval`.
     package var minimumNotificationInterval: Int64 = 200
     /// `fastleader.maxNotificationInterval`.
@@ -65,10 +71,13 @@ package struct QuorumSettings: Hashable, Sendable {
         mark ^= UInt64(bitPattern: server.rawValue) << 56
         return Lineage.Epoch.mark(mark &* 0x2545_f491_4f6c_dd1d, inDoubt: inDoubt)
     }
+}
 
-    /// Between two pings of a leader: half a tick as in ZooKeeper, or less, so that its learners notice
-    /// soon when it is silent.
-    var pingInterval: Int64 { min(tickTime / 2, 250) }
-    var initTime: Int64 { initLimit * tickTime }
-    var syncTime: Int64 { syncLimit * tickTime }
+/// A rule of the protocol that `QuorumSettings.disabled` can turn off.
+package enum Safeguard: Hashable, Sendable {
+    case stepDown
+    case syncConfirmation
+    case candidateCheck
+    case diskBypass
+    case lagLimit
 }

@@ -36,7 +36,7 @@ package enum SyncPlan: Hashable, Sendable {
         let window = leader.history.proposals(after: leader.history.base, upTo: leader.last)
         let newest = window.last?.zxid ?? leader.history.base
         if learner == leader.last { return .diff(learner, []) }
-        if learner == .none { return .snapshot }
+        if learner <= .none { return .snapshot }
         if learner > newest && learner.beginsEpoch {
             // It has served in an epoch of which nothing was proposed: what came before that was
             // decided, and we have it.

@@ -52,7 +52,8 @@ extension CoreHarness {
 
     func elect(_ leader: Int64, with voter: Int64, round: Int64 = 1, epoch: Int64 = 0) {
         let vote = Notification(
-            state: .looking, leader: ServerID(leader), zxid: .zero, electionEpoch: round,
+            state: .looking, leader: ServerID(leader), zxid: Zxid(epoch: epoch),
+            electionEpoch: round,
             peerEpoch: epoch, configuration: nil)
         step(.quorum(.vote(vote, from: ServerID(voter))))
         advance(milliseconds: 200)

@@ -172,12 +172,12 @@ struct LeaderPitfallTests {
         let touch = SessionTouch(session, timeoutMilliseconds: 10_000)
         for _ in 0..<20 {
             harness.advance(milliseconds: 1000)
-            harness.fromLearner(.ping(zxid(1, 0), touched: [touch]))
+            harness.fromLearner(.ping(harness.core.tree.lastProcessedZxid, touched: [touch]))
         }
         #expect(harness.core.tree.sessions[session] != nil)
         for _ in 0..<12 {
             harness.advance(milliseconds: 1000)
-            harness.fromLearner(.ping(zxid(1, 0), touched: []))
+            harness.fromLearner(.ping(harness.core.tree.lastProcessedZxid, touched: []))
         }
         #expect(harness.core.tree.sessions[session] == nil)
         #expect(harness.appended.last?.header.type == .closeSession)
@@ -198,7 +198,7 @@ struct LeaderPitfallTests {
         let touch = SessionTouch(session, timeoutMilliseconds: 10_000)
         for _ in 0..<62 {
             harness.advance(milliseconds: 1000)
-            harness.fromLearner(.ping(zxid(1, 0), touched: [touch]))
+            harness.fromLearner(.ping(harness.core.tree.lastProcessedZxid, touched: [touch]))
         }
         let entry = try #require(proposed(harness.saidToLearners()).last)
         #expect(entry.header.type == .deleteContainer)

@@ -96,7 +96,12 @@ struct RecordedLeaderTests {
                 if case .request(let request) = said {
                     harness.now.wallMilliseconds = clock(of: request, at: time, in: recording)
                 }
+                let before = harness.peers.count
                 harness.fromLearner(said, over: LinkID(UInt64(message.connection)))
+                // No recording has these pings, which followers echo like any other.
+                for case .sendToLearner(.confirm(let round), let link) in harness.peers[before...] {
+                    harness.fromLearner(.ping(Zxid(round: round), touched: []), over: link)
+                }
             case .fromLeader, .tree, .greeting: break
             }
         }
@@ -121,6 +126,7 @@ struct RecordedLeaderTests {
     private func said(_ harness: CoreHarness, over link: LinkID) -> [LeaderMessage] {
         harness.peers.compactMap { order in
             switch order {
+            case .sendToLearner(.confirm, link): nil
             case .sendToLearner(let said, link): said.isPing ? nil : said.withoutConfiguration
             case .sendSnapshot(let zxid, _, link): .snap(zxid)
             default: nil

@@ -55,21 +55,18 @@ struct DataDirectoryTests {
         for name in EpochFiles.names {
             try FileManager.default.removeItem(atPath: "\(directory.path)/data/version-2/\(name)")
         }
-        do throws(StorageError) {
-            _ = try DataDirectory(configuration)
-            Issue.record("a member without its epochs started")
-        } catch {
-            #expect(error.code == .missing)
-        }
+        let damaged = try DataDirectory(configuration).recovered
+        #expect(damaged.condition != .sound && damaged.lastZxid == .zero)
         configuration.ensemble = nil
         _ = try DataDirectory(configuration)
     }
 
-    /// A session's beginning, with zxid 1.
+    /// `setData` on the root, with zxid 1.
     private static let payload: [UInt8] = {
         let numbers: [[UInt8]] = [
             [0, 0, 0, 0, 0, 0, 0, 7], [0, 0, 0, 0], [0, 0, 0, 0, 0, 0, 0, 1],
-            [0, 0, 0, 0, 0, 0, 0, 1], [0xff, 0xff, 0xff, 0xf6], [0, 0, 0x75, 0x30],
+            [0, 0, 0, 0, 0, 0, 0, 1], [0, 0, 0, 5], [0, 0, 0, 1, 0x2f], [0, 0, 0, 1, 0x78],
+            [0, 0, 0, 1],
         ]
         return numbers.flatMap { $0 }
     }()

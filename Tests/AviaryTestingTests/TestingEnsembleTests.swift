@@ -46,6 +46,22 @@ struct TestingEnsembleTests {
         }
     }
 
+    @Test func `a linearizable read at any member sees another client's write`() async throws {
+        try await TestingEnsemble.withEnsemble(of: 5) { ensemble in
+            try await ZooKeeper.withSession(ensemble.connectString) { writer in
+                for member in ensemble.members {
+                    try await ZooKeeper.withSession(member.connectString) { reader in
+                        for number in 0..<20 {
+                            let path = Path("/n-\(member.number)-\(number)")
+                            try await writer.create(path)
+                            #expect(try await reader.linearizable(.exists(path)) != nil)
+                        }
+                    }
+                }
+            }
+        }
+    }
+
     @Test func `a session is expired wherever its client is connected`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             for member in ensemble.members {

@@ -97,7 +97,8 @@ struct QuorumGoldenTests {
                 #expect(session.description == message.fields["session"] as? String)
                 #expect(timeout == (message.fields["timeout"] as? Int).map(Int32.init))
             case .ack: break
-            case .unknown: Issue.record("a learner's packet is not known")
+            case .unknown, .catchingUp, .digestMismatch, .echo:
+                Issue.record("a learner's packet is not known")
             }
         }
     }

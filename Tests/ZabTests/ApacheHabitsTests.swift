@@ -111,15 +111,4 @@ struct ApacheHabitsTests {
             #expect(isTaken == (text == newer))
         }
     }
-
-    /// Its pings come every half tick, and none while it collects garbage.
-    @Test func `a leader that pings rarely is given all of syncLimit`() {
-        for (interval, isSuspected) in [(250, true), (1000, false)] as [(Int64, Bool)] {
-            var pulse = LeaderPulse()
-            for beat in 0..<10 as Range<Int64> {
-                pulse.beat(at: Instant(milliseconds: beat * interval), tickTime: 2000)
-            }
-            #expect((pulse.longestSilence != nil) == isSuspected)
-        }
-    }
 }

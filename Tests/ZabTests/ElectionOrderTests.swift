@@ -22,7 +22,7 @@ struct ElectionOrderTests {
             for index in 0..<size {
                 var effects: [FastLeaderElection.Effect] = []
                 elections[index].start(
-                    lastZxid: Zxid(zxids[index]), currentEpoch: epochs[index],
+                    lastZxid: zxid(1, 1 + zxids[index]), currentEpoch: 1 + epochs[index],
                     at: Instant(milliseconds: 0), into: &effects)
                 carryOut(effects, of: index)
             }
@@ -72,7 +72,8 @@ struct ElectionOrderTests {
         let best = zxids.indices.max { (epochs[$0], zxids[$0], $0) < (epochs[$1], zxids[$1], $1) }
         let index = best ?? 0
         return Vote(
-            leader: ServerID(Int64(index)), zxid: Zxid(zxids[index]), peerEpoch: epochs[index])
+            leader: ServerID(Int64(index)), zxid: zxid(1, 1 + zxids[index]),
+            peerEpoch: 1 + epochs[index])
     }
 
     /// Every order in which three servers' first messages can come, with every kind of tie.

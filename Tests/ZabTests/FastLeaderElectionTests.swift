@@ -50,8 +50,8 @@ struct FastLeaderElectionTests {
             times.append(deadline.milliseconds)
         }
         let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
-        #expect(gaps.prefix(9) == [400, 800, 1600, 3200, 6400, 12_800, 25_600, 51_200, 60_000])
-        #expect(gaps.suffix(2) == [60_000, 60_000])
+        #expect(gaps.first == 400)
+        #expect(Set(gaps.dropFirst()) == [500], "a third of leaderTimeout")
     }
 
     /// Who begins to look last has missed the others' votes: with two left of three, that is a wait of

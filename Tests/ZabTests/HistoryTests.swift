@@ -68,7 +68,7 @@ struct HistoryTests {
         bench.step(.vote(vote(3, .zero), from: ServerID(1)))
         bench.step(.vote(vote(3, .zero), from: ServerID(2)))
         #expect(bench.effects.contains(.listen))
-        #expect(bench.meet(1, link: 10) == [.saveEpochs(accepted: 1, current: 0)])
+        #expect(bench.meet(1, link: 10).first == .saveEpochs(accepted: 1, current: 0))
     }
 
     /// Whoever was not heard may have data of any epoch, and clients that have seen it.
@@ -84,7 +84,7 @@ struct HistoryTests {
         #expect(bench.ordered.contains(.report(.awaitedInVain([ServerID(2)]))))
         bench.step(.vote(vote(3, .zero), from: ServerID(1)))
         _ = bench.pass(200)
-        #expect(bench.meet(1, link: 10) == [.saveEpochs(accepted: 3_000_000, current: 0)])
+        #expect(bench.meet(1, link: 10).first == .saveEpochs(accepted: 3_000_000, current: 0))
     }
 
     @Test func `a voter that was told to be new votes at once`() {
@@ -233,7 +233,6 @@ struct HistoryTests {
         bench.step(.vote(vote(3, zxid(5, 7), epoch: 5, past: past), from: ServerID(1)))
         _ = bench.pass(200)
         _ = bench.meet(1, link: 10)
-        bench.step(.epochsSaved)
         let invitations = bench.ordered.compactMap { effect -> Past? in
             guard case .sendToLearner(.leaderInfo(_, _, let past), _) = effect else { return nil }
             return past

@@ -80,20 +80,21 @@ struct LeaderTests {
     @Test func `an epoch is found, agreed upon and entered, each step safe before the next`() {
         var bench = elected()
         #expect(bench.effects == [.listen])
-        #expect(bench.meet(1, link: 10) == [.saveEpochs(accepted: 2, current: 1)])
-        #expect(bench.step(.epochsSaved) == [.sendToLearner(info, one)])
         #expect(
-            bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 1), currentEpoch: 1), link: 10)
-                == [.saveEpochs(accepted: 2, current: 2)])
+            bench.meet(1, link: 10) == [
+                .saveEpochs(accepted: 2, current: 1), .sendToLearner(info, one),
+            ])
+        #expect(bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 1), currentEpoch: 1), link: 10) == [])
         #expect(
             bench.step(.epochsSaved) == [
-                .sendToLearner(.diff(zxid(1, 2)), one),
+                .saveEpochs(accepted: 2, current: 2), .sendToLearner(.diff(zxid(1, 2)), one),
                 .sendToLearner(.proposal(proposal(zxid(1, 2))), one),
                 .sendToLearner(.commit(zxid(1, 2)), one), .sendToLearner(newLeader, one),
             ])
+        #expect(bench.fromLearner(.ack(zxid(2, 0)), link: 10) == [])
         #expect(bench.peer.role == .looking)
         #expect(
-            bench.fromLearner(.ack(zxid(2, 0)), link: 10) == [
+            bench.step(.epochsSaved) == [
                 .startEpoch(zxid(2, 0)), .changed(.leading), .sendToLearner(.upToDate, one),
             ])
         #expect(bench.peer.role == .leading)
@@ -104,7 +105,7 @@ struct LeaderTests {
         bench.step(.learnerConnected(LinkID(9)))
         let observer = LearnerInfo(server: ServerID(9), configurationVersion: .zero)
         #expect(bench.fromLearner(.observerInfo(observer, accepted: zxid(6, 0)), link: 9) == [])
-        #expect(bench.meet(1, link: 10) == [.saveEpochs(accepted: 7, current: 1)])
+        #expect(bench.meet(1, link: 10).first == .saveEpochs(accepted: 7, current: 1))
     }
 
     /// A server that was about to lead a later epoch, and failed, would else stay out for ever.
@@ -121,7 +122,7 @@ struct LeaderTests {
             bench.step(.vote(vote, from: ServerID(1)))
         }
         _ = bench.pass(200)
-        #expect(bench.meet(1, link: 12) == [.saveEpochs(accepted: 4, current: 2)])
+        #expect(bench.meet(1, link: 12).first == .saveEpochs(accepted: 4, current: 2))
     }
 
     @Test func `a server ahead of the leader is turned away while it could still lead`() {
@@ -175,7 +176,7 @@ struct LeaderTests {
                 == [.disconnectLearner(one)])
     }
 
-    @Test func `H.4: a proposal is committed when a quorum has it, this server always included`() {
+    @Test func `H.4: a proposal is committed when a quorum has it, this server included`() {
         var bench = leading()
         let next = proposal(zxid(2, 1))
         #expect(
@@ -316,6 +317,45 @@ struct LeaderTests {
             ])
     }
 
+    @Test func `an observer's sync waits for a round that began after it, shared with other syncs`()
+    {
+        var bench = leading()
+        let observer = LinkID(19)
+        _ = synchronize(&bench, link: 19, from: zxid(1, 2))
+        _ = bench.fromLearner(.ack(zxid(2, 0)), link: 19)
+        let answer = QuorumPeer.Effect.sendToLearner(.sync, observer)
+        #expect(bench.step(.answerSync(observer)) == [.sendToLearner(.confirm(round: 1), one)])
+        #expect(bench.step(.answerSync(observer)) == [])
+        #expect(bench.step(.answerSync(observer)) == [])
+        #expect(!bench.fromLearner(.ping(zxid(2, 0), touched: []), link: 10).contains(answer))
+        #expect(!bench.fromLearner(.ping(Zxid(round: 1), touched: []), link: 19).contains(answer))
+        let first = bench.fromLearner(.ping(Zxid(round: 1), touched: []), link: 10)
+        #expect(first.count { $0 == answer } == 1)
+        #expect(first.contains(.sendToLearner(.confirm(round: 2), one)))
+        #expect(!bench.fromLearner(.ping(Zxid(round: 1), touched: []), link: 10).contains(answer))
+        #expect(
+            bench.fromLearner(.ping(Zxid(round: 2), touched: []), link: 10).count { $0 == answer }
+                == 2)
+    }
+
+    @Test(arguments: [1, 2])
+    func `a quorum decides whose tree is wrong`(differing: Int) {
+        var bench = leading()
+        _ = bench.meet(2, link: 11)
+        _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: 1), link: 11)
+        _ = bench.fromLearner(.ack(zxid(2, 0)), link: 11)
+        let links: [UInt64] = [10, 11]
+        for link in links.prefix(differing) { _ = bench.fromLearner(.digestMismatch, link: link) }
+        var effects: [QuorumPeer.Effect] = []
+        for _ in 0..<12 {
+            for link in links { _ = bench.fromLearner(.ping(zxid(2, 0), touched: []), link: link) }
+            effects += bench.pass(50)
+        }
+        #expect(effects.contains(.sendToLearner(.digestMismatch, one)) == (differing == 1))
+        #expect(!effects.contains(.sendToLearner(.digestMismatch, LinkID(11))))
+        #expect(bench.peer.lastResignation == (differing == 1 ? nil : .digestMismatch))
+    }
+
     @Test func `what a learner asks for is handed to the core`() {
         var bench = leading()
         let message = LearnerMessage.revalidate(SessionID(5), timeoutMilliseconds: 100)
@@ -355,8 +395,15 @@ struct LeaderTests {
         }
         #expect(effects.contains(.disconnectLearner(one)))
         var silent = leading()
+        // Another follower keeps the quorum.
+        _ = silent.meet(2, link: 11)
+        _ = silent.fromLearner(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: 1), link: 11)
+        _ = silent.fromLearner(.ack(zxid(2, 0)), link: 11)
         effects = []
-        for _ in 0..<21 { effects += silent.pass(50) }
+        for _ in 0..<21 {
+            effects += silent.pass(50)
+            _ = silent.fromLearner(.ping(zxid(2, 0), touched: []), link: 11)
+        }
         #expect(effects.contains(.disconnectLearner(one)))
     }
 

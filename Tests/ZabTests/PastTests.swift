@@ -20,7 +20,9 @@ struct PastTests {
     @Test(
         arguments: [
             (zxid(1, 9), 11, true), (zxid(1, 10), 11, false), (zxid(1, 3), 0, true),
-            (zxid(1, 3), 12, false), (zxid(2, 1), 0, false), (zxid(2, 0), 0, false),
+            (zxid(1, 3), 12, false), (zxid(2, 1), 0, false), (zxid(2, 0), 22, false),
+            // An Apache leader's epoch without transactions.
+            (zxid(2, 0), 0, true),
             (zxid(3, 0), 33, true), (zxid(3, 1), 33, false), (zxid(4, 5), 44, true),
             (zxid(4, 6), 44, false), (zxid(5, 0), 0, false), (.zero, 0, true),
             (zxid(0, 7), 0, false),

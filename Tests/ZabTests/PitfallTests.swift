@@ -78,7 +78,6 @@ struct PitfallTests {
         _ = bench.meet(2, link: 20)
         bench.step(.epochsSaved)
         _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 1), currentEpoch: 1), link: 20)
-        bench.step(.epochsSaved)
         let given = bench.effects.compactMap { effect -> Proposal? in
             guard case .sendToLearner(.proposal(let zxid, let bytes), _) = effect else {
                 return nil
@@ -114,8 +113,10 @@ struct PitfallTests {
         #expect(bench.fromLearner(.ack(next.zxid), link: 19) == [])
         let effects = bench.fromLearner(.ack(next.zxid), link: 10)
         #expect(effects.contains(.sendToLearner(.commit(next.zxid), stranger)))
-        let sync = bench.step(.answerSync(stranger))
-        #expect(sync == [.sendToLearner(.sync, stranger)])
+        let answer = QuorumPeer.Effect.sendToLearner(.sync, stranger)
+        #expect(!bench.step(.answerSync(stranger)).contains(answer))
+        #expect(!bench.fromLearner(.ping(Zxid(round: 1), touched: []), link: 19).contains(answer))
+        #expect(bench.fromLearner(.ping(Zxid(round: 1), touched: []), link: 10).contains(answer))
         // Nor does it make a quorum for the leader to stay.
         bench.step(.learnerLost(LinkID(10)))
         let later = bench.pass(50) + bench.pass(50)

@@ -16,7 +16,12 @@ extension ServerCore {
             throw .badVersion
         }
         let next = try current.changed(by: request, version: asker.zxid)
-        guard next.voters.count >= settings.minimumVoters else { throw .badArguments }
+        let rules = MemberRules(
+            allowsSeveralAddresses: settings.allowsSeveralAddresses,
+            extendedTypes: settings.extendedTypes)
+        guard next.voters.count >= settings.minimumVoters, rules.allows(next, after: current) else {
+            throw .badArguments
+        }
         guard peer.canDecide(in: next) else { throw .newConfigNoQuorum }
         let path = ReservedPath.config.bytes
         guard let node = preparer.state(of: path.raw, in: tree) else { throw .noNode }
@@ -52,7 +57,7 @@ extension EnsembleConfiguration {
         for line in joining {
             let number = line.dropFirst("server.".count).prefix { $0 != "=" }
             guard let id = Int64(number), let joiner = next.member(ServerID(id)),
-                joiner.clientAddress != nil, !next.hasClash(with: joiner)
+                joiner.clientAddress != nil
             else { throw .badArguments }
         }
         return next
@@ -60,7 +65,7 @@ extension EnsembleConfiguration {
 
     private static func items(of text: ByteString?) -> [Substring] {
         (text?.description ?? "").split { $0 == "," || $0.isNewline }
-            .map { $0.drop(while: \.isWhitespace) }.filter { !$0.isEmpty }
+            .map { $0.filter { !$0.isWhitespace }[...] }.filter { !$0.isEmpty }
     }
 
     private static func read(

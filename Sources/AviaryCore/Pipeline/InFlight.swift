@@ -9,7 +9,8 @@ struct InFlight: Sendable {
         /// A transaction in the log's form, and which parts of a multi that was asked for here are a
         /// create2: their records do not tell them from a create, and their client wants to know.
         case transaction(ByteBuffer, create2s: Set<Int>)
-        case sync(path: ByteString?)
+        /// At a leader it also waits until a quorum has confirmed this round.
+        case sync(path: ByteString?, round: Int64 = 0)
         /// A client, here or at a learner, is to be told that its session is no more.
         case refusal(of: SessionID, over: LinkID?)
     }
@@ -27,6 +28,12 @@ struct InFlight: Sendable {
     let zxid: Zxid
     let work: Work
     var caller: Caller
+
+    /// The commit of a later transaction confirms a sync too.
+    func isDecided(committed: Zxid, confirmedRound: Int64) -> Bool {
+        guard zxid == committed, case .sync(_, let round) = work else { return zxid <= committed }
+        return round <= confirmedRound
+    }
 }
 
 /// What a learner has given its leader for its clients, and waits for, in the order it was given.

@@ -5,7 +5,10 @@ import Zab
 extension ServerCore {
     /// Applies what is decided, in order, and answers whoever asked for it.
     mutating func commit(upTo zxid: Zxid, at now: Now, into effects: inout StepEffects) {
-        while let next = inFlight.popFirst(if: { $0.zxid <= zxid }) {
+        let round = peer.confirmedRound
+        while let next = inFlight.popFirst(if: {
+            $0.isDecided(committed: zxid, confirmedRound: round)
+        }) {
             switch next.work {
             case .transaction(let bytes, let create2s):
                 do throws(WireError) {
@@ -53,7 +56,7 @@ extension ServerCore {
             digest = try LogEntry.readDigest(from: &reader)
         }
         if isInStep { measure(header, proposedAt: asked.arrivedAt, at: now) }
-        applied(header.zxid, digest, into: &effects)
+        applied(header.zxid, digest, at: now, into: &effects)
         if events.areWanted {
             notifyOfEvents(header.zxid, isObserved: isObserved, into: &effects)
         }
@@ -154,7 +157,7 @@ extension ServerCore {
     mutating func completeSync(
         _ sync: InFlight, at now: Now, into effects: inout StepEffects
     ) {
-        guard case .sync(let path) = sync.work else { return }
+        guard case .sync(let path, _) = sync.work else { return }
         complete(sync.caller, at: now, into: &effects) { core, reply, slot in
             core.writeReply(
                 sync.caller.xid, core.tree.lastProcessedZxid, to: &reply, slot, at: now,
@@ -168,12 +171,15 @@ extension ServerCore {
     ///
     /// Source: DataTree.compareDigest and logZxidDigest, ZooKeeper 3.9.5.
     private mutating func applied(
-        _ zxid: Zxid, _ digest: TxnDigest?, into effects: inout StepEffects
+        _ zxid: Zxid, _ digest: TxnDigest?, at now: Now, into effects: inout StepEffects
     ) {
         preparer.outstanding.forget(upTo: zxid)
         if let digest, digest.treeDigest != tree.digest, zxid > foreignUntil {
             statistics.digestMismatches += 1
-            effects.notices.append(.digestMismatch(zxid))
+            if mismatchNotices.admits(at: now.monotonicMilliseconds) {
+                effects.notices.append(.digestMismatch(zxid))
+            }
+            drive(.digestMismatch, at: now, into: &effects)
         }
         guard zxid.rawValue % Self.digestInterval == 0 else { return }
         if digests.count >= Self.digestsKept { digests.removeFirst() }

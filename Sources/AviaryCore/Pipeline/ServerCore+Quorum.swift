@@ -6,6 +6,9 @@ package import Zab
 /// The server's part in its ensemble: what the quorum peer orders is carried out here.
 extension ServerCore {
     package var role: QuorumPeer.Role { peer.role }
+    package var dataCondition: DataCondition { peer.condition }
+    package var isWaitingForDisk: Bool { peer.isWaitingForDisk }
+    package var staysOut: Bool { peer.staysOut }
     package var voterCount: Int { peer.voterCount }
     package var learnerCounts: QuorumPeer.LearnerCounts? { peer.learnerCounts }
     package var learners: [QuorumPeer.LearnerView] { peer.learners }
@@ -88,6 +91,7 @@ extension ServerCore {
         switch effect {
         case .saveEpochs(let accepted, let current):
             effects.disk.append(.saveEpochs(accepted: accepted, current: current))
+        case .quarantine: effects.disk.append(.quarantine)
         case .savePast(let past): effects.disk.append(.savePast(past))
         case .noteCommitted(let zxid): effects.disk.append(.noteCommitted(zxid))
         case .truncate(let zxid): effects.disk.append(.truncate(after: zxid))
@@ -200,9 +204,9 @@ extension ServerCore {
             abandonClients(into: &effects)
             awaitReadOnly(at: now)
         case .leading:
-            for id in tree.sessions.keys.sorted() {
-                sessions.add(
-                    id, timeoutMilliseconds: tree.sessions[id] ?? 0, owner: nil, at: now)
+            let overlap = peer.overlap
+            for (id, timeout) in tree.sessions.sorted(by: { $0.key < $1.key }) {
+                sessions.inherit(id, timeoutMilliseconds: timeout, overlap: overlap, at: now)
             }
             reaper = ContainerReaper(settings: settings, at: now)
             noteSequenceNumbers(into: &effects)
@@ -223,7 +227,7 @@ extension ServerCore {
 
     mutating func beginReadOnly(into effects: inout StepEffects) {
         readOnlyFrom = nil
-        guard peer.role == .looking else { return }
+        guard peer.role == .looking, peer.condition == .sound else { return }
         isReadOnly = true
         effects.notices.append(.readOnlyBegun)
     }

@@ -54,7 +54,7 @@ extension ServerCore {
             wait(.inFlight(cost: cost), on: slot)
             proposeClose(of: session, xid: header.xid, for: connection, at: now, into: &effects)
         case .sync:
-            submitSync(header, reader, on: slot, at: now, reply: &reply)
+            submitSync(header, reader, on: slot, at: now, reply: &reply, into: &effects)
         default:
             do throws(WireError) {
                 let body = try WriteBody(code, reader)
@@ -194,10 +194,11 @@ extension ServerCore {
         }
     }
 
-    /// A sync is answered when everything proposed before it is committed.
+    /// A sync is answered when everything proposed before it is committed, and a quorum has confirmed this
+    /// leader.
     private mutating func submitSync(
         _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32, at now: Now,
-        reply: inout ByteBuffer
+        reply: inout ByteBuffer, into effects: inout StepEffects
     ) {
         var reader = source
         let request: PathRequest
@@ -207,7 +208,8 @@ extension ServerCore {
             refuse(header.xid, .marshallingError, on: slot, at: now, reply: &reply)
             return
         }
-        if inFlight.isEmpty && connections[slot].waiting.isEmpty {
+        let round = peer.nextSyncRound
+        if round == 0 && inFlight.isEmpty && connections[slot].waiting.isEmpty {
             writeReply(
                 header.xid, tree.lastProcessedZxid, to: &reply, slot, at: now,
                 byteCount: JuteFields.byteCount(of: request.path?.bytes)
@@ -217,9 +219,10 @@ extension ServerCore {
         wait(.inFlight(cost: request.path?.bytes.count ?? 0), on: slot)
         inFlight.append(
             InFlight(
-                zxid: lastProposed, work: .sync(path: request.path),
+                zxid: lastProposed, work: .sync(path: request.path, round: round),
                 caller: InFlight.Caller(
                     request: .sync, xid: header.xid, connection: connections[slot].id,
                     arrivedAt: now.monotonicMilliseconds)))
+        if round > 0 { drive(.confirmLeadership, at: now, into: &effects) }
     }
 }

@@ -79,6 +79,17 @@ struct SessionTracker: Sendable {
         file(id, at: expiresAt)
     }
 
+    /// Takes a session over from another leader, whose side may answer the client for `overlap` more
+    /// milliseconds. A client trusts a silent server for two thirds of its timeout, and the session outlives that.
+    mutating func inherit(_ id: SessionID, timeoutMilliseconds: Int32, overlap: Int64, at now: Now)
+    {
+        let grace = max(0, overlap - Int64(timeoutMilliseconds) / 3)
+        let start = Now(
+            monotonicMilliseconds: now.monotonicMilliseconds + grace,
+            wallMilliseconds: now.wallMilliseconds)
+        add(id, timeoutMilliseconds: timeoutMilliseconds, owner: nil, at: start)
+    }
+
     mutating func remove(_ id: SessionID) {
         sessions[id] = nil
         sessions.giveBackRoom()

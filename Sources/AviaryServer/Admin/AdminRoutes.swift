@@ -1,5 +1,6 @@
 import AviaryCore
 import NIOHTTP1
+import Zab
 
 /// What the admin server answers to which address. It knows no socket.
 struct AdminRoutes: Sendable {
@@ -116,19 +117,13 @@ struct AdminRoutes: Sendable {
 
     private var ready: AdminResponse {
         guard heartbeat.isAlive else { return live }
-        let (mode, servesClients, zxid) = monitor.host.enter { core, _, _ in
-            (core.mode, core.servesClients, core.tree.lastProcessedZxid)
+        let (mode, servesClients, zxid, reason) = monitor.host.enter { core, _, _ in
+            (core.mode, core.servesClients, core.tree.lastProcessedZxid, core.reasonNotToServe)
         }
         var members: [(key: String, value: JSON)] = [
             ("role", .string(mode)), ("zxid", .string("\(zxid)")),
         ]
-        if !servesClients {
-            let reason =
-                mode == "looking"
-                ? "there is no leader: a majority of the members has to reach each other"
-                : "the leader serves no clients (leaderServes=no)"
-            members.append(("reason", .string(reason)))
-        }
+        if !servesClients { members.append(("reason", .string(reason))) }
         return .json(.object(members), status: servesClients ? .ok : .serviceUnavailable)
     }
 
@@ -200,5 +195,17 @@ struct AdminRoutes: Sendable {
             "<a href=\"\(commandPath ?? "")/\(name)\">\(name)</a>\n<br/>\n"
         }
         return AdminResponse(contentType: "text/html; charset=utf-8", body: lines.joined())
+    }
+}
+
+extension ServerCore {
+    fileprivate var reasonNotToServe: String {
+        if role != .looking { return "the leader serves no clients (leaderServes=no)" }
+        if isWaitingForDisk { return "this member's disk has not caught up" }
+        if dataCondition != .sound {
+            return "this member's data is damaged, and waits for repair from a leader"
+        }
+        if staysOut { return "this member's data conflicts with the leader's; see its log" }
+        return "there is no leader: a majority of the members has to reach each other"
     }
 }

@@ -9,14 +9,11 @@ struct EnsembleReader {
     let file: String
     /// `multiAddress.enabled`.
     let allowsSeveralAddresses: Bool
-    /// `extendedTypesEnabled`.
-    let extendedTypes: Bool
+    private var rules: MemberRules
     private(set) var warnings: [ConfigurationWarning] = []
     private var members: [EnsembleConfiguration.Member] = []
     private var weights: [ServerID: Int64] = [:]
     private var lines: [ServerID: Int] = [:]
-    /// Which server and line has an address, and which the low byte of its number.
-    private var holders: [String: (server: ServerID, line: Int)] = [:]
     private var groupEntries: [(group: EnsembleConfiguration.Group, entry: PropertiesText.Entry)] =
         []
     private var weightEntries: [(server: ServerID, entry: PropertiesText.Entry)] = []
@@ -24,7 +21,8 @@ struct EnsembleReader {
     init(file: String, allowsSeveralAddresses: Bool, extendedTypes: Bool) {
         self.file = file
         self.allowsSeveralAddresses = allowsSeveralAddresses
-        self.extendedTypes = extendedTypes
+        rules = MemberRules(
+            allowsSeveralAddresses: allowsSeveralAddresses, extendedTypes: extendedTypes)
     }
 
     /// Whether a line with this key is about members.
@@ -79,53 +77,34 @@ struct EnsembleReader {
             throw refusal(entry, error.reason)
         }
         lines[id] = entry.line
-        try claim("the last eight bits of its number", "low byte \(id.rawValue & 0xff)", id, entry)
-        for endpoint in member.endpoints(withLocal: true) {
-            try claim(endpoint, endpoint, id, entry)
+        if let violation = rules.add(member) {
+            throw refusal(entry, reason(for: violation, of: id))
         }
         members.append(member)
     }
 
-    /// Source: QuorumPeerConfig.checkValidity, ZooKeeper 3.9.5, for extended types.
     private func server(_ entry: PropertiesText.Entry) throws(ConfigurationError) -> ServerID {
         guard let number = Int64(entry.key.dropFirst("server.".count)) else {
             throw refusal(
                 entry, "has no number for its server; write server.1=host:2888:3888")
         }
-        guard 0..<Int64.max ~= number else {
-            throw refusal(
-                entry, "has a number that cannot be a server's; write one from 1 to 254")
-        }
-        guard number <= Self.highestExtended || !extendedTypes else {
-            throw refusal(
-                entry,
-                "has a number above \(Self.highestExtended), which "
-                    + "extendedTypesEnabled=true does not allow; write one from 1 to 254")
-        }
         return ServerID(number)
     }
 
-    /// Above it, session ids look like those of nodes with a time to live.
-    private static let highestExtended: Int64 = 254
-
-    /// Nobody but this server may have the key.
-    private mutating func claim(
-        _ name: String, _ key: String, _ server: ServerID, _ entry: PropertiesText.Entry
-    ) throws(ConfigurationError) {
-        guard let holder = holders[key] else {
-            holders[key] = (server, entry.line)
-            return
+    private func reason(for violation: MemberRules.Violation, of id: ServerID) -> String {
+        switch violation {
+        case .invalidID: "has a number that cannot be a server's; write one from 1 to 254"
+        case .idTooHighForExtendedTypes:
+            "has a number above \(MemberRules.highestExtendedID), which "
+                + "extendedTypesEnabled=true does not allow; write one from 1 to 254"
+        case .severalAddresses: "has several addresses; write multiAddress.enabled=true"
+        case .sameLowByte(let other):
+            "shares the last eight bits of its number with server \(other) on line "
+                + "\(lines[other] ?? 0); their sessions could get the same id; write a number from 1 to 254"
+        case .sameAddress(let address, id): "names \(address) twice; give it another host or port"
+        case .sameAddress(let address, let other):
+            "shares \(address) with server \(other) on line \(lines[other] ?? 0); give it another host or port"
         }
-        guard holder.server != server else {
-            throw refusal(entry, "names \(name) twice; give it another host or port")
-        }
-        let isAddress = name == key
-        throw refusal(
-            entry,
-            "shares \(name) with server \(holder.server) on line \(holder.line); "
-                + (isAddress
-                    ? "give it another host or port"
-                    : "their sessions could get the same id; write a number from 1 to 254"))
     }
 
     // MARK: Groups

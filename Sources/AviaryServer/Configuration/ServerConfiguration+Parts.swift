@@ -22,6 +22,7 @@ extension ServerConfiguration {
         let reserve = max(1, fileLimit - Self.reservedDescriptors)
         settings.maxCnxns = core.maxCnxns > 0 ? min(core.maxCnxns, reserve) : reserve
         settings.requiredSchemes = security.requiredSchemes
+        settings.allowsSeveralAddresses = links.sendsAllAddresses
         settings.minimumVoters = standaloneEnabled ? 2 : 1
         return settings
     }
@@ -46,6 +47,7 @@ extension ServerConfiguration {
         let handshake = Int64(quorumCnxnTimeoutMilliseconds)
         settings.electionHandshakeTimeout = .milliseconds(
             handshake > 0 ? handshake : tick * quorum.syncLimit)
+        settings.silenceLimit = .milliseconds(quorumSettings().silenceLimit)
         settings.initTime = .milliseconds(tick * quorum.initLimit)
         settings.maximumPacketLength = max(
             QuorumPacketDecoder.defaultMaximumLength, 2 * core.maximumFrameLength)
@@ -79,4 +81,14 @@ extension ServerConfiguration {
 
     /// What `/zookeeper/config` holds; nil: the node has no data.
     package var configurationNodeText: ByteString? { ensemble?.text }
+}
+
+extension ServerConfiguration {
+    var dataArguments: String {
+        let words = [dataDir] + (dataLogDir == dataDir ? [] : ["--log-dir", dataLogDir])
+        return words.map { word in
+            word.allSatisfy { $0.isLetter || $0.isNumber || "/._-".contains($0) }
+                ? word : "'" + word.replacing("'", with: #"'\''"#) + "'"
+        }.joined(separator: " ")
+    }
 }

@@ -53,6 +53,9 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var ensemble: EnsembleConfiguration?
     /// Members that were proposed, and neither decided nor withdrawn.
     package var proposedEnsemble: EnsembleConfiguration?
+    /// The members in the files, where `ensemble` has others: the stored ones, or none if it is standalone.
+    var listedEnsemble: EnsembleConfiguration?
+    var discardedMembership: String?
     /// Whether one voter alone is a standalone server.
     package var standaloneEnabled = true
     /// The file with the members; nil: they are in `zoo.cfg`.

@@ -12,6 +12,7 @@ extension ZooCfgReading {
             if configuration.peerType == .observer {
                 warn("peerType", "has no effect on a standalone server")
             }
+            if !members.members.isEmpty { configuration.listedEnsemble = members }
             restoreLimits()
             return try finishClientAddress(members.members.first?.clientAddress)
         }
@@ -49,7 +50,18 @@ extension ZooCfgReading {
         let entries = try ZooCfg.entries(of: text, file: path)
         for entry in entries { try checkIsDynamic(entry, path) }
         let members = withoutRepetitions(entries, in: path)
-        return (try read(members, file: path, version: Self.version(inName: path)), path)
+        let version = Self.version(inName: path)
+        do throws(ConfigurationError) {
+            return (try read(members, file: path, version: version), path)
+        } catch {
+            // An ensemble has committed this list, so refusing it would keep every member from starting.
+            let lines = members.map { "\($0.key)=\($0.value)"[...] }
+            guard version.epoch > 0,
+                let committed = try? EnsembleConfiguration(lines: lines, version: version)
+            else { throw error }
+            warn("dynamicConfigFile", "has members that need a reconfiguration: \(error)")
+            return (committed, path)
+        }
     }
 
     /// The last line of several about one member counts, as in a file that a container's script
@@ -220,6 +232,14 @@ extension ZooCfgReading {
                     + "that of this server's line in \(membersFile), one of \(known)")
         }
         guard members.member(ServerID(number)) != nil else {
+            if members.version.counter > 0 {
+                throw ConfigurationError(
+                    file: path, line: 1,
+                    reason:
+                        "\(number) is not in the list of members in \(membersFile); if it was removed, keep "
+                        + "myid, list the current members and this server in \(file) instead of "
+                        + "dynamicConfigFile, start it, and run `aviary ensemble add`")
+            }
             throw ConfigurationError(
                 file: path, line: 1,
                 reason: "\(number) is not in the list of members in \(membersFile), which are "

@@ -23,6 +23,8 @@ struct DataDirectory: ~Copyable {
     /// What a member of an ensemble needs besides; nil in a standalone server.
     let member: MemberFiles?
     let recovered: QuorumPeer.Recovered
+    /// The members to start with; nil in a standalone server.
+    let membership: StoredMembership?
 
     /// Where ZooKeeper keeps its files below the directories that are configured.
     static let versionDirectory = "version-2"
@@ -44,10 +46,18 @@ struct DataDirectory: ~Copyable {
 
         let initializeFile = InitializeFile(configuration)
         let settings = Self.recoverySettings(configuration, initializeFile)
-        let isMeantToBeEmpty = initializeFile.exists
-        var recovery = Recovery(settings)
         let start = Clock.now.monotonicMilliseconds
-        let tree = try recovery.recover(snapshots: &dataFiles, logs: &logFiles)
+        var memberStart = try MemberStart(configuration, settings, in: dataFiles)
+        var recovery = Recovery(settings)
+        let tree: DataTree
+        if var start = memberStart {
+            tree = try start.recover(snapshots: &dataFiles, logs: &logFiles, notes: &notes)
+            (memberStart, recovery) = (start, start.recovery)
+        } else {
+            try StoredMembership.load(from: dataFiles)?.checkStandaloneStart(
+                configuration, notes: &notes)
+            tree = try recovery.recover(snapshots: &dataFiles, logs: &logFiles)
+        }
         var statistics = DiskStatistics()
         statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)
         statistics.transactionsLoaded.add(Int64(recovery.replayed))
@@ -59,31 +69,20 @@ struct DataDirectory: ~Copyable {
         // A log without a snapshot is not believed, so there is one before the first entry.
         if recovery.isNew { try store.write(tree.snapshot) }
 
-        var recovered = QuorumPeer.Recovered(
-            lastZxid: recovery.isUninitialized ? .none : tree.lastProcessedZxid)
-        if configuration.ensemble != nil {
+        var recovered = QuorumPeer.Recovered(lastZxid: tree.lastProcessedZxid)
+        let membership = memberStart?.membership(tree, notes: &notes)
+        var member: MemberFiles?
+        if let memberStart, let membership {
+            recovered = memberStart.recovered(tree, isMeantToBeEmpty: initializeFile.exists)
             if !recovery.isUninitialized { initializeFile.remove() }
-            var epochFiles = try PosixFiles(directory: dataPath)
-            let epochs = try EpochFiles.load(last: tree.lastProcessedZxid, in: epochFiles)
-            try EpochFiles.save(
-                accepted: epochs.accepted, current: epochs.current, in: &epochFiles)
-            let past = try LineageFile.load(last: tree.lastProcessedZxid, in: epochFiles)
             member = MemberFiles(
-                epochFiles: epochFiles,
+                epochFiles: try PosixFiles(directory: dataPath), membership: membership,
                 membershipFiles: Self.membershipFiles(configuration, &notes),
+                repair: memberStart.repair,
                 logDirectory: logFiles.directory, recovery: settings)
-            recovered.acceptedEpoch = epochs.accepted
-            recovered.currentEpoch = epochs.current
-            recovered.floor = recovery.floor
-            recovered.past = past
-            recovered.mayHaveLostData =
-                tree.lastProcessedZxid <= .zero && epochs.current == 0 && !isMeantToBeEmpty
-            recovered.history = recovery.history.map {
-                Proposal(zxid: $0.zxid, bytes: $0.payload)
-            }
-        } else {
-            member = nil
         }
+        self.membership = membership
+        self.member = member
         log = TransactionLog(
             files: logFiles, preallocateBytes: configuration.preAllocSizeKiB << 10,
             sizeLimitBytes: configuration.txnLogSizeLimitKiB << 10,
@@ -123,8 +122,7 @@ struct DataDirectory: ~Copyable {
             return files
         } catch {
             notes.append(
-                "\(error.message); after a reconfiguration and a restart this server would know the old "
-                    + "members")
+                "\(error.message); reconfigurations are stored with the data only")
             return nil
         }
     }

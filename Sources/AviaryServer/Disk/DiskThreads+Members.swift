@@ -30,15 +30,17 @@ extension DiskThreads {
                     try member?.saveEpochs(accepted: accepted, current: current)
                 }
                 host.done(.epochsSaved)
+            case .quarantine: try quarantine()
             case .savePast(let past):
+                pendingNote.withLock { $0 = nil }
                 try member.withLock { member throws(StorageError) in try member?.save(past) }
-            case .saveMembership(let membership): save(membership)
+            case .saveMembership(let membership): try save(membership)
             case .truncate(let zxid):
                 replacements.withLock { $0 += 1 }
                 host.truncated(to: try truncate(after: zxid), after: zxid)
             case .installSnapshot(let snapshot):
                 replacements.withLock { $0 += 1 }
-                try install(snapshot)
+                try install(snapshot, host)
                 host.snapshotInstalled()
             case .append, .rollLog, .writeSnapshot, .noteCommitted:
                 preconditionFailure("handled by `carryOutOrders`")
@@ -50,26 +52,41 @@ extension DiskThreads {
         }
     }
 
-    /// As with Apache's servers, a `zoo.cfg` that cannot be written does not end the server.
-    private func save(_ membership: Membership) {
+    private func save(_ membership: Membership) throws(StorageError) {
+        try member.withLock { member throws(StorageError) in try member?.save(membership) }
         do throws(StorageError) {
-            try member.withLock { member throws(StorageError) in try member?.save(membership) }
+            try member.withLock { member throws(StorageError) in try member?.mirror(membership) }
         } catch {
-            logger.error(
-                """
-                cannot save who the members are; let this server write to the directory of its zoo.cfg, or \
-                after a restart it knows the old ones
-                """, metadata: ["error": "\(error)"])
+            logger.notice(
+                "zoo.cfg was not updated; the members are stored with the data",
+                metadata: ["error": "\(error)"])
         }
     }
 
     /// Of use after a disk was lost, and not needed: a failure is no reason to stop.
     func note(committed zxid: Zxid) {
-        do throws(StorageError) {
-            try member.withLock { member throws(StorageError) in try member?.note(committed: zxid) }
-        } catch {
-            logger.debug("cannot note what is committed", metadata: ["error": "\(error)"])
+        guard pendingNote.withLock({ exchange(&$0, with: zxid) }) == nil else { return }
+        noteThread.submit { _ in
+            do throws(StorageError) {
+                try self.member.withLock { member throws(StorageError) in
+                    if let zxid = self.pendingNote.withLock({ $0.take() }) {
+                        try member?.note(committed: zxid)
+                    }
+                }
+            } catch {
+                self.logger.debug("cannot note what is committed", metadata: ["error": "\(error)"])
+            }
         }
+    }
+
+    private func quarantine() throws(StorageError) {
+        let replaced = try snapshots.withLock { store throws(StorageError) in
+            try member.withLock { member throws(StorageError) in try member?.quarantine(in: &store)
+            }
+        }
+        guard let replaced else { return }
+        logger.notice(
+            "repairing the data from the leader", metadata: ["kept": "\(replaced.pattern)"])
     }
 
     private func truncate(after zxid: Zxid) throws(StorageError) -> TreeBox {
@@ -88,11 +105,13 @@ extension DiskThreads {
         }
     }
 
-    private func install(_ snapshot: TreeSnapshot) throws(StorageError) {
+    private func install(_ snapshot: TreeSnapshot, _ host: Host) throws(StorageError) {
         try log.withLock { log throws(StorageError) in
             try snapshots.withLock { store throws(StorageError) in
                 let last = log.lastZxid
-                let replaced = try log.replace(with: snapshot, in: &store)
+                let replaced = try log.replace(with: snapshot, in: &store) { _ in
+                    host.done(.installProgressed)
+                }
                 let isMember = member.withLock { $0 != nil }
                 report(
                     replaced, from: last, to: snapshot.zxid,

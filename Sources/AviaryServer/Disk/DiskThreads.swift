@@ -13,6 +13,9 @@ import Zab
 final class DiskThreads: Sendable {
     private let logThread = NIOThreadPool(numberOfThreads: 1)
     let snapshotThread = NIOThreadPool(numberOfThreads: 1)
+    /// Notes what is committed in `dataDir`, so that the log never waits for that disk.
+    let noteThread = NIOThreadPool(numberOfThreads: 1)
+    let pendingNote = Mutex<Zxid?>(nil)
     /// Nil once the threads have ended.
     private let locks: Mutex<DataDirectory.Locks?>
     let log: Mutex<TransactionLog<PosixFiles>>
@@ -27,7 +30,8 @@ final class DiskThreads: Sendable {
     private let memory = Mutex(Memory())
     /// Goes up when the log is cut or replaced: a snapshot ordered before is of a past that is gone.
     let replacements = Mutex(0)
-    let dataDir: String
+    /// This server's directories as arguments of `aviary data`, quoted for a shell.
+    let dataArguments: String
     let logger: Logger
     /// What to do when nothing more can be made durable.
     let failed: @Sendable (StorageError) -> Void
@@ -48,11 +52,12 @@ final class DiskThreads: Sendable {
         snapshotsToKeep = purges ? configuration.autopurgeSnapRetainCount : nil
         slowSyncMilliseconds = Int64(configuration.fsyncWarningThresholdMilliseconds)
         measured = Mutex(statistics)
-        dataDir = configuration.dataDir
+        dataArguments = configuration.dataArguments
         self.logger = logger
         self.failed = failed
         logThread.start()
         snapshotThread.start()
+        if configuration.ensemble != nil { noteThread.start() }
     }
 
     var statistics: DiskStatistics { measured.withLock { $0 } }
@@ -76,6 +81,7 @@ final class DiskThreads: Sendable {
     func stop() async throws {
         defer { locks.withLock { $0 = nil } }
         try await logThread.shutdownGracefully()
+        try await noteThread.shutdownGracefully()
         try await snapshotThread.shutdownGracefully()
     }
 
@@ -103,9 +109,13 @@ final class DiskThreads: Sendable {
                         return
                     }
                 case .rollLog: persist(host) { log throws(StorageError) in try log.roll() }
-                case .writeSnapshot(let snapshot): write(snapshot, host)
+                case .writeSnapshot(let snapshot):
+                    // The tree may be ahead of a lagging log, but a snapshot must not be.
+                    guard flush(&batch, host) else { return }
+                    write(snapshot, host)
                 case .noteCommitted(let zxid): note(committed: zxid)
-                case .saveEpochs, .savePast, .saveMembership, .truncate, .installSnapshot:
+                case .quarantine, .saveEpochs, .savePast, .saveMembership, .truncate,
+                    .installSnapshot:
                     guard flush(&batch, host), carryOut(order, host) else { return }
                 }
             }

@@ -8,13 +8,19 @@ struct MemberFiles: ~Copyable, Sendable {
     private var epochFiles: PosixFiles
     /// Nil if the members cannot change, or there is no `zoo.cfg`.
     private var membershipFiles: MembershipFiles?
+    private var membership: StoredMembership
+    /// Nil unless damaged files are to be replaced.
+    private var repair: Repair?
     let history: HistoryFiles
     private var recovery: Recovery.Settings
 
     init(
-        epochFiles: consuming PosixFiles, membershipFiles: consuming MembershipFiles?,
+        epochFiles: consuming PosixFiles, membership: StoredMembership,
+        membershipFiles: consuming MembershipFiles?, repair: Repair?,
         logDirectory: String, recovery: Recovery.Settings
     ) {
+        self.membership = membership
+        self.repair = repair
         self.membershipFiles = membershipFiles
         history = HistoryFiles(directory: epochFiles.directory, logDirectory: logDirectory)
         self.epochFiles = epochFiles
@@ -24,6 +30,13 @@ struct MemberFiles: ~Copyable, Sendable {
 
     mutating func saveEpochs(accepted: Int64, current: Int64) throws(StorageError) {
         try EpochFiles.save(accepted: accepted, current: current, in: &epochFiles)
+        if current > 0 { try repair.take()?.finish(in: &epochFiles) }
+    }
+
+    mutating func quarantine(in store: inout SnapshotStore<PosixFiles>) throws(StorageError)
+        -> ReplacedFiles?
+    {
+        try repair?.begin(in: &store)
     }
 
     mutating func save(_ past: Past) throws(StorageError) {
@@ -31,6 +44,12 @@ struct MemberFiles: ~Copyable, Sendable {
     }
 
     mutating func save(_ membership: Membership) throws(StorageError) {
+        self.membership.update(committed: membership.committed, proposed: membership.proposed)
+        try self.membership.save(to: &epochFiles)
+    }
+
+    /// For Apache's server and for earlier releases, which look beside the `zoo.cfg`.
+    mutating func mirror(_ membership: Membership) throws(StorageError) {
         try membershipFiles?.save(membership)
     }
 

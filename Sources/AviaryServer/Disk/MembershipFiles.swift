@@ -2,7 +2,7 @@ import AviaryStorage
 import AviaryWire
 import Zab
 
-/// Where a server keeps the members that it knows: beside its `zoo.cfg`, as ZooKeeper does.
+/// A copy of `StoredMembership` where ZooKeeper keeps the members: beside the `zoo.cfg`.
 ///
 /// - `zoo.cfg.dynamic.<version>`: those that are decided. The `zoo.cfg` names the file.
 /// - `zoo.cfg.dynamic.next`: those that are proposed.
@@ -32,7 +32,11 @@ struct MembershipFiles: ~Copyable, Sendable {
     /// Returns when what is decided and what is proposed would outlive a crash.
     mutating func save(_ membership: Membership) throws(StorageError) {
         let committed = membership.committed
-        if committed.version > saved {
+        // A start needs this server's own line, and the real address of a member that is listed as a wildcard.
+        let isComplete =
+            committed.member(membership.server) != nil
+            && !membership.peerAddresses().contains { $0.id != membership.server && $0.isWildcard }
+        if committed.version > saved, isComplete {
             let dynamic = "\(name).dynamic.\(committed.version.hexadecimal)"
             try files.replace(dynamic, with: committed.dynamicFile)
             // The client address is with the members now, if it is there.
@@ -64,7 +68,7 @@ struct MembershipFiles: ~Copyable, Sendable {
         get throws(StorageError) {
             let path = "\(files.directory)/\(name)"
             do throws(TextFileError) {
-                return try readTextFile(path)
+                return try readTextFile(path, mayBeLatin1: true)
             } catch {
                 throw StorageError(.failed, "\(path) \(error.reason)")
             }

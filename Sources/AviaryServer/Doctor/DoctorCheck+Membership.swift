@@ -36,7 +36,7 @@ extension DoctorCheck {
                 .serious,
                 "\(list) \(verb), but \(names.count == 1 ? "has" : "have") found no leader.",
                 "A majority of the members must reach each other on the election port; see the findings "
-                    + "wrong-myid and names."
+                    + "wrong-myid and names, if any. Aviary's /readyz says whether its disk or data is the cause."
             )
         ])
     }

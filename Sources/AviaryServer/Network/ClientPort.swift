@@ -8,6 +8,8 @@ final class ClientPort: Sendable {
     private struct State {
         var endpoint: PeerAddress.Endpoint
         var sockets: ListeningSockets?
+        /// Where `sockets` listen.
+        var bound: PeerAddress.Endpoint?
         var isClosed = false
     }
 
@@ -38,12 +40,12 @@ final class ClientPort: Sendable {
                 "the client port is not open on an address that clients may try",
                 metadata: ["address": "\(absence.endpoint)", "error": "\(absence)"])
         }
-        install(sockets)
+        install(sockets, at: endpoint)
         let latest = state.withLock { $0.endpoint }
         if latest != endpoint { reopen() }
     }
 
-    /// Opens the new port before it closes the old one.
+    /// If the new address cannot be had, the old one stays.
     func move(to address: EnsembleConfiguration.ClientAddress) {
         let isEverywhere = HostText.isWildcard(canonical: address.host)
         let endpoint = PeerAddress.Endpoint(isEverywhere ? "::" : address.host, address.port)
@@ -56,25 +58,38 @@ final class ClientPort: Sendable {
     }
 
     private func reopen() {
-        let endpoint = state.withLock { $0.endpoint }
+        let (endpoint, bound, channels) = state.withLock {
+            ($0.endpoint, $0.bound, $0.sockets?.channels ?? [])
+        }
+        guard bound?.port == endpoint.port, let loop = channels.first?.eventLoop else {
+            return open(at: endpoint, fallback: nil)
+        }
+        // On the same port, the old sockets are in the way of the new ones.
+        EventLoopFuture.andAllComplete(channels.map { $0.close() }, on: loop)
+            .whenComplete { _ in self.open(at: endpoint, fallback: bound) }
+    }
+
+    private func open(at endpoint: PeerAddress.Endpoint, fallback: PeerAddress.Endpoint?) {
         listen(endpoint).whenComplete { result in
             switch result {
             case .success(let sockets):
-                self.install(sockets)
+                self.install(sockets, at: endpoint)
                 self.logger.notice("clients connect at \(endpoint) now")
             case .failure(let error):
                 self.logger.error(
                     "cannot listen where the new configuration has this server for its clients",
                     metadata: ["address": "\(endpoint)", "error": "\(plainText(of: error))"])
+                if let fallback { self.open(at: fallback, fallback: nil) }
             }
         }
     }
 
-    private func install(_ sockets: ListeningSockets) {
+    private func install(_ sockets: ListeningSockets, at endpoint: PeerAddress.Endpoint) {
         let old = state.withLock { state in
             if state.isClosed { return sockets as ListeningSockets? }
             let old = state.sockets
             state.sockets = sockets
+            state.bound = endpoint
             return old
         }
         for channel in old?.channels ?? [] { channel.close(promise: nil) }

@@ -20,6 +20,8 @@ final class MemberDial {
     struct Limits {
         let connecting: TimeAmount
         let handshake: TimeAmount
+        /// For TCP to get anything through; zero: the system's own limit.
+        var silence = TimeAmount.zero
     }
 
     private let server: ServerID
@@ -55,6 +57,7 @@ final class MemberDial {
             .connectTimeout(limits.connecting)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.socketOption(.so_keepalive), value: keepAlive ? 1 : 0)
+            .channelOption(.userTimeout, value: limits.silence.socketMilliseconds)
             .channelOption(.maxMessagesPerRead, value: 1)
             .channelOption(.autoRead, value: false)
             .channelInitializer(keptFromChildren)

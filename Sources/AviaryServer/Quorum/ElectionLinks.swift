@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryWire
+import Glibc
 import Logging
 import NIOCore
 import Zab
@@ -123,7 +124,8 @@ final class ElectionLinks {
         attempt = dial
         peers[server, default: Peer()].attempt = dial
         let limits = MemberDial.Limits(
-            connecting: settings.connectTimeout, handshake: settings.electionHandshakeTimeout)
+            connecting: settings.connectTimeout, handshake: settings.electionHandshakeTimeout,
+            silence: settings.silenceLimit)
         dial.start(on: loop, within: limits, keepAlive: settings.tcpKeepAlive)
     }
 
@@ -208,6 +210,8 @@ final class ElectionLinks {
                 metadata: ["remote": "\(channel.remote)"])
             throw MemberListener.Refusal()
         }
+        try channel.syncOptions?.setOption(
+            .userTimeout, value: settings.silenceLimit.socketMilliseconds)
         let link = ElectionLink(self, channel, admits: admits)
         try link.start(handshakeTimeout: settings.electionHandshakeTimeout)
         strangers[ObjectIdentifier(link)] = link
@@ -328,4 +332,16 @@ final class ElectionLinks {
 extension Channel {
     /// The other side, for the log.
     var remote: String { remoteAddress.map { "\($0)" } ?? "unknown" }
+}
+
+extension ChannelOption where Self == ChannelOptions.Types.SocketOption {
+    /// Fails a connection whose data, or SYN, stays unacknowledged for this many milliseconds. Otherwise TCP's
+    /// backoff keeps a link silent for up to two minutes after a partition has healed.
+    static var userTimeout: Self { .tcpOption(NIOBSDSocket.Option(rawValue: TCP_USER_TIMEOUT)) }
+}
+
+extension TimeAmount {
+    var socketMilliseconds: SocketOptionValue {
+        SocketOptionValue(clamping: nanoseconds / 1_000_000)
+    }
 }

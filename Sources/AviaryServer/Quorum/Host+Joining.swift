@@ -14,18 +14,23 @@ extension Host {
         let loop = loops[0]
         let part = configuration.snapshotSizeFactor
         let membership = configuration.quorumSettings().membership
+        let listed = Membership(
+            of: membership.server, in: configuration.listedEnsemble ?? membership.committed)
         loop.execute {
             self.use(
                 PeerLinks(
                     own: configuration.core.server,
                     members: membership.peerAddresses(
-                        observerMasterPort: configuration.links.observerMasterPort),
+                        observerMasterPort: configuration.links.observerMasterPort,
+                        known: listed.peerAddresses()),
                     configuration.linkSettings(), tls: tls, sasl: sasl, on: loop,
                     logger: self.logger,
                     readLog: { first, last, answer in
                         disk.readHistory(from: first, through: last, snapshotPart: part, answer)
                     },
                     deliver: { self.receive($0) }))
+            self.links.value?.clientAddress =
+                membership.committed.member(membership.server)?.clientAddress
             if let clients { self.links.value?.moveClientPort = clients.move }
             self.links.value?.learnerQueues = self.learnerQueues
         }
@@ -87,7 +92,8 @@ extension ServerConfiguration {
     func standing(recovered: QuorumPeer.Recovered) -> ServerCore.Standing {
         if ensemble == nil { return .standalone }
         var settings = quorumSettings()
-        settings.epochByClock = Zxid.epochByClock(atMilliseconds: Clock.now.wallMilliseconds)
+        settings.epochByClock = Zxid.epochByClock(
+            atMilliseconds: Clock.now.wallMilliseconds, after: recovered.acceptedEpoch)
         settings.markSeed = .random(in: 1...UInt64.max)
         return .member(settings, recovered)
     }

@@ -4,10 +4,10 @@ import Zab
 
 /// What the quorum peer reports, as the operator reads it: who, why, and what to do.
 extension Logger {
-    /// - Parameter dataDir: where this server's data is, for commands to copy.
-    func log(_ report: QuorumPeer.Report, dataDir: String) {
+    /// - Parameter dataArguments: where this server's data is, for commands to copy.
+    func log(_ report: QuorumPeer.Report, dataArguments: String) {
         switch report {
-        case .resigned(let reason): log(reason, dataDir: dataDir)
+        case .resigned(let reason): log(reason, dataArguments: dataArguments)
         case .dismissed(let server, let link, let reason):
             var metadata: Metadata = ["link": "\(link)", "reason": "\(reason.words)"]
             if let server { metadata["peer"] = "\(server)" }
@@ -18,7 +18,13 @@ extension Logger {
             warning(
                 "another server's data has a different history; neither will follow the other",
                 metadata: disagreement.metadata)
-        case .staysOut(let disagreement): logStayingOut(disagreement, dataDir: dataDir)
+        case .staysOut(let disagreement): logStayingOut(disagreement, dataArguments: dataArguments)
+        case .catchingUp(nil, let seconds):
+            info("still catching up with the leader", metadata: ["seconds": "\(seconds)"])
+        case .catchingUp(let learner?, let seconds):
+            info(
+                "a learner is still catching up",
+                metadata: ["peer": "\(learner)", "seconds": "\(seconds)"])
         case .awaits(let servers):
             notice(
                 "has no data, and waits for the other voters before it votes: one may have it",
@@ -41,9 +47,10 @@ extension Logger {
         }
     }
 
-    private func log(_ reason: QuorumPeer.Resignation, dataDir: String) {
+    private func log(_ reason: QuorumPeer.Resignation, dataArguments: String) {
         switch reason {
-        case .committedMissing(let disagreement): logStayingOut(disagreement, dataDir: dataDir)
+        case .committedMissing(let disagreement):
+            logStayingOut(disagreement, dataArguments: dataArguments)
         case .replaced(let leader), .reconfigured(let leader):
             notice("takes another part after a reconfiguration", metadata: ["leader": "\(leader)"])
         default:
@@ -53,14 +60,15 @@ extension Logger {
         }
     }
 
-    private func logStayingOut(_ disagreement: QuorumPeer.Disagreement, dataDir: String) {
+    private func logStayingOut(_ disagreement: QuorumPeer.Disagreement, dataArguments: String) {
         error(
             """
             will not follow the leader, which lacks transactions that were committed, or may have \
-            been; nothing here was changed. Probably a majority lost its disks, was restored from a \
-            backup, or belongs to another ensemble. To take the ensemble's data, stop this server, run \
-            `aviary data set-aside \(dataDir)` and start it again. To keep this server's data, run \
-            that command on each of the other servers while all are stopped
+            been; nothing here was changed. Either this server or the others were restored from a \
+            backup, lost their disks, or belong to another ensemble. If the serving ensemble has the right \
+            data, stop this server, run `aviary data set-aside \(dataArguments)`, \
+            and start it again. Otherwise back up all members first, and see "A member that \
+            does not join" in operate.md
             """, metadata: disagreement.metadata)
     }
 }
@@ -81,7 +89,8 @@ extension QuorumPeer.Resignation {
         case .noQuorum: "too few voters follow"
         case .notWanted: "too few voters are left that could follow"
         case .zxidsUsedUp: "the epoch's zxids are used up; the next leader begins a new one"
-        case .diskStalled: "its own disk does not write; check the disk"
+        case .diskStalled: "its own disk does not write, or is too slow; check the disk"
+        case .digestMismatch: "its tree differs from that of a quorum, and will be replaced"
         case .voterAhead(let server, let epoch):
             "server \(server) has accepted epoch \(epoch), and can only follow in a later one"
         case .epochPassed(let epoch):

@@ -46,9 +46,26 @@ package struct PeerAddress: Hashable, Sendable {
         self.quorum = quorum
         self.election = election
     }
+
+    var isWildcard: Bool { quorum.allSatisfy(\.isWildcard) }
 }
 
 extension Membership {
+    /// The members' addresses, completed from addresses that were known before. A wildcard says where to listen, not whom to
+    /// call, and a removed server keeps listening where it was.
+    func peerAddresses(observerMasterPort: Int, known: [PeerAddress]) -> [PeerAddress] {
+        let listed = peerAddresses(observerMasterPort: observerMasterPort).map { address in
+            guard let before = known.first(where: { $0.id == address.id }),
+                address.id == server ? before.isWildcard : address.isWildcard
+            else { return address }
+            return PeerAddress(
+                id: address.id,
+                quorum: before.quorum.map { .init($0.host, address.quorum[0].port) },
+                election: before.election.map { .init($0.host, address.election[0].port) })
+        }
+        return listed + known.filter { $0.id == server && !listed.contains { $0.id == server } }
+    }
+
     /// Where the members are that are decided, and those that are proposed.
     ///
     /// - Parameter masterPort: where observers connect, in place of the leader's port; 0: nowhere else.

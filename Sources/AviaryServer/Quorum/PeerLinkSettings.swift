@@ -10,6 +10,8 @@ struct PeerLinkSettings: Hashable, Sendable {
     var electionHandshakeTimeout = TimeAmount.milliseconds(10_000)
     /// How long a learner may take to introduce itself (`initLimit` ticks).
     var initTime = TimeAmount.milliseconds(20_000)
+    /// How long a vote may stay unacknowledged by TCP before its link is dialled again (`leaderTimeout`).
+    var silenceLimit = TimeAmount.milliseconds(1500)
     /// Listens on every address of the machine, not only on the member's own
     /// (`quorumListenOnAllIPs`).
     var listensOnAllAddresses = false

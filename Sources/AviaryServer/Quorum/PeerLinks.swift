@@ -34,6 +34,8 @@ final class PeerLinks {
     /// Where observers come while this server follows; see `ObserverMaster`.
     private let masterPort: MemberListener
     private let readLog: LogReading
+    /// In this server's line. While that stays the same, so does a narrower `clientPortAddress`.
+    var clientAddress: EnsembleConfiguration.ClientAddress?
     /// Called when clients are to find this server at another address.
     var moveClientPort: ((EnsembleConfiguration.ClientAddress) -> Void)?
 
@@ -199,10 +201,10 @@ final class PeerLinks {
 
     /// A server that is no member any more stays where it was, until somebody stops it.
     private func configure(_ membership: Membership) {
-        var next = membership.peerAddresses(observerMasterPort: settings.observerMasterPort)
+        let next = membership.peerAddresses(
+            observerMasterPort: settings.observerMasterPort, known: members)
         let before = members.first { $0.id == own }
         let after = next.first { $0.id == own }
-        if let before, after == nil { next.append(before) }
         members = next
         if membership.proposed == nil {
             let voters = membership.committed.voters.map(\.description).joined(separator: ",")
@@ -213,7 +215,10 @@ final class PeerLinks {
                     "version": "\(membership.committed.version.hexadecimal)",
                 ])
         }
-        if let client = membership.committed.member(own)?.clientAddress { moveClientPort?(client) }
+        if let client = membership.committed.member(own)?.clientAddress, client != clientAddress {
+            clientAddress = client
+            moveClientPort?(client)
+        }
         guard let after, after != before else { return }
         electionPort.close()
         quorumPort.close()

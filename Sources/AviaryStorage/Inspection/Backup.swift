@@ -53,7 +53,7 @@ package struct Backup: Sendable {
                 return try tryOnce(files, logFiles, &target, pause)
             } catch {
                 let hasChanged = try names(files, logFiles) != before
-                guard hasChanged, attempt < Self.attempts else { throw error }
+                guard hasChanged, attempt < Self.attempts else { throw error.advising(for: files) }
             }
             attempt += 1
             for entry in try target.list() { try target.remove(entry.name) }
@@ -73,11 +73,17 @@ package struct Backup: Sendable {
         _ pause: () -> Void
     ) throws(StorageError) -> DataTree {
         self = Backup(settings)
+        // Read before the logs, which only grow.
+        var source = settings.recovery
+        source.past = try LineageFile.load(last: .zero, in: files)
+        try Repair.checkNoneIsUnfinished(in: files)
         let newest = try copySnapshots(files, &target)
         try copyLogs(neededBy: newest, logFiles, &target, pause)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
         try target.syncDirectory()
-        return try verify(target)
+        let tree = try verify(target)
+        try Recovery(source).checkCommitted(tree.lastProcessedZxid, logFiles)
+        return tree
     }
 
     /// - Returns: the zxid of the newest snapshot that is whole.

@@ -18,7 +18,8 @@ package enum RestoredEpoch {
     package static func choose(
         named: Int64?, after known: Int64, atMilliseconds milliseconds: Int64
     ) throws(StorageError) -> Int64 {
-        let epoch = named ?? max(Zxid.epochByClock(atMilliseconds: milliseconds), known + 1)
+        let epoch =
+            named ?? max(Zxid.epochByClock(atMilliseconds: milliseconds, after: known), known + 1)
         if epoch > known && epoch <= highest { return epoch }
         if known >= highest {
             throw StorageError(

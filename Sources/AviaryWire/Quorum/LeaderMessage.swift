@@ -28,6 +28,13 @@ package enum LeaderMessage: Hashable, Sendable {
     case revalidated(SessionID, isValid: Bool)
     /// Answers the oldest sync that the learner has asked for.
     case sync
+    /// Asks whether the learner still follows. On the wire it is a ping with the round in place of its zxid,
+    /// which every ZooKeeper server echoes.
+    case confirm(round: Int64)
+    /// The learner's tree differs from the quorum's, and has to be replaced.
+    case digestMismatch
+    /// Returns a learner's `echo`, behind everything that was sent to it before.
+    case echo(Int64)
     /// Of no meaning to a learner.
     case unknown(type: Int32)
 
@@ -65,7 +72,9 @@ package enum LeaderMessage: Hashable, Sendable {
             let leader = try packet.leader
             entry.moveReaderIndex(forwardBy: 8)
             self = .informAndActivate(packet.zxid, leader: leader, entry.slice())
-        case .ping: self = .ping(packet.zxid)
+        case .ping: self = packet.zxid.round.map(Self.confirm) ?? .ping(packet.zxid)
+        case .digestMismatch: self = .digestMismatch
+        case .echo: self = .echo(packet.zxid.rawValue)
         case .revalidate:
             self = try packet.payload { reader throws(WireError) in
                 let session = SessionID(try reader.readLong())
@@ -104,6 +113,9 @@ package enum LeaderMessage: Hashable, Sendable {
         case .informAndActivate(let zxid, let leader, let entry):
             QuorumPacket(.informAndActivate, zxid, data: Self.data(leader, entry))
         case .ping(let zxid): QuorumPacket(.ping, zxid)
+        case .confirm(let round): QuorumPacket(.ping, Zxid(round: round))
+        case .digestMismatch: QuorumPacket(.digestMismatch, .none)
+        case .echo(let time): QuorumPacket(.echo, Zxid(time))
         case .revalidated(let session, let isValid):
             QuorumPacket(.revalidate, .none, data: Self.data(session, isValid))
         case .sync: QuorumPacket(.sync, .zero)

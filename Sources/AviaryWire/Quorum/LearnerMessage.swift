@@ -15,6 +15,12 @@ package enum LearnerMessage: Hashable, Sendable {
     case ping(Zxid, touched: [SessionTouch])
     case revalidate(SessionID, timeoutMilliseconds: Int32)
     case request(ForwardedRequest)
+    /// The heartbeat of a learner that does not serve yet. The number grows while it makes progress.
+    case catchingUp(progress: Int64)
+    /// The learner's tree does not match the digest of a transaction.
+    case digestMismatch
+    /// The learner's time, which the leader returns: it shows how old the data on the link is.
+    case echo(Int64)
     /// Of no meaning to a leader.
     case unknown(type: Int32)
 
@@ -51,6 +57,9 @@ package enum LearnerMessage: Hashable, Sendable {
                 try SessionTouch(from: &reader)
             }
             self = .revalidate(touch.session, timeoutMilliseconds: touch.timeoutMilliseconds)
+        case .catchingUp: self = .catchingUp(progress: packet.zxid.rawValue)
+        case .digestMismatch: self = .digestMismatch
+        case .echo: self = .echo(packet.zxid.rawValue)
         default: self = .unknown(type: packet.type)
         }
     }
@@ -94,6 +103,9 @@ package enum LearnerMessage: Hashable, Sendable {
                 .revalidate, .none,
                 data: Self.data(SessionTouch(session, timeoutMilliseconds: timeout)))
         case .request(let request): Self.packet(request)
+        case .catchingUp(let progress): QuorumPacket(.catchingUp, Zxid(progress))
+        case .digestMismatch: QuorumPacket(.digestMismatch, .none)
+        case .echo(let time): QuorumPacket(.echo, Zxid(time))
         case .ack, .unknown: nil
         }
     }
@@ -125,6 +137,15 @@ package enum LearnerMessage: Hashable, Sendable {
 extension Zxid {
     /// Where a packet has no zxid.
     package static let none = Zxid(-1)
+    /// As the end of a learner's log, it makes any leader send a snapshot. Unlike `none`, the learner still
+    /// counts towards the quorum.
+    package static let beforeAll = Zxid(-2)
+
+    /// The zxid of the ping for `LeaderMessage.confirm`, and of its answer.
+    package init(round: Int64) { self.init(.min + round) }
+
+    /// Nil unless this zxid stands for a confirmation round.
+    package var round: Int64? { self < .beforeAll ? rawValue - .min : nil }
 }
 
 extension QuorumPacket {

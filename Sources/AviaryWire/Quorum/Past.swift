@@ -68,6 +68,9 @@ package struct Past: Hashable, Sendable {
     package var last: Zxid
     /// Everything up to here is known to be committed.
     package var committed: Zxid
+    /// The sender's `leaderTimeout` in milliseconds. By announcing it, a server promises to stop leading that
+    /// soon after it loses its quorum, and that it understands Aviary's own packets. Nil from earlier releases.
+    package var leaderTimeout: Int64?
 
     package init(lineage: Lineage = Lineage(), last: Zxid, committed: Zxid) {
         self.lineage = lineage
@@ -100,6 +103,10 @@ extension Past {
             }
             lineage.append(epoch)
         }
+        guard reader.remaining >= 4 else { return }
+        let timeout = try reader.readInt()
+        guard timeout > 0 else { throw .lengthOutOfBounds(timeout) }
+        leaderTimeout = Int64(timeout)
     }
 
     func write(to buffer: inout ByteBuffer) {
@@ -108,5 +115,6 @@ extension Past {
         for epoch in lineage.epochs {
             buffer.writeMultipleIntegers(epoch.number, epoch.mark, epoch.base.rawValue)
         }
+        if let leaderTimeout { buffer.writeInteger(Int32(clamping: leaderTimeout)) }
     }
 }

@@ -43,6 +43,10 @@ package struct QuorumPacket: Hashable, Sendable {
         case leaderInfo = 17
         case ackEpoch = 18
         case informAndActivate = 19
+        // Aviary's own, sent only to servers that announce `Past.leaderTimeout`.
+        case catchingUp = 0x4156_0001
+        case digestMismatch = 0x4156_0002
+        case echo = 0x4156_0003
     }
 
     package var kind: Kind? { Kind(rawValue: type) }

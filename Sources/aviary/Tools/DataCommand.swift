@@ -29,7 +29,8 @@ struct VerifyDataCommand: ParsableCommand {
               aviary data verify /etc/zookeeper/conf/zoo.cfg
               aviary data verify /var/lib/aviary --log-dir /var/log/aviary --json
 
-            Exit status: 0 a server would start; 1 it would not; 2 wrong use, or the files cannot \
+            Exit status: 0 a server would start; 1 it would not, or needs a repair from its peers; \
+            2 wrong use, or the files cannot \
             be read.
             """)
 
@@ -77,11 +78,24 @@ struct VerifyDataCommand: ParsableCommand {
         _ recovery: inout Recovery, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> DataTree {
         do throws(StorageError) {
-            return try recovery.rehearse(snapshots: files, logs: logs)
+            return try rehearseOnce(&recovery, files, logs)
         } catch {
             usleep(50_000)
-            recovery = Recovery(.tools)
+            return try rehearseOnce(&recovery, files, logs)
+        }
+    }
+
+    private func rehearseOnce(
+        _ recovery: inout Recovery, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+    ) throws(StorageError) -> DataTree {
+        var settings = Recovery.Settings.tools
+        settings.past = try LineageFile.load(last: .zero, in: files)
+        recovery = Recovery(settings)
+        do throws(StorageError) {
+            try Repair.checkNoneIsUnfinished(in: files)
             return try recovery.rehearse(snapshots: files, logs: logs)
+        } catch {
+            throw error.advising(for: files)
         }
     }
 

@@ -180,6 +180,7 @@ extension PeerLinkSettings {
         settings.connectTimeout = .seconds(20)
         settings.electionHandshakeTimeout = .seconds(60)
         settings.initTime = .seconds(60)
+        settings.silenceLimit = .seconds(60)
         settings.parkingTime = .seconds(60)
         settings.connectBackTime = .seconds(60)
         return settings

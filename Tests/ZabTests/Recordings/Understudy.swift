@@ -159,6 +159,9 @@ struct Understudy: ~Copyable {
         case .truncate(let zxid): done.append(.truncated(after: zxid))
         case .installSnapshot(let zxid): done.append(.snapshotInstalled(zxid))
         case .vote(let vote, let receiver): votes[receiver, default: []].append(vote)
+        case .sendToLearner(.confirm(let round), let link):
+            // No recording has these pings, which followers echo like any other.
+            done.append(.receivedFromLearner([.ping(Zxid(round: round), touched: [])], link))
         case .sendToLearner(let message, let link): say(.asLeader(message), on: link)
         case .sendSnapshot(let zxid, let link): say(.asLeader(.snap(zxid)), on: link)
         case .sendToLeader(let message, _): sayToLeader(message)
@@ -175,7 +178,8 @@ struct Understudy: ~Copyable {
             if !syncing.isEmpty { done.append(.answer(.sync, syncing.removeFirst())) }
         case .disconnectLearner, .disconnectLearners, .disconnectLeader: hasLeft = true
         case .readLog, .receivedFromLearner, .receivedFromLeader, .commit, .adopt, .startEpoch,
-            .changed, .listen, .sendToLearners, .savePast, .noteCommitted, .configured, .report:
+            .changed, .listen, .sendToLearners, .savePast, .quarantine, .noteCommitted, .configured,
+            .report:
             break
         }
     }

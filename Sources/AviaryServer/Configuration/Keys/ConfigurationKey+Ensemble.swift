@@ -20,12 +20,25 @@ extension ConfigurationKey {
             example: "/etc/zookeeper/zoo.cfg.dynamic")
         ConfigurationKey(
             "initLimit", .number(\.quorum.initLimit, of: "ticks"),
-            "How long a member may take to find its leader and to catch up.",
+            "How long a member may go without progress while it finds its leader and catches up.",
             default: "required in an ensemble", example: "10")
         ConfigurationKey(
             "syncLimit", .number(\.quorum.syncLimit, of: "ticks"),
-            "How long a member may be silent before the others do without it.",
+            "How far a member, or its disk, may lag before it stops serving.",
             default: "required in an ensemble", example: "5")
+        ConfigurationKey(
+            "leaderTimeout",
+            .number(\.quorum.leaderTimeout, in: 100...Int(Int32.max), of: "milliseconds"),
+            "How long a leader and its quorum may be out of touch before there is an election; capped at `syncLimit`.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
+            "joinOnly", .boolean(\.quorum.joinsOnly),
+            "Without data, this member waits for an existing ensemble, and never founds one.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
+            "discardMembership", .optionalText(\.discardedMembership),
+            "The version of the stored members that this file overrules, after a majority is lost for good.",
+            example: "100000004", note: "Aviary's own key.")
         ConfigurationKey(
             "standaloneEnabled", .boolean(\.standaloneEnabled),
             "Whether one voter alone is a standalone server, not an ensemble that can grow.")
@@ -81,7 +94,7 @@ extension ConfigurationKey {
             "fastleader.maxNotificationInterval",
             .number(
                 \.quorum.maximumNotificationInterval, in: Setting.positive, of: "milliseconds"),
-            "The longest such pause.")
+            "The longest such pause, up to a third of `leaderTimeout`.")
         ConfigurationKey(
             "connectToLearnerMasterLimit",
             .number(\.quorum.connectToLearnerMasterLimit, of: "ticks"),

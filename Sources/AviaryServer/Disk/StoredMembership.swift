@@ -1,0 +1,144 @@
+import AviaryCore
+import AviaryStorage
+import AviaryWire
+import Zab
+
+/// The members as the ensemble has decided them, in the file `membership` beside the snapshots. Deployments
+/// replace a `zoo.cfg` or mount it read-only, so only the data can say who the members are.
+///
+/// The file has four paragraphs: a checksum of the rest, `addresses`, `committed` and `proposed`.
+struct StoredMembership: Hashable, Sendable {
+    /// Where members have ever been listed. A `zoo.cfg` with none of these is for a copy on other hosts.
+    private(set) var addresses: Set<String> = []
+    private(set) var committed: EnsembleConfiguration
+    private(set) var proposed: EnsembleConfiguration?
+
+    private static let name = "membership"
+    private static let separator = "\n--\n"
+    private static let maximumByteCount = 4 * EnsembleConfiguration.longestText
+
+    init(committed: EnsembleConfiguration, proposed: EnsembleConfiguration? = nil) {
+        self.committed = committed
+        update(committed: committed, proposed: proposed)
+    }
+
+    mutating func update(committed: EnsembleConfiguration, proposed: EnsembleConfiguration?) {
+        self.committed = committed
+        self.proposed = proposed
+        addresses.formUnion(committed.electionAddresses)
+    }
+
+    var latest: EnsembleConfiguration { proposed ?? committed }
+
+    /// Nil if the file is missing or damaged.
+    static func load(from files: borrowing PosixFiles) throws(StorageError) -> StoredMembership? {
+        guard let entry = try files.list().first(where: { $0.name == name }) else { return nil }
+        let bytes = try files.read(name, at: 0, count: min(entry.size, maximumByteCount))
+        let parts = String(decoding: bytes, as: UTF8.self)
+            .split(separator: separator, omittingEmptySubsequences: false)
+        guard parts.count == 4,
+            parts[0] == LineageFile.checksum(of: parts[1...].joined(separator: separator)),
+            let committed = try? EnsembleConfiguration(received: ByteString(String(parts[2])))
+        else { return nil }
+        var stored = StoredMembership(
+            committed: committed,
+            proposed: try? EnsembleConfiguration(received: ByteString(String(parts[3]))))
+        stored.addresses.formUnion(parts[1].split(separator: "\n").map(String.init))
+        return stored
+    }
+
+    func save(to files: inout PosixFiles) throws(StorageError) {
+        let text = [
+            addresses.sorted().joined(separator: "\n"), committed.text.description,
+            proposed?.text.description ?? "",
+        ].joined(separator: Self.separator)
+        try files.replace(Self.name, with: LineageFile.checksum(of: text) + Self.separator + text)
+    }
+}
+
+// MARK: - At the start
+
+extension StoredMembership {
+    /// The members to start with: the configured ones, unless the data knows of a later reconfiguration.
+    ///
+    /// - Parameters:
+    ///   - listed: the members in the configuration files.
+    ///   - logged: those in `/zookeeper/config`, which stand in for a file that is damaged or was never written.
+    ///   - committed: how far the log is known to be committed.
+    static func resolve(
+        listed: StoredMembership, stored: StoredMembership?, logged: EnsembleConfiguration?,
+        committed: Zxid, discarding discarded: String?, notes: inout [String]
+    ) -> StoredMembership {
+        var found = stored ?? listed
+        if let logged, logged.version.counter > 0, logged.version > found.latest.version {
+            let before = found.committed
+            found = stored ?? StoredMembership(committed: logged)
+            let isCommitted = logged.version <= committed
+            found.update(
+                committed: isCommitted ? logged : before, proposed: isCommitted ? nil : logged)
+            if stored == nil { found.addresses = logged.electionAddresses }
+        }
+        let version = found.latest.version
+        // The first version, with a counter of 0, only repeats what an operator has listed.
+        let isLater =
+            version.counter > 0
+            && (found.committed.version, version) > (
+                listed.committed.version, listed.latest.version
+            )
+        let isCopy =
+            !listed.addresses.isEmpty && !found.addresses.isEmpty
+            && listed.addresses.isDisjoint(with: found.addresses)
+        let isDiscarded = isLater && found.isDiscarded(by: discarded)
+        if let discarded {
+            notes.append(
+                isDiscarded
+                    ? "discarded the stored members; using those in zoo.cfg. Remove discardMembership now"
+                    : "discardMembership=\(discarded) names no stored version, and has no effect")
+        }
+        guard isLater, !isDiscarded else {
+            found.update(committed: listed.committed, proposed: listed.proposed)
+            return found
+        }
+        if isCopy {
+            notes.append(
+                "the data is from an ensemble at other addresses; using the members in zoo.cfg")
+            return listed
+        }
+        notes.append(
+            "zoo.cfg predates membership version \(version.hexadecimal); using the members stored with the data: "
+                + found.latest.members.map(\.id.description).joined(separator: ", "))
+        return found
+    }
+
+    private func isDiscarded(by setting: String?) -> Bool {
+        setting?.lowercased().trimmingPrefix("0x") == latest.version.hexadecimal[...]
+    }
+
+    /// A `zoo.cfg` with one voter means a standalone server, which would write beside the ensemble.
+    func checkStandaloneStart(_ configuration: ServerConfiguration, notes: inout [String])
+        throws(StorageError)
+    {
+        guard latest.voters.count > 1 else { return }
+        let listed = configuration.listedEnsemble?.electionAddresses ?? []
+        if latest.version.counter > 0, !listed.isDisjoint(with: addresses),
+            !isDiscarded(by: configuration.discardedMembership)
+        {
+            throw StorageError(
+                .failed,
+                "zoo.cfg makes this a standalone server, but its data has membership version "
+                    + "\(latest.version.hexadecimal) with \(latest.voters.count) voters; set standaloneEnabled=false"
+            )
+        }
+        notes.append(
+            "running standalone on the data of an ensemble's member; the ensemble will not see these writes"
+        )
+    }
+}
+
+extension EnsembleConfiguration {
+    fileprivate var electionAddresses: Set<String> {
+        Set(
+            members.flatMap(\.addresses).filter { !HostText.isWildcard(canonical: $0.host) }
+                .map { $0.electionText.lowercased() })
+    }
+}

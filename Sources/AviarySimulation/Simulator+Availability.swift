@@ -1,0 +1,153 @@
+import AviaryCore
+import AviaryWire
+import DequeModule
+import Zab
+
+/// What the checks of time remember from one probe to the next.
+struct AvailabilityChecker {
+    /// When a fault last began or ended.
+    var changedAt: Int64 = 0
+    var faults: [Bool] = []
+    /// Whether all was well before that.
+    var hadOneFault = false
+    /// The last transaction that a healthy majority was asked to commit, and when.
+    var awaited: (zxid: Zxid, since: Int64)?
+    /// How many transactions were committed at recent probes.
+    var commits: Deque<(count: Int, time: Int64)> = []
+}
+
+/// The guarantees about time, checked while faults last. Times are in microseconds.
+extension Simulator {
+    private static let probeInterval: Int64 = 250_000
+    private static let progressLimit: Int64 = 3_000_000
+
+    func probeAvailability() {
+        schedule(.probe, in: Self.probeInterval)
+        let faults =
+            members.flatMap { self.faults(of: $0) + [$0.membership?.proposed != nil] }
+            + members.indices.flatMap { one in
+                members.indices.map { network.isCut(from: one, to: $0, at: now) }
+            }
+        if faults != availability.faults {
+            availability.changedAt = now
+            availability.hadOneFault = !availability.faults.contains(true)
+        }
+        availability.faults = faults
+        checkLag()
+        guard now - availability.changedAt > Self.progressLimit else {
+            availability.awaited = nil
+            return
+        }
+        checkMinority()
+        checkProgress()
+    }
+
+    private func faults(of member: SimulatedMember) -> [Bool] {
+        let ends = [
+            member.diskStalledUntil, member.diskFaultsUntil, member.diskSlowUntil,
+            member.diskFullUntil,
+            member.linkSlowUntil, member.portBlockedUntil,
+        ]
+        // A voter without data waits for the others on purpose.
+        let replica = checker.replicas[member.index]
+        let hasData = replica.log != .start && member.server?.core.dataCondition == .sound
+        return ends.map { $0 > now } + [member.server == nil, member.pausedUntil != nil, !hasData]
+    }
+
+    private func isServing(_ member: SimulatedMember) -> Bool {
+        member.pausedUntil == nil && member.role ?? .looking != .looking
+    }
+
+    private func areConnected(_ one: Int, _ other: Int) -> Bool {
+        !network.isCut(from: one, to: other, at: now)
+            && !network.isCut(from: other, to: one, at: now)
+    }
+
+    /// A leader that cannot reach a quorum has stopped serving, and so has a learner that hears nobody.
+    private func checkMinority() {
+        for member in members where isServing(member) {
+            let heard = members.filter {
+                $0.server != nil && $0.pausedUntil == nil
+                    && !network.isCut(from: $0.index, to: member.index, at: now)
+            }
+            let isCutOff =
+                member.role == .leading
+                ? member.server?.core.ensemble?.verifier.isQuorum(heard.map(\.id)) == false
+                : heard.count == 1
+            if isCutOff {
+                fail(.minorityStopsServing, "\(member.id) serves without a quorum: \(roles)")
+            }
+        }
+    }
+
+    private func checkProgress() {
+        guard let majority = healthyMajority else {
+            availability.awaited = nil
+            return
+        }
+        if availability.faults.contains(true) { statistics[.progressChecks] += 1 }
+        let leading = members.first { $0.role == .leading && $0.pausedUntil == nil }
+        let end = leading.map { checker.zxid(checker.replicas[$0.index].log) }
+        // Without a leader nothing is proposed, and a leader is what the majority waits for.
+        if let awaited = availability.awaited,
+            end.map({ checker.history.last < min($0, awaited.zxid) }) ?? true
+        {
+            // An outage that began with the fault has used its three seconds already.
+            let isFromFault =
+                awaited.since - availability.changedAt <= Self.progressLimit + Self.probeInterval
+            // Each further voter that runs and is sick may win one election in vain.
+            let running = checker.voters.filter {
+                members[$0].server != nil && members[$0].pausedUntil == nil
+            }
+            let sick = running.count { !majority.contains($0) }
+            let further = availability.hadOneFault ? 0 : Int64(sick)
+            let limit = (further + (isFromFault ? 0 : 1)) * Self.progressLimit
+            if now - awaited.since >= max(limit, 3 * Self.probeInterval) {
+                fail(.majorityMakesProgress, "a healthy majority commits nothing: \(roles)")
+            }
+        } else {
+            availability.awaited = (end ?? checker.history.last, now)
+        }
+    }
+
+    /// Voters of the current history, without faults and connected to each other, that are a quorum in every
+    /// configuration that one of them goes by.
+    private var healthyMajority: [Int]? {
+        let healthy = checker.voters.filter { index in
+            let replica = checker.replicas[index]
+            return !faults(of: members[index]).contains(true)
+                && !checker.lostDisks.contains { $0.member == index }
+                && (checker.historiesGivenUp == 0 || replica.isServing)
+        }
+        return healthy.lazy.map { center in healthy.filter { self.areConnected(center, $0) } }.first
+        { group in
+            let ids = group.map { Knobs.id(of: $0) }
+            return checker.isQuorum(group)
+                && group.allSatisfy { one in
+                    group.allSatisfy { areConnected(one, $0) }
+                        && (members[one].membership ?? members[one].quorum.membership).verifier
+                            .isQuorum(ids)
+                }
+        }
+    }
+
+    /// No member serves a tree that lacks what was committed `syncLimit` and two leader timeouts ago.
+    private func checkLag() {
+        let hops: Int64 = knobs.hasObserverMasters ? 2 : 1
+        let limit = hops * knobs.syncLimit * knobs.tick + Self.progressLimit
+        availability.commits.append((checker.history.entries.count, now))
+        guard let old = availability.commits.first, now - old.time >= limit else { return }
+        availability.commits.removeFirst()
+        // A process that was just resumed has not seen its clock yet.
+        guard checker.historiesGivenUp == 0, now - availability.changedAt > Self.progressLimit
+        else { return }
+        for member in members
+        where isServing(member)
+            && checker.ledger[checker.replicas[member.index].tree].count < old.count
+        {
+            fail(
+                .lagIsBounded, "\(member.id) serves a tree that is \(limit / 1000) ms old: \(roles)"
+            )
+        }
+    }
+}

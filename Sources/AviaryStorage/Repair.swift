@@ -1,0 +1,115 @@
+import AviaryCore
+package import AviaryWire
+
+/// The replacement of a member's damaged files by a leader's data.
+///
+/// From the first change until the member has entered an epoch, the file `repairing` holds what it knew to be
+/// committed. A start in between finds that file, and begins the repair again.
+package struct Repair: Sendable {
+    package let cause: StorageError
+    /// What the member knew to be committed.
+    package let known: Past
+    let acceptedEpoch: Int64
+    private var hasBegun = false
+
+    private static let marker = "repairing"
+
+    /// Nil if the directory has never been a member's: then it may be the only copy.
+    init?<Files: FileSystem & ~Copyable>(
+        after cause: StorageError, recorded: Past?, in files: borrowing Files,
+        logs logFiles: borrowing Files
+    ) throws(StorageError) {
+        let entries = try files.list()
+        let signs = EpochFiles.names + [EpochFiles.member, LineageFile.name, Self.marker]
+        let logged = Zxid(Int64(LogFile.sorted(try logFiles.list()).last?.zxid.epoch ?? 0) << 32)
+        guard logged > .zero || entries.contains(where: { signs.contains($0.name) }) else {
+            return nil
+        }
+        var known =
+            try LineageFile.load(last: .zero, named: Self.marker, in: files) ?? recorded
+            ?? Past(
+                last: .zero,
+                committed: max(logged, SnapshotFile.sorted(entries).last?.zxid ?? .zero))
+        known.last = known.committed
+        self.cause = cause
+        self.known = known
+        acceptedEpoch = max(
+            try EpochFiles.epoch(EpochFiles.names[1], in: files) ?? 0,
+            known.lineage.epochs.last?.number ?? Int64(known.committed.epoch))
+    }
+
+    package static func checkNoneIsUnfinished<Files: FileSystem & ~Copyable>(
+        in files: borrowing Files
+    ) throws(StorageError) {
+        guard try files.list().contains(where: { $0.name == marker }) else { return }
+        throw StorageError(
+            .missing,
+            "the repair of \(files.directory) was interrupted; start the server in its ensemble to finish it",
+            file: marker)
+    }
+
+    /// Leaves the directories as those of a new member, unless it has done so before.
+    ///
+    /// - Returns: where the damaged files are now.
+    @discardableResult
+    package mutating func begin<Files: FileSystem & ~Copyable>(
+        in store: inout SnapshotStore<Files>
+    ) throws(StorageError) -> ReplacedFiles? {
+        if hasBegun { return nil }
+        try LineageFile.save(known, named: Self.marker, in: &store.files)
+        let replaced = try ReplacedFiles.replaceAll(&store.files, logs: &store.logFiles)
+        try EpochFiles.reset(accepted: acceptedEpoch, in: &store.files)
+        try store.write(DataTree(hashSeed: 1, extendedTypes: false).snapshot)
+        hasBegun = true
+        return replaced
+    }
+
+    /// To be called once the member has entered its leader's epoch.
+    package func finish<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
+        if try files.list().contains(where: { $0.name == Self.marker }) {
+            try files.remove(Self.marker)
+        }
+        try files.syncDirectory()
+    }
+}
+
+extension ReplacedFiles {
+    /// Takes all logs and snapshots out of use, with the marker of an interrupted replacement.
+    @discardableResult
+    package static func replaceAll<Files: FileSystem & ~Copyable>(
+        _ files: inout Files, logs logFiles: inout Files
+    ) throws(StorageError) -> ReplacedFiles? {
+        let number = try next(files, logs: logFiles)
+        for log in LogFile.sorted(try logFiles.list()).reversed() {
+            try replace(log.name, number, in: &logFiles)
+        }
+        try logFiles.syncDirectory()
+        for entry in try files.list()
+        where SnapshotFile(entry) != nil || Replacement.markers.contains(entry.name) {
+            try replace(entry.name, number, in: &files)
+        }
+        try files.syncDirectory()
+        return try ReplacedFiles(number: number, files, logs: logFiles)
+    }
+}
+
+extension StorageError {
+    package var isDamage: Bool { code == .corrupt || code == .missing }
+
+    /// The message without its advice, which is for a server that has no peers.
+    package var finding: String {
+        let text = message.prefix { $0 != ";" }
+        return text + (text.count { $0 == "(" } > text.count { $0 == ")" } ? ")" : "")
+    }
+
+    /// With advice that is safe for a member, if the files are a member's.
+    package func advising<Files: FileSystem & ~Copyable>(for files: borrowing Files) -> StorageError
+    {
+        guard isDamage, (try? LineageFile.load(last: .zero, in: files)) != nil else { return self }
+        return StorageError(
+            code,
+            "\(finding); check that the log directory is right. If so, do not cut or restore this member's files "
+                + "while other members have the data: it repairs itself at its next start",
+            file: file, offset: offset)
+    }
+}

@@ -1,0 +1,61 @@
+import AviaryWire
+
+/// Whether a voter stands for election, and which other candidates it may back. Ignoring a vote is always
+/// safe, since the network may lose any.
+struct Candidacy: Hashable, Sendable {
+    /// This server's epoch and log, as its vote for itself would have them.
+    var own = Vote.nobody
+    /// What a leader must have, if this server lost its data or may only join.
+    var required: Past?
+    /// Until when this server lets others go first, because its tree is suspect.
+    var yieldsUntil: Instant?
+
+    var stands: Bool { required == nil && yieldsUntil == nil }
+
+    /// - Parameter past: the candidate's, if it is known.
+    func mayBack(_ vote: Vote, with past: Past?) -> Bool {
+        if stands { return true }
+        guard (vote.peerEpoch, vote.zxid) >= (own.peerEpoch, own.zxid) else { return false }
+        guard let required else { return true }
+        return past.map { !$0.isBlank && $0.covers(required) } ?? false
+    }
+}
+
+/// Leaders that have failed this voter one after the other. Each would win again with the same log, although
+/// its disk or its quorum port may be the cause.
+struct FailedLeaders: Hashable, Sendable {
+    /// The latest last.
+    var servers: [ServerID] = []
+    var passedOverUntil = Instant(milliseconds: .min)
+}
+
+extension FastLeaderElection {
+    /// A vote that is worse than this server's own is never adopted, so it is answered and counted as usual.
+    func ignores(_ vote: Vote, at now: Instant) -> Bool {
+        vote.isBetter(than: initialVote, in: membership.verifier) && !mayBack(vote, at: now)
+    }
+
+    private func mayBack(_ vote: Vote, at now: Instant) -> Bool {
+        if vote.leader == settings.server || vote.leader == Vote.nobody.leader { return true }
+        if acquaintances.lacksCommitted(vote), !settings.disabled.contains(.candidateCheck) {
+            return false
+        }
+        return !passesOver(vote.leader, at: now)
+            && candidacy.mayBack(vote, with: acquaintances.past(of: vote.leader))
+    }
+
+    /// A failed leader is passed over only if the others can do without it, and only by a voter whose own log
+    /// vouches for what was committed.
+    func passesOver(_ server: ServerID, at now: Instant) -> Bool {
+        guard let index = failed.servers.lastIndex(of: server), failed.passedOverUntil > now,
+            candidacy.own.peerEpoch > 0
+        else { return false }
+        let absent = unreachable + failed.servers[index...]
+        return membership.verifier.isQuorum(
+            membership.verifier.voters.filter { !absent.contains($0) })
+    }
+
+    var hasLegacyVoters: Bool {
+        membership.verifier.voters.contains(where: acquaintances.legacy.contains)
+    }
+}

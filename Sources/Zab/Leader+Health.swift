@@ -1,0 +1,122 @@
+import AviaryWire
+
+/// The leader's heartbeat: it checks its quorum, its disk and its learners.
+extension Leader {
+    mutating func deadlinePassed(
+        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        extendQuorumDeadline(durable, at: now)
+        if min(quorumDeadline, stageDeadline ?? quorumDeadline) <= now { return resign(.noQuorum) }
+        guard let nextPing, nextPing <= now else { return }
+        self.nextPing = now.adding(milliseconds: settings.pingInterval)
+        timeline.record(durable.appended, at: now, horizon: settings.syncTime)
+        guard durable.checkDisk(against: timeline, settings, at: now),
+            !isHoldingUpQuorum(durable, at: now)
+        else { return resign(.diskStalled) }
+        dropSilent(at: now, into: &effects)
+        if isHandedOver() { return }
+        if isBroadcasting {
+            guard hasQuorum(durable, at: now) else { return resign(.noQuorum) }
+            commit(&durable, into: &effects)
+            if isHoldingUpCommits(durable, at: now) { return resign(.diskStalled) }
+            repeatConfirmation(durable, into: &effects)
+            resolveMismatches(&durable, at: now, into: &effects)
+        }
+        ping(lastProposed, into: &effects)
+        durable.noteCommitted(into: &effects)
+    }
+
+    // MARK: The quorum
+
+    /// A learner without heartbeats says nothing until it serves, and a JVM takes a while to begin.
+    mutating func noteAlive(_ index: Int, at now: Instant) {
+        let limit =
+            if !handlers[index].hasHeartbeats && handlers[index].received == nil {
+                isBroadcasting ? settings.syncTime : settings.initTime
+            } else {
+                isBroadcasting ? settings.silenceLimit : startupLimit
+            }
+        handlers[index].aliveUntil = now.adding(milliseconds: limit)
+    }
+
+    private mutating func extendQuorumDeadline(_ durable: borrowing DurableState, at now: Instant) {
+        let verifier = durable.membership.verifier
+        if verifier.isQuorum([settings.server]) || settings.disabled.contains(.stepDown) {
+            quorumDeadline = now.adding(milliseconds: settings.silenceLimit)
+        }
+        for end in handlers.map(\.aliveUntil) where end > quorumDeadline {
+            if verifier.isQuorum(servers { $0.aliveUntil >= end && isOfUse($0) }) {
+                quorumDeadline = end
+            }
+        }
+    }
+
+    /// Whether a learner can help to finish the current stage.
+    private func isOfUse(_ handler: LearnerHandler) -> Bool {
+        guard stage == .inviting else { return true }
+        return handler.phase < .accepted || handler.hasAcceptedHere
+    }
+
+    // MARK: The disk
+
+    /// Whether the others could start an epoch, and wait only for this server's disk. Comparing with them
+    /// keeps a leader in place where all disks are slow.
+    private mutating func isHoldingUpQuorum(
+        _ durable: borrowing DurableState, at now: Instant
+    ) -> Bool {
+        let goal: LearnerHandler.Phase = stage == .inviting ? .accepted : .synchronized
+        let verifier = durable.membership.verifier
+        guard !isBroadcasting, !durable.isQuiet, verifier.isQuorum(servers { $0.phase >= goal }),
+            othersAreQuorum(verifier.voters, durable)
+        else {
+            holdsUpSince = nil
+            return false
+        }
+        let since = holdsUpSince ?? now
+        holdsUpSince = since
+        let isReplaceable = othersAreQuorum(servers { $0.phase >= goal }, durable)
+        return since.adding(milliseconds: isReplaceable ? startupLimit / 3 : startupLimit) <= now
+    }
+
+    private func othersAreQuorum(_ servers: [ServerID], _ durable: borrowing DurableState) -> Bool {
+        durable.membership.verifier.isQuorum(servers.filter { $0 != settings.server })
+    }
+
+    /// Whether a proposal lacks only this server's disk. Its followers are then no quorum by themselves, but may
+    /// form one with voters that cannot reach this server.
+    private mutating func isHoldingUpCommits(_ durable: borrowing DurableState, at now: Instant)
+        -> Bool
+    {
+        let verifier = durable.membership.verifier
+        let due = timeline.position(settings.silenceLimit, before: now)
+        let ready = servers { $0.phase == .active && $0.acknowledged >= due }
+        if othersAreQuorum(ready, durable) { isIndispensable = false }
+        guard othersAreQuorum(verifier.voters, durable) else { return false }
+        return !isIndispensable && max(lastCommitted, durable.persisted) < due
+            && verifier.isQuorum(ready)
+            && !settings.disabled.contains(.diskBypass)
+    }
+
+    // MARK: Trees that differ
+
+    /// A mismatch does not show which side is wrong, so a quorum decides, once all have had time to report.
+    /// Without a quorum on either side everyone keeps serving.
+    private mutating func resolveMismatches(
+        _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard !hasMismatch, let first = handlers.lazy.compactMap(\.mismatchSince).min(),
+            first.adding(milliseconds: settings.silenceLimit) <= now
+        else { return }
+        let verifier = durable.membership.verifier
+        let differing = handlers.filter { $0.mismatchSince != nil }
+        let agreeing = servers {
+            $0.phase == .active && $0.mismatchSince == nil && $0.aliveUntil > now
+        }
+        if verifier.isQuorum(agreeing) {
+            effects.append(.sendToLearners(.digestMismatch, differing.map(\.link)))
+        } else if verifier.isQuorum(differing.map(\.server)) {
+            durable.condition = .suspect
+            resign(.digestMismatch)
+        }
+    }
+}

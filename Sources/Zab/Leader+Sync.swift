@@ -1,0 +1,82 @@
+import AviaryWire
+import DequeModule
+
+/// Rounds in which a quorum confirms that it still follows. One is in flight at a time, and all syncs that
+/// arrive meanwhile share the next.
+struct ConfirmationRounds: Sendable {
+    var confirmed: Int64 = 0
+    var started: Int64 = 0
+    var isNextWanted = false
+
+    var isInFlight: Bool { started > confirmed }
+}
+
+/// A sync is answered when everything proposed before it is committed, and a quorum has shown since its
+/// arrival that no other leader exists. Committing a later proposal shows that too, so no commit waits for a sync.
+///
+/// Deviation: ZooKeeper's leader asks nobody, and so answers syncs even after it has been replaced. The idea is
+/// Raft's ReadIndex.
+extension Leader {
+    /// The round that a sync has to wait for; 0 if these servers, which follow right now, are a quorum.
+    func round(following servers: [ServerID], _ membership: Membership) -> Int64 {
+        membership.verifier.isQuorum(servers) || settings.disabled.contains(.syncConfirmation)
+            ? 0 : rounds.started + 1
+    }
+
+    mutating func sync(
+        for link: LinkID, _ durable: borrowing DurableState,
+        into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard let index = index(of: link) else { return }
+        // By forwarding the sync, the learner has confirmed already.
+        let round = round(following: [settings.server, handlers[index].server], durable.membership)
+        pendingSyncs.append((lastProposed, round, link))
+        if round > 0 { requestConfirmation(into: &effects) }
+        answerSyncs(upTo: lastCommitted, into: &effects)
+    }
+
+    mutating func requestConfirmation(into effects: inout [QuorumPeer.Effect]) {
+        rounds.isNextWanted = rounds.isInFlight
+        if rounds.isInFlight { return }
+        rounds.started += 1
+        askFollowers(into: &effects)
+    }
+
+    /// Followers may have come, or the members changed, since the round began.
+    mutating func repeatConfirmation(
+        _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        if rounds.isInFlight { askFollowers(into: &effects) }
+        countConfirmations(durable, into: &effects)
+    }
+
+    private mutating func askFollowers(into effects: inout [QuorumPeer.Effect]) {
+        servingFollowers.update(from: handlers)
+        effects.append(.sendToLearners(.confirm(round: rounds.started), servingFollowers.links))
+    }
+
+    mutating func countConfirmations(
+        _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard rounds.isInFlight,
+            durable.membership.verifier.isQuorum(servers { $0.confirmedRound == rounds.started })
+        else { return }
+        rounds.confirmed = rounds.started
+        answerSyncs(upTo: lastCommitted, into: &effects)
+        // Releases the syncs of this server's own clients.
+        effects.append(.commit(upTo: lastCommitted))
+        if rounds.isNextWanted { requestConfirmation(into: &effects) }
+    }
+
+    /// - Parameter isConfirmed: a later proposal has a quorum.
+    mutating func answerSyncs(
+        upTo zxid: Zxid, isConfirmed: Bool = false, into effects: inout [QuorumPeer.Effect]
+    ) {
+        while let sync = pendingSyncs.first, sync.zxid <= zxid,
+            isConfirmed || sync.round <= rounds.confirmed
+        {
+            pendingSyncs.removeFirst()
+            answer(.sync, to: sync.link, into: &effects)
+        }
+    }
+}

@@ -1,0 +1,39 @@
+/// All timeouts between members, in milliseconds. docs/guarantees.md has the inequalities that they satisfy.
+extension QuorumSettings {
+    var initTime: Int64 { initLimit * tickTime }
+    /// How far a serving member may lag.
+    var syncTime: Int64 { syncLimit * tickTime }
+
+    /// A learner leaves a leader that is silent for this long, and a leader steps down when a quorum is.
+    package var silenceLimit: Int64 { min(leaderTimeout, syncTime) }
+
+    /// Half a tick as in ZooKeeper, or less.
+    var pingInterval: Int64 { max(1, min(tickTime / 2, silenceLimit / 6, 250)) }
+
+    /// The longest pause between two repetitions of a vote, each of which redials broken links.
+    var voteInterval: Int64 {
+        max(minimumNotificationInterval, min(maximumNotificationInterval, silenceLimit / 3))
+    }
+
+    /// How long voters pass over a leader that has failed them.
+    var passOverTime: Int64 { silenceLimit * 2 / 3 }
+
+    /// The silence limit before a role serves. It doubles with every fourth failed attempt, so that slow networks and
+    /// machines elect a leader too.
+    func startupLimit(afterFailures failures: Int) -> Int64 {
+        min(silenceLimit << min(failures / 4, 16), initTime)
+    }
+
+    /// The pause before a learner connects. Two failures in a row are common when leaders change.
+    func retryDelay(afterFailures failures: Int) -> Int64 {
+        failures < 3 ? 0 : min(leaderConnectDelay << min(failures - 3, 16), silenceLimit / 2)
+    }
+
+    /// How long a deposed leader and its learners may serve beside a new leader: one limit until the old
+    /// leader notices, and one until its learners do.
+    ///
+    /// - Parameter hasLegacyVoters: whether it may be Apache's or of an earlier release, and wait for `syncLimit`.
+    func overlap(hasLegacyVoters: Bool) -> Int64 {
+        hasLegacyVoters ? syncTime + max(tickTime, silenceLimit) : 2 * silenceLimit
+    }
+}

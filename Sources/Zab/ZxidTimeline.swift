@@ -1,0 +1,23 @@
+import AviaryWire
+import DequeModule
+
+/// Where the log ended at recent heartbeats. A disk or learner that has not reached the position of some time
+/// ago lags by at least that much.
+struct ZxidTimeline: Sendable {
+    private var samples: Deque<(zxid: Zxid, time: Instant)> = []
+
+    /// - Parameter horizon: the greatest age that will be asked for, in milliseconds.
+    mutating func record(_ zxid: Zxid, at now: Instant, horizon: Int64) {
+        if zxid != samples.last?.zxid { samples.append((zxid, now)) }
+        while samples.count > 1, samples[1].time.adding(milliseconds: horizon) <= now {
+            samples.removeFirst()
+        }
+    }
+
+    var latest: Zxid { samples.last?.zxid ?? .none }
+
+    /// `none` if the timeline began later.
+    func position(_ milliseconds: Int64, before now: Instant) -> Zxid {
+        samples.last { $0.time.adding(milliseconds: milliseconds) <= now }?.zxid ?? .none
+    }
+}
