@@ -40,7 +40,8 @@ APACHE_COMMAND = APACHE_COMMAND.replace(harness.JARS, f'{harness.JARS}:/usr/shar
 TICK_MILLISECONDS = 500
 # Of sessions that must not end while a busy machine takes its time.
 KEPT_MILLISECONDS = 300_000
-SETTINGS = (f'tickTime={TICK_MILLISECONDS}', 'initLimit=60', 'syncLimit=20', 'minSessionTimeout=400',
+SETTINGS = (f'tickTime={TICK_MILLISECONDS}', 'initLimit=60', 'syncLimit=20', 'leaderTimeout=4000',
+            'minSessionTimeout=400',
             f'maxSessionTimeout={KEPT_MILLISECONDS}', 'preAllocSize=256', 'extendedTypesEnabled=true',
             f'{REAPER}={REAPER_MILLISECONDS}', harness.SUPER_DIGEST)
 LONGEST_WAIT_SECONDS = 60.0

@@ -3,8 +3,8 @@ import ensembles
 import harness
 from histories_run import checksums
 
-# A history that begins while a voter isn't heard has an epoch counted in minutes since 2020.
-FIRST_LARGE_EPOCH = 1_000_000
+# A history that begins while a voter isn't heard has an epoch derived from the clock.
+FIRST_LARGE_EPOCH = 10_000
 # An election that fails and is repeated after `initLimit` takes less. Only a member that never votes takes more.
 LONGEST_ELECTION_SECONDS = 10.0
 REMEDY = 'aviary data set-aside'

@@ -20,7 +20,8 @@ import torture_ensemble
 OBSERVER = 4
 MOST_CONNECTIONS = 60
 # A learner that hears nothing for a while is not given up, and is still there when the doctor comes.
-SETTINGS = ('initLimit=60', 'syncLimit=60', f'maxClientCnxns={MOST_CONNECTIONS}', 'maxSessionTimeout=300000')
+SETTINGS = ('initLimit=60', 'syncLimit=60', 'leaderTimeout=30000', f'maxClientCnxns={MOST_CONNECTIONS}',
+            'maxSessionTimeout=300000')
 OTHER_CLIENT = '127.0.0.2'
 GIGABYTE = 10**9
 ADMIN_PORT = 8080

@@ -201,7 +201,8 @@ class Torture:
         history = self.history.copy()
         self.checked = len(history.operations)
         self.stale = []
-        self.add(torture_checkers.check(history, None if self.options.strict_sync else self.stale))
+        is_strict = self.options.strict_sync or not self.options.apache
+        self.add(torture_checkers.check(history, None if is_strict else self.stale))
 
     # At the end
 

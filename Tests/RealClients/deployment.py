@@ -1,0 +1,140 @@
+"""An ensemble as it is deployed: default timeouts, a network namespace for each member, a separate log directory.
+
+The test's own namespace routes between the members, and partitions them by dropping packets.
+"""
+
+import contextlib
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+import harness
+import process_faults
+import rawclient
+from private_network import ADDRESS, private_network
+
+SYNC, RECONFIG = 9, 16
+WAIT_SECONDS = 60
+
+
+def ip(*commands, prefix=()):
+    subprocess.run([*prefix, "ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
+
+
+def wait(condition, what):
+    return harness.wait_until(condition, WAIT_SECONDS, what)
+
+
+def children(client):
+    """The names below the root, after a sync."""
+    if client.call(SYNC, rawclient.text("/")).error:
+        raise AssertionError("the sync failed")
+    body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record("/")).body
+    return {body.text() for _ in range(body.unpack(">i"))} - {"zookeeper"}
+
+
+class Host(harness.Server):
+    def __init__(self, number, folder, library):
+        self.number = number
+        self.ip = f"198.51.100.{10 + number}"
+        # It keeps the namespace alive until its input closes.
+        self.keeper = subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)
+        wait(lambda: os.readlink(f"/proc/{self.keeper.pid}/ns/net") != os.readlink("/proc/self/ns/net"), "a namespace")
+        enter = ["nsenter", "--net", "--target", str(self.keeper.pid)]
+        link = f"host{number}"
+        ip(f"link add {link} type veth peer name eth0 netns {self.keeper.pid}", f"link set {link} up",
+           f"route add {self.ip} dev {link}")
+        ip("link set lo up", "link set eth0 up", f"address add {self.ip}/32 dev eth0",
+           f"route add default via {ADDRESS} dev eth0 onlink", prefix=enter)
+        (folder / link).mkdir()
+        super().__init__(template=" ".join([*enter, harness.DEFAULT]), directory=folder / link, port=2181)
+        self.address, self.hosts = (self.ip, 2181), f"{self.ip}:2181"
+        self.line = f"server.{number}={self.ip}:2888:3888;2181"
+        self.logs = self.directory / "log"
+        self.disk = process_faults.Conditions(self.directory / "faults", library)
+        self.environment = self.disk.environment
+        (self.data / "myid").write_text(str(number))
+
+    def configure(self, members, *settings):
+        lines = [f"dataDir={self.data}", f"dataLogDir={self.logs}", "tickTime=2000", "initLimit=10", "syncLimit=5",
+                 "preAllocSize=64", "admin.enableServer=false", "4lw.commands.whitelist=*"]
+        self.configuration.write_text("\n".join([*lines, *(each.line for each in members), *settings, ""]))
+
+    def field(self, name):
+        with contextlib.suppress(OSError):
+            found = re.search(rf"{name}: (\w+)", self.words("srvr"))
+            return found and found[1]
+
+    def mode(self):
+        return self.field("Mode")
+
+    def epoch(self):
+        return int(self.field("Zxid"), 16) >> 32
+
+    def nodes(self):
+        client = self.client()
+        names = children(client)
+        client.close_session()
+        return names
+
+    def write(self, count=1):
+        """Creates nodes, and returns their names."""
+        client = self.client(limit=WAIT_SECONDS)
+        names = {client.create("/n", b"x" * 100, rawclient.SEQUENCE).body.text()[1:] for _ in range(count)}
+        client.close_session()
+        return names
+
+    def wait_for_log(self, text):
+        wait(lambda: text in self.log_text(), f'"{text}" in the log of member {self.number}')
+
+    def stop(self):
+        super().stop()
+        self.keeper.communicate()
+
+
+@unittest.skipIf(harness.is_apache(), "these are guarantees of Aviary")
+class DeploymentCase(unittest.TestCase):
+    """Has three hosts, whose servers are not started yet."""
+
+    def setUp(self):
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        stack.enter_context(private_network())
+        pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+        self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="aviary-hosts-")))
+        library = process_faults.build(self.folder)
+        self.hosts = [Host(number, self.folder, library) for number in (1, 2, 3)]
+        for host in self.hosts:
+            stack.callback(host.stop)
+
+    def deploy(self, *settings):
+        for host in self.hosts:
+            host.configure(self.hosts, *settings)
+        return self.start(*self.hosts)
+
+    def start(self, *hosts):
+        for host in hosts:
+            host.spawn()
+        return self.serving(*hosts)
+
+    def serving(self, *hosts):
+        """Waits until all of them serve, and returns them with the leader first."""
+        hosts = hosts or self.hosts
+        wait(lambda: all(host.mode() for host in hosts), f"that members {[host.number for host in hosts]} serve")
+        return sorted(hosts, key=lambda host: host.mode() != "leader")
+
+    def new_leader(self, *hosts):
+        return wait(lambda: next((host for host in hosts if host.mode() == "leader"), None), "a new leader")
+
+    @contextlib.contextmanager
+    def dropping(self, routes, match=""):
+        rules = [f"from {source.ip} to {target.ip} {match} blackhole" for source, target in routes]
+        ip(*(f"rule add {rule}" for rule in rules))
+        yield
+        ip(*(f"rule del {rule}" for rule in rules))
+
+    def aviary(self, *words):
+        return subprocess.run([harness.BIN / "aviary", *words], check=True, capture_output=True, timeout=WAIT_SECONDS)
