@@ -57,6 +57,11 @@ package struct Repair: Sendable {
     ) throws(StorageError) -> ReplacedFiles? {
         if hasBegun { return nil }
         try LineageFile.save(known, named: Self.marker, in: &store.files)
+        // A repair that begins again must not push out the files that its first attempt kept.
+        if cause.file != Self.marker {
+            try ReplacedFiles.trim(
+                to: ReplacedFiles.maximumCount - 1, &store.files, logs: &store.logFiles)
+        }
         let replaced = try ReplacedFiles.replaceAll(&store.files, logs: &store.logFiles)
         try EpochFiles.reset(accepted: acceptedEpoch, in: &store.files)
         try store.write(DataTree(hashSeed: 1, extendedTypes: false).snapshot)

@@ -33,6 +33,8 @@ extension TransactionLog where Files: ~Copyable {
     ) throws(StorageError) -> ReplacedFiles? {
         try roll()
         let number = try ReplacedFiles.next(snapshots.files, logs: files)
+        // An interrupted truncation leaves one set too many.
+        try ReplacedFiles.trim(to: ReplacedFiles.maximumCount, &snapshots.files, logs: &files)
         try snapshots.replaceAll(after: zxid, number)
         try cut(after: zxid, number)
         restart(after: zxid)
