@@ -9,7 +9,7 @@ enum TestingSettings {
         "initLimit": "100", "syncLimit": "50", "maxClientCnxns": "0", "preAllocSize": "64",
         "extendedTypesEnabled": "true", "4lw.commands.whitelist": "*",
         "znode.container.checkIntervalMs": "500", "admin.enableServer": "false",
-        "leaderTimeout": "5000",
+        "leaderTimeout": "2000",
     ]
 
     /// - Parameters:

@@ -29,7 +29,7 @@ struct SimulationTests {
     private static func isRare(_ count: SimulationStatistics.Count) -> Bool {
         let rare: [SimulationStatistics.Count] = [
             .readOnlySessions, .diskFaults, .endsWithoutList, .foreignDisks, .dataSetAside,
-            .historiesGivenUp,
+            .historiesGivenUp, .repairs,
         ]
         return rare.contains(count)
     }

@@ -36,7 +36,8 @@ struct QuorumGoldenTests {
             }
             #expect(Array(again.readableBytesView) == message.bytes, "\(message.type)")
         }
-        #expect(kinds == Set(QuorumPacket.Kind.allCases))
+        let aviaryOnly: [QuorumPacket.Kind] = [.catchingUp, .digestMismatch, .echo]
+        #expect(kinds == Set(QuorumPacket.Kind.allCases).subtracting(aviaryOnly))
     }
 
     @Test func `no truncation of a packet is taken for the whole of it`() throws {

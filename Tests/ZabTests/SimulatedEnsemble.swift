@@ -76,6 +76,8 @@ final class SimulatedEnsemble {
         shared.historyLimit = 1 + random.below(20)
         shared.readsLog = random.oneIn(2)
         shared.prefersSnapshots = random.oneIn(2)
+        // Only the bypass of a lagging disk may apply anything ahead of the log.
+        if seed % 2 == 1 { shared.disabled = [.diskBypass] }
         members = (0..<voters + observers).map { index in
             var settings = shared
             settings.server = ServerID(Int64(index))

@@ -50,7 +50,11 @@ struct SimulationChecker {
                 continue
             }
             commitFirst(entry, by: member, among: members)
-            if isTrusted && !member.disk.holds(entry) {
+            let isQueued = member.disk.orders.contains {
+                if case .append(entry) = $0 { true } else { false }
+            }
+            let isBypassed = isQueued && !member.settings.disabled.contains(.diskBypass)
+            if isTrusted && !member.disk.holds(entry) && !isBypassed {
                 fail("\(member.id) applies \(entry) before its log holds it")
             }
         }
