@@ -110,8 +110,10 @@ public final class CuratorPeer {
         for (int round = 0; round < Integer.parseInt(words[1]); round++) {
             barrier.enter();
             say("in " + round);
+            System.in.read();
             barrier.leave();
             say("out " + round);
+            System.in.read();
         }
     }
 

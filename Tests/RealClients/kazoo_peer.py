@@ -41,8 +41,10 @@ def double(client):
     for turn in range(int(WORDS[1])):
         both.enter()
         say(f'in {turn}')
+        sys.stdin.readline()
         both.leave()
         say(f'out {turn}')
+        sys.stdin.readline()
 
 
 def put(client):

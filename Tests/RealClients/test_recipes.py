@@ -121,8 +121,15 @@ class Recipes(harness.ServerCase):
         languages = [language for language in COMMANDS if not missing(language)]
         peers = [self.peer(language, 'double', self.path, len(languages), 3)
                  for language in languages]
+        steps = ['in 0', 'out 0', 'in 1', 'out 1', 'in 2', 'out 2']
+        # Curator's and kazoo's barriers can deadlock if one member enters while another leaves.
+        for step in steps:
+            for peer in peers:
+                peer.wait_for(step)
+            for peer in peers:
+                print(file=peer.process.stdin, flush=True)
         for peer in peers:
-            self.assertEqual(peer.end(), ['in 0', 'out 0', 'in 1', 'out 1', 'in 2', 'out 2'])
+            self.assertEqual(peer.end(), steps)
 
     def test_items_reach_the_other_side(self):
         items = ['one', 'zwei', 'trois', 'четыре']

@@ -79,8 +79,12 @@ struct RecipePeer {
     private func doubleBarrier() async throws {
         let barrier = DoubleBarrier(zk, at: path, count: number(0))
         for round in 0..<number(1) {
-            try await barrier.run { say("in \(round)") }
+            try await barrier.run {
+                say("in \(round)")
+                _ = readLine()
+            }
             say("out \(round)")
+            _ = readLine()
         }
     }
 
