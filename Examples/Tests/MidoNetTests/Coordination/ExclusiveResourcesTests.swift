@@ -110,6 +110,8 @@ struct ExclusiveResourcesTests {
     ) async throws {
         var configuration = ClientConfiguration()
         configuration.sessionTimeout = .seconds(1)
+        // Otherwise a host that is cut off opens a new session, and may win its old resources back.
+        configuration.expiresSessionLocally = false
         while !Task.isCancelled {
             do {
                 try await ZooKeeper.withSession(servers, configuration: configuration) { zk in
