@@ -13,6 +13,9 @@ package enum ConnectionErrno {
 
     package static func isSilence(_ code: CInt) -> Bool { code == ETIMEDOUT }
 
+    /// The server accepted the connection and reset it.
+    package static func isReset(_ code: CInt) -> Bool { code == ECONNRESET || code == EPIPE }
+
     /// In the system's words.
     package static func text(_ code: CInt) -> String { unsafe String(cString: strerror(code)) }
 }

@@ -70,6 +70,7 @@ extension ConnectionFailure {
             self = error.connectionErrors.first.map { Self($0.error) } ?? .unknownName
         case ChannelError.connectTimeout: self = .silent
         case ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed: self = .closed
+        case let error as IOError where ConnectionErrno.isReset(error.errnoCode): self = .closed
         case let error as IOError:
             let code = error.errnoCode
             self =
