@@ -237,7 +237,8 @@ let package = Package(
             name: "AviaryServerTests",
             dependencies: [
                 "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "Zab", "AviaryWire",
-                "AviaryDigests", "CAllocationCounter", nioCore, nioEmbedded, nioPosix, logging,
+                "AviaryDigests", "AviaryTesting", "CAllocationCounter", nioCore, nioEmbedded,
+                nioPosix, logging,
             ], swiftSettings: relaxed),
         .testTarget(
             name: "AviaryClientTests",

@@ -79,7 +79,8 @@ public final class TestingEnsemble: Sendable {
         _ count: Int, in directory: TestingDirectory, _ settings: [String: String],
         _ logger: Logger?
     ) throws(TestingError) -> [TestingServer] {
-        let ports = try FreePorts.find(3 * count)
+        let reserved = try (0..<3 * count).map { _ throws(TestingError) in try ReservedPort() }
+        let ports = reserved.map(\.number)
         let lines = (1...count).map { number in
             "server.\(number)=127.0.0.1:\(ports[3 * number - 3]):\(ports[3 * number - 2])"
         }
@@ -89,7 +90,8 @@ public final class TestingEnsemble: Sendable {
                 directory: "\(directory.path)/server-\(number)", port: ports[3 * number - 1],
                 number: number, members: lines, settings)
             members.append(
-                TestingServer(number: number, configuration, directory: nil, logger: logger))
+                TestingServer(
+                    number: number, configuration, ports: reserved, directory: nil, logger: logger))
         }
         return members
     }

@@ -30,6 +30,7 @@ public final class TestingServer: Sendable {
     private let configuration: ServerConfiguration
     /// Nil if the directory is the ensemble's.
     private let directory: TestingDirectory?
+    private let ports: [ReservedPort]
     private let logger: Logger
     private let state = Mutex(State())
 
@@ -64,12 +65,12 @@ public final class TestingServer: Sendable {
     ) async throws -> TestingServer {
         let directory = try TestingDirectory()
         do {
-            let port = try FreePorts.find(1)[0]
+            let port = try ReservedPort()
             let server = TestingServer(
                 number: 1,
                 try TestingSettings.configuration(
-                    directory: directory.path + "/data", port: port, number: 1, members: [],
-                    settings), directory: directory, logger: logger)
+                    directory: directory.path + "/data", port: port.number, number: 1, members: [],
+                    settings), ports: [port], directory: directory, logger: logger)
             try await server.restart()
             return server
         } catch {
@@ -79,10 +80,12 @@ public final class TestingServer: Sendable {
     }
 
     init(
-        number: Int, _ configuration: ServerConfiguration, directory: TestingDirectory?,
+        number: Int, _ configuration: ServerConfiguration, ports: [ReservedPort],
+        directory: TestingDirectory?,
         logger: Logger?
     ) {
         self.number = number
+        self.ports = ports
         self.configuration = configuration
         self.directory = directory
         self.logger = logger ?? Logger(label: "aviary.testing") { _ in SwiftLogNoOpLogHandler() }

@@ -1,3 +1,4 @@
+import AviaryTesting
 import Glibc
 import NIOCore
 import NIOPosix
@@ -6,8 +7,11 @@ import Testing
 @testable import AviaryServer
 
 /// Ports that are opened on more than one address.
-struct ListeningSocketsTests {
+final class ListeningSocketsTests {
+    private let reserved: ReservedPort
     private let loop = MultiThreadedEventLoopGroup.singleton.next()
+
+    init() throws { reserved = try ReservedPort() }
 
     /// Waits for an address that is taken: a process that another test starts has all sockets for a moment, those
     /// that were just closed here too.
@@ -45,17 +49,9 @@ struct ListeningSocketsTests {
         for channel in sockets.channels { try await channel.close() }
     }
 
-    /// Free on 127.0.0.1 a moment ago, and below those that the system gives to other tests meanwhile.
-    private func freePort() async throws -> Int {
-        while true {
-            let port = Int.random(in: 12_000..<32_000)
-            if await failure([.init("127.0.0.1", port)]) == nil { return port }
-        }
-    }
-
     @Test func `an address that is another machine's does not keep the others closed`() async throws
     {
-        let port = try await freePort()
+        let port = reserved.number
         // Too long for a name server to be asked.
         let unknown = String(repeating: "a", count: 64)
         let hosts = ["192.0.2.1", "127.0.0.1", "127.0.0.2", "127.0.0.1", unknown]
@@ -73,7 +69,7 @@ struct ListeningSocketsTests {
 
     @Test(arguments: ["0.0.0.0", "::"])
     func `all addresses are one socket, which takes IPv4`(host: String) async throws {
-        let port = try await freePort()
+        let port = reserved.number
         let sockets = try await open([.init("127.0.0.1", port), .init(host, port)])
         #expect(sockets.channels.count == 1)
         let client = try await ClientBootstrap(group: loop).connect(host: "127.0.0.1", port: port)
