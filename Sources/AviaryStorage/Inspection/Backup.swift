@@ -81,9 +81,8 @@ package struct Backup: Sendable {
         try copyLogs(neededBy: newest, logFiles, &target, pause)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
         try target.syncDirectory()
-        let tree = try verify(target)
-        try Recovery(source).checkCommitted(tree.lastProcessedZxid, logFiles)
-        return tree
+        try Recovery(source).checkCommitted(max(newest, lastCopied ?? newest), logFiles)
+        return try verify(target, source)
     }
 
     /// - Returns: the zxid of the newest snapshot that is whole.
@@ -167,9 +166,9 @@ package struct Backup: Sendable {
     }
 
     private mutating func verify<Target: FileSystem & ~Copyable>(
-        _ target: borrowing Target
+        _ target: borrowing Target, _ source: Recovery.Settings
     ) throws(StorageError) -> DataTree {
-        var recovery = Recovery(settings.recovery)
+        var recovery = Recovery(source)
         let tree = try recovery.rehearse(snapshots: target, logs: target)
         guard recovery.repairs.isEmpty, tree.lastProcessedZxid >= lastCopied ?? .zero else {
             throw StorageError(
