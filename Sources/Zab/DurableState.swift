@@ -129,7 +129,7 @@ struct DurableState: Sendable {
     mutating func enter(
         _ epoch: Int64, with end: Zxid, into effects: inout [QuorumPeer.Effect]
     ) {
-        precondition(epoch == acceptedEpoch, "only an accepted epoch is entered")
+        precondition(epoch <= acceptedEpoch, "only an accepted epoch is entered")
         precondition(persisted >= end, "the history is safe before its epoch is named")
         save(Epochs(accepted: acceptedEpoch, current: epoch), into: &effects)
     }

@@ -51,7 +51,7 @@ extension FastLeaderElection {
 
     /// Source: FastLeaderElection.receivedFollowingNotification, ZooKeeper 3.9.5.
     mutating func join(
-        _ cast: CastVote, of sender: ServerID, into effects: inout [Effect]
+        _ cast: CastVote, of sender: ServerID, at now: Instant, into effects: inout [Effect]
     ) {
         if acquaintances.hasRefused(cast.vote) { return }
         if cast.electionEpoch == round {
@@ -64,7 +64,7 @@ extension FastLeaderElection {
             }
         }
         established.record(cast, of: sender)
-        if isSettled(cast, by: established) {
+        if isSettled(cast, by: established) || takesLeadersWord(cast, of: sender, at: now) {
             round = cast.electionEpoch
             decide(cast.vote, into: &effects)
         }
@@ -80,6 +80,15 @@ extension FastLeaderElection {
         guard verifier.isQuorum(tally.servers(agreeingWith: cast)) else { return false }
         if cast.vote.leader == settings.server { return cast.electionEpoch == round }
         return tally[cast.vote.leader]?.state == .leading
+    }
+
+    /// A voter that cannot hear a leader's quorum joins it anyway after a while: that quorum may depend on a
+    /// member that is slow to catch up. Discovery keeps this safe, and a leader without a quorum steps down.
+    private func takesLeadersWord(_ cast: CastVote, of sender: ServerID, at now: Instant) -> Bool {
+        cast.state == .leading && cast.vote.leader == sender && membership.isVoter
+            && candidacy.stands && candidacy.own.peerEpoch > 0
+            && !acquaintances.legacy.contains(sender) && !passesOver(sender, at: now)
+            && startedAt.adding(milliseconds: settings.silenceLimit) <= now
     }
 
     mutating func decide(_ vote: Vote, into effects: inout [Effect]) {

@@ -39,6 +39,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// When the vote is decided unless a better one comes.
     var finalizeAt: Instant?
     var resendAt: Instant?
+    private(set) var startedAt = Instant(milliseconds: 0)
     private var interval: Int64 = 0
     /// Voters that cannot be heard for now.
     private(set) var unreachable: [ServerID] = []
@@ -84,6 +85,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         into effects: inout [Effect]
     ) {
         round += 1
+        startedAt = now
         isAppointment = false
         state = .looking
         acquaintances.begin(with: past, lastZxid: lastZxid, currentEpoch: currentEpoch)
@@ -234,7 +236,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         switch heard.state {
         case .looking: count(cast, of: sender, at: now, into: &effects)
         case .observing: break
-        case .following, .leading: join(cast, of: sender, into: &effects)
+        case .following, .leading: join(cast, of: sender, at: now, into: &effects)
         }
     }
 

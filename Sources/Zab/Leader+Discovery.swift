@@ -70,11 +70,14 @@ extension Leader {
         if let past = info.past { acquaintances.note(past, of: info.server) }
         if stage == .gathering {
             epoch = max(epoch, acceptedEpoch + 1)
-        } else if acceptedEpoch > epoch {
+        } else if acceptedEpoch > epoch, !(isBroadcasting && handlers[index].mayIgnoreEpoch) {
             // It will never follow in this epoch, and a new election finds a higher one. ZooKeeper
             // stays, and goes without that server until something else ends its epoch.
             let voters = durable.membership.verifier.voters
-            guard voters.contains(info.server), !handlers[index].isObserver else {
+            // A follower that is about to be added has to get in, too.
+            guard voters.contains(info.server) || handlers[index].hasHeartbeats,
+                !handlers[index].isObserver
+            else {
                 return turnAway(index, .epochAhead(acceptedEpoch), into: &effects)
             }
             return resign(.voterAhead(info.server, epoch: acceptedEpoch))

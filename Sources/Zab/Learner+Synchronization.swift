@@ -65,11 +65,14 @@ extension Learner {
             }
         }
         if durable.condition == .suspect { wantsSnapshot = true }
-        if lost != nil, epoch >= durable.acceptedEpoch { effects.append(.quarantine) }
+        // See `LearnerHandler.mayIgnoreEpoch`.
+        let oldest =
+            isObserver && leaderTimeout != nil ? durable.currentEpoch : durable.acceptedEpoch
+        if lost != nil, epoch >= oldest { effects.append(.quarantine) }
         if epoch > durable.acceptedEpoch {
             stage = .savingAccepted
             durable.accept(epoch, into: &effects)
-        } else if epoch == durable.acceptedEpoch {
+        } else if epoch >= oldest {
             acknowledgeEpoch(-1, durable, into: &effects)
         } else {
             // Only the learner guards against a leader of the past.

@@ -75,3 +75,9 @@ struct LearnerHandler: Sendable {
     /// Whether it is sent what is proposed.
     var isForwarded: Bool { phase >= .synchronizing }
 }
+
+extension LearnerHandler {
+    /// An observer of an established epoch decides nothing, so having accepted a later epoch does not bind it.
+    /// Only Aviary's observers know that.
+    var mayIgnoreEpoch: Bool { isObserver && hasHeartbeats }
+}

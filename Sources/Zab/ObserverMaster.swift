@@ -105,7 +105,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
             .leaderInfo(epochZxid, protocolVersion: LearnerInfo.currentProtocol, past: past),
             to: index, into: &effects)
         let acceptedEpoch = accepted.rawValue >> 32
-        if acceptedEpoch > epoch {
+        if acceptedEpoch > epoch, !handlers[index].mayIgnoreEpoch {
             disconnect(index, .epochAhead(acceptedEpoch), into: &effects)
         } else if let other = info.past, !past.covers(other) {
             disconnect(index, .otherHistory, into: &effects)
