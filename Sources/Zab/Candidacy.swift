@@ -55,6 +55,20 @@ extension FastLeaderElection {
             membership.verifier.voters.filter { !absent.contains($0) })
     }
 
+    /// A voter that is only proposed may have a longer log than all current voters, so that it can follow none of
+    /// them. It stands if a quorum of them has the proposal, and so knows of it.
+    var mustLeadAsProposedVoter: Bool {
+        guard let version = membership.proposed?.version else { return false }
+        let current = membership.verifier.current
+        let informed = current.voters.filter {
+            !unreachable.contains($0) && acquaintances.past(of: $0)?.last ?? .zero >= version
+        }
+        return hasFailedToFollow && current.isQuorum(informed)
+            && informed.allSatisfy {
+                acquaintances.past(of: $0)?.last ?? .zero < candidacy.own.zxid
+            }
+    }
+
     var hasLegacyVoters: Bool {
         membership.verifier.voters.contains(where: acquaintances.legacy.contains)
     }

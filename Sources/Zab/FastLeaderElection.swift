@@ -50,6 +50,8 @@ package struct FastLeaderElection: Hashable, Sendable {
     private let mayHaveLostData: Bool
     private(set) var candidacy = Candidacy()
     var failed = FailedLeaders()
+    /// Whether the last role ended before it served, so that what is known of the others is recent.
+    var hasFailedToFollow = false
     /// Whether a reconfiguration has named the leader.
     private(set) var isAppointment = false
     /// Servers without a vote that were answered while looking, and when.
@@ -114,7 +116,8 @@ package struct FastLeaderElection: Hashable, Sendable {
     }
 
     private var ownVote: Vote {
-        guard membership.isVoter, membership.mayLead(settings.server) else { return .nobody }
+        guard membership.isVoter, membership.mayLead(settings.server) || mustLeadAsProposedVoter
+        else { return .nobody }
         if patience != nil { return Vote(leader: settings.server, zxid: .none, peerEpoch: 0) }
         return candidacy.stands ? candidacy.own : .nobody
     }
@@ -213,7 +216,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         let isForEarlierLife = heard.leader == settings.server && heard.zxid > initialVote.zxid
         // A server that is to vote soon, and does not know it, has a round all the same.
         let isForSomebody = heard.leader != Vote.nobody.leader
-        guard !isForSomebody || membership.mayLead(heard.leader),
+        guard !isForSomebody || membership.verifier.voters.contains(heard.leader),
             !isForEarlierLife,
             !acquaintances.areStrangers(sender, heard.leader)
         else { return }

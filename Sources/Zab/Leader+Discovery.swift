@@ -119,13 +119,32 @@ extension Leader {
         }
         let hasAcceptedHere = currentEpoch != -1
         let isAhead = (Int64(currentEpoch), lastZxid) > (initialEpoch, initialZxid)
-        if stage == .inviting && hasAcceptedHere && isAhead {
+        if stage == .inviting && hasAcceptedHere && isAhead,
+            mayHoldCommitted(handlers[index], durable)
+        {
             return disconnect(index, .shouldLead(lastZxid), into: &effects)
         }
         handlers[index].lastZxid = lastZxid
         handlers[index].hasAcceptedHere = hasAcceptedHere && lastZxid != .none
         handlers[index].phase = .accepted
         advance(&durable, at: now, into: &effects)
+    }
+
+    /// A voter that is only proposed cannot lead unless a quorum has the proposal. If none can have it, nothing
+    /// after the proposal was committed, and that voter's longer log does not matter.
+    private func mayHoldCommitted(_ learner: LearnerHandler, _ durable: borrowing DurableState)
+        -> Bool
+    {
+        let current = durable.membership.verifier.current
+        guard let version = durable.membership.proposed?.version,
+            !current.voters.contains(learner.server)
+        else { return true }
+        return current.isQuorum(
+            current.voters.filter { voter in
+                guard acquaintances.heard.contains(voter), let past = acquaintances.past(of: voter)
+                else { return true }
+                return past.isBlank || past.last >= version
+            })
     }
 
     /// Goes on as soon as a quorum has done what is waited for.
@@ -215,7 +234,7 @@ extension Leader {
                 hasBlankVoter = true
             } else if past?.isAhead(of: own) ?? false {
                 isLongest = false
-            } else {
+            } else if !acquaintances.areStrangers(server) {
                 witnesses.append(server)
             }
         }

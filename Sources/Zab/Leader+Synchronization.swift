@@ -70,8 +70,11 @@ extension Leader {
     /// Lets those serve that are as far as the quorum.
     mutating func activate(into effects: inout [QuorumPeer.Effect]) {
         for index in handlers.indices where handlers[index].phase == .synchronized {
-            activate(index, into: &effects)
+            // Aviary's followers take the commits first, so that they do not begin with an old tree.
+            let isEarly = handlers[index].hasHeartbeats && changes.isEmpty
+            if !isEarly { activate(index, into: &effects) }
             if !handlers[index].isObserver { catchUp(index, into: &effects) }
+            if isEarly { activate(index, into: &effects) }
         }
     }
 

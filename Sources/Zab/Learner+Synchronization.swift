@@ -23,16 +23,26 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         defer { heard(at: now) }
+        if stage == .synchronized, awaitsLeaderSince == nil, durable.appended > Zxid(epoch: epoch) {
+            awaitsLeaderSince = now
+        }
         if !isActive, case .ping = message { return }
         switch stage {
         case .introduced: receiveEpoch(message, at: now, &durable, into: &effects)
         case .accepted: receivePlan(message, &durable, into: &effects)
         case .truncating, .receivingSnapshot, .installingSnapshot: held.append(message)
+        case .synchronized where isBacklogged(at: now): resign(.leaderSilent)
         case .synchronizing, .persisting, .savingCurrent, .synchronized:
             receiveHistory(message, &durable, into: &effects)
         case .active: hear(message, at: now, &durable, into: &effects)
         case .connecting, .savingAccepted: refuse(message)
         }
+    }
+
+    /// A leader that already proposes lets a synchronized learner serve at once. If that word takes longer than
+    /// `syncLimit` to arrive, the data in front of it is as old.
+    private func isBacklogged(at now: Instant) -> Bool {
+        awaitsLeaderSince.map { $0.adding(milliseconds: settings.syncTime) < now } ?? false
     }
 
     private mutating func receiveEpoch(

@@ -87,6 +87,8 @@ struct Learner: Sendable {
     var timeline = ZxidTimeline()
     /// The times in the last echo that was sent, and in the last that came back.
     var echoes: (sent: Instant, returned: Instant)?
+    /// Since when this learner is synchronized with a leader that proposes, and may not serve yet.
+    var awaitsLeaderSince: Instant?
     private var hasMismatch = false
     /// What the leader was elected with.
     let vote: Vote
@@ -230,7 +232,7 @@ struct Learner: Sendable {
     mutating func requestEcho(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         guard let leaderTimeout, !settings.disabled.contains(.lagLimit) else { return }
         guard let last = echoes else {
-            echoes = (now, now)
+            echoes = (now, awaitsLeaderSince ?? now)
             return
         }
         guard last.sent.adding(milliseconds: leaderTimeout / 2) <= now else { return }

@@ -117,6 +117,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
         isAlone ? 0 : phase.leader?.round(following: [settings.server], membership) ?? 0
     }
 
+    /// Whether this learner's leader understands Aviary's own packets.
+    package var followsAviary: Bool { phase.learner?.leaderTimeout != nil }
+
     package var confirmedRound: Int64 { phase.leader?.rounds.confirmed ?? 0 }
 
     /// For how many milliseconds a deposed leader's side may still answer clients.
@@ -164,6 +167,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private mutating func look(at now: Instant, into effects: inout [Effect]) {
         beginLooking(at: now)
         election.update(durable.membership)
+        election.hasFailedToFollow = failures > 0
         election.start(
             lastZxid: durable.persisted, currentEpoch: durable.currentEpoch, past: durable.past,
             condition: durable.condition, at: now, into: &electionEffects)
