@@ -30,6 +30,7 @@ final class SimulatedMember {
     var diskFullUntil: Int64 = 0
     /// What its leader sends arrives later and later.
     var linkSlowUntil: Int64 = 0
+    var heardLeaderAt: Int64 = 0
     var portBlockedUntil: Int64 = 0
     /// Set from damage to its files until the next start: what its lineage still says to be committed.
     var damage: Zxid?

@@ -63,7 +63,8 @@ extension Simulator {
             && !network.isCut(from: other, to: one, at: now)
     }
 
-    /// A leader that cannot reach a quorum has stopped serving, and so has a learner that hears nobody.
+    /// A leader that cannot reach a quorum has stopped serving, and so has a learner that hears nobody. A slow
+    /// link still delivers for a while after its sender has stopped.
     private func checkMinority() {
         for member in members where isServing(member) {
             let heard = members.filter {
@@ -73,7 +74,7 @@ extension Simulator {
             let isCutOff =
                 member.role == .leading
                 ? member.server?.core.ensemble?.verifier.isQuorum(heard.map(\.id)) == false
-                : heard.count == 1
+                : heard.count == 1 && now - member.heardLeaderAt > Self.progressLimit
             if isCutOff {
                 fail(.minorityStopsServing, "\(member.id) serves without a quorum: \(roles)")
             }

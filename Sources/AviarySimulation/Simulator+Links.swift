@@ -233,6 +233,7 @@ extension Simulator {
             noteHistory(message, on: wire)
             count(message, to: server)
         }
+        members[server.member].heardLeaderAt = now
         if case .snap(let zxid) = messages.last {
             wire.snapshot = (zxid, TreeReader(hashSeed: random.next()))
         }

@@ -7,15 +7,20 @@ struct Candidacy: Hashable, Sendable {
     var own = Vote.nobody
     /// What a leader must have, if this server lost its data or may only join.
     var required: Past?
-    /// Until when this server lets others go first, because its tree is suspect.
+    /// Until when this server lets others go first, because its tree is suspect or its disk has stalled.
     var yieldsUntil: Instant?
+    /// The best candidate that this server heard of while it had no data. That one may be the only copy of
+    /// what was committed, so no shorter log is backed before `floorUntil`, even if it crashes.
+    var floor = Vote.nobody
+    var floorUntil = Instant(milliseconds: .min)
 
     var stands: Bool { required == nil && yieldsUntil == nil }
 
     /// - Parameter past: the candidate's, if it is known.
-    func mayBack(_ vote: Vote, with past: Past?) -> Bool {
+    func mayBack(_ vote: Vote, with past: Past?, at now: Instant) -> Bool {
+        if now < floorUntil, vote.isBehind(floor) { return false }
         if stands { return true }
-        guard (vote.peerEpoch, vote.zxid) >= (own.peerEpoch, own.zxid) else { return false }
+        if vote.isBehind(own) { return false }
         guard let required else { return true }
         return past.map { !$0.isBlank && $0.covers(required) } ?? false
     }
@@ -41,7 +46,7 @@ extension FastLeaderElection {
             return false
         }
         return !passesOver(vote.leader, at: now)
-            && candidacy.mayBack(vote, with: acquaintances.past(of: vote.leader))
+            && candidacy.mayBack(vote, with: acquaintances.past(of: vote.leader), at: now)
     }
 
     /// A failed leader is passed over only if the others can do without it, and only by a voter whose own log
@@ -72,4 +77,12 @@ extension FastLeaderElection {
     var hasLegacyVoters: Bool {
         membership.verifier.voters.contains(where: acquaintances.legacy.contains)
     }
+}
+
+extension Vote {
+    init(_ heard: Notification) {
+        self.init(leader: heard.leader, zxid: heard.zxid, peerEpoch: heard.peerEpoch)
+    }
+
+    func isBehind(_ other: Vote) -> Bool { (peerEpoch, zxid) < (other.peerEpoch, other.zxid) }
 }

@@ -52,6 +52,8 @@ package struct FastLeaderElection: Hashable, Sendable {
     var failed = FailedLeaders()
     /// Whether the last role ended before it served, so that what is known of the others is recent.
     var hasFailedToFollow = false
+    /// Whether the last role ended because of this server's disk.
+    var hasStalledDisk = false
     /// Whether a reconfiguration has named the leader.
     private(set) var isAppointment = false
     /// Servers without a vote that were answered while looking, and when.
@@ -86,7 +88,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         at now: Instant,
         into effects: inout [Effect]
     ) {
-        round += 1
+        round &+= 1
         startedAt = now
         isAppointment = false
         state = .looking
@@ -101,7 +103,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         if settings.joinsOnly, candidacy.stands, lastZxid <= .zero, currentEpoch == 0 {
             candidacy.required = Past(last: .zero, committed: .zero)
         }
-        if condition == .suspect {
+        if condition == .suspect || hasStalledDisk {
             candidacy.yieldsUntil = now.adding(milliseconds: settings.silenceLimit)
         }
         initialVote = ownVote
@@ -221,7 +223,7 @@ package struct FastLeaderElection: Hashable, Sendable {
             !acquaintances.areStrangers(sender, heard.leader)
         else { return }
         let cast = CastVote(
-            vote: Vote(leader: heard.leader, zxid: heard.zxid, peerEpoch: heard.peerEpoch),
+            vote: Vote(heard),
             electionEpoch: heard.electionEpoch, state: heard.state, version: heard.version)
         if heard.state == .looking, ignores(cast.vote, at: now) { return }
         if membership.isVoter, heard.state == .looking, heard.electionEpoch == round,
@@ -255,7 +257,7 @@ package struct FastLeaderElection: Hashable, Sendable {
 
     /// Nobody can follow who is voted for, and who knows it never comes to this round.
     private mutating func giveUpVote(into effects: inout [Effect]) {
-        round += 1
+        round &+= 1
         tally.clear()
         finalizeAt = nil
         propose(initialVote, into: &effects)
@@ -269,6 +271,11 @@ package struct FastLeaderElection: Hashable, Sendable {
             return
         }
         self.patience = nil
+        candidacy.floorUntil = patience.end ?? now
+        for held in patience.votes where !acquaintances.areStrangers(held.sender, held.vote.leader)
+        {
+            if candidacy.floor.isBehind(Vote(held.vote)) { candidacy.floor = Vote(held.vote) }
+        }
         if !patience.awaited.isEmpty {
             effects.append(.report(.awaitedInVain(patience.awaited)))
         }

@@ -168,6 +168,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         beginLooking(at: now)
         election.update(durable.membership)
         election.hasFailedToFollow = failures > 0
+        election.hasStalledDisk = lastResignation == .diskStalled
         election.start(
             lastZxid: durable.persisted, currentEpoch: durable.currentEpoch, past: durable.past,
             condition: durable.condition, at: now, into: &electionEffects)
