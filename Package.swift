@@ -108,7 +108,8 @@ let package = Package(
         .target(
             name: "AviaryTLS",
             dependencies: [
-                "AviaryDigests", nioCore, nioSSL, nioTLS, x509, asn1, crypto, cryptoExtras,
+                "AviaryDigests", "CCertificates", nioCore, nioSSL, nioTLS, x509, asn1, crypto,
+                cryptoExtras,
             ],
             swiftSettings: strict),
         .target(
@@ -126,7 +127,7 @@ let package = Package(
             dependencies: [
                 "AviaryWire", "AviaryDigests", "AviarySockets", "AviaryTLS", "Zab", "AviaryCore",
                 "AviaryStorage", "CBuildDate", "CConsole", "CGlibc", nioCore, nioHTTP1, nioPosix,
-                logging,
+                logging, crypto,
             ], swiftSettings: strict),
         .target(
             name: "AviarySimulation",
@@ -183,6 +184,8 @@ let package = Package(
         .target(name: "CChecksums"),
         // MD5, SHA-1 and SHA-2, for the passwords of clients.
         .target(name: "CDigests"),
+        // What NIOSSL does not expose of its BoringSSL.
+        .target(name: "CCertificates", dependencies: [nioSSL]),
         // When a build was made.
         .target(name: "CBuildDate"),
         // The files of the console, in the program.
@@ -193,7 +196,8 @@ let package = Package(
         .target(
             name: "AviaryFuzzing",
             dependencies: [
-                "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "AviaryWire", nioCore,
+                "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "AviaryWire",
+                "AviaryDigests", "AviaryRecipes", "Zab", nioCore, nioHTTP1, logging,
             ],
             swiftSettings: relaxed),
         // Clocks, random numbers and threads that one seed decides; linked into RecipeSimulation only.
@@ -286,7 +290,7 @@ if Context.environment["AVIARY_DOCS"] != nil {
 if Context.environment["AVIARY_FUZZING"] != nil {
     let ours = [
         "AviaryWire", "AviaryTLS", "Zab", "AviaryCore", "AviaryStorage", "AviaryServer",
-        "AviaryFuzzing",
+        "AviaryRecipes", "AviaryFuzzing",
     ]
     for target in package.targets where ours.contains(target.name) {
         target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-sanitize=fuzzer"])]

@@ -58,6 +58,8 @@ extension ConnectionEnd {
     var isOrdinary: Bool {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred: true
+        // Reported as a failed login.
+        case .authenticationFailed: true
         default: false
         }
     }

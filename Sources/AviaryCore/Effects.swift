@@ -59,8 +59,9 @@ package struct StepEffects: ~Copyable, Sendable {
         case roleChanged(QuorumPeer.Role)
         case quorum(QuorumPeer.Report)
         case readOnlyBegun
-        /// Only if there are `ServerCore.observedChanges`, and of nodes that everybody may read.
-        case treeChanged(WatchEventType, ByteString, Zxid)
+        /// Only if there are `ServerCore.observedChanges`. A public node is one that everybody can find and read.
+        case treeChanged(WatchEventType, ByteString, Zxid, isPublic: Bool)
+        case loginFailed(LoginAttempt, isThrottled: Bool)
         /// A change for the audit log.
         case audited(AuditEntry)
         /// The leader has sent a transaction of which this server can make nothing. It must not go on.

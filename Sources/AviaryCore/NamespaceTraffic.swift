@@ -6,6 +6,9 @@ package import Zab
 /// Clients choose the names, so only so many are kept apart; the rest is one.
 package struct NamespaceTraffic: Sendable {
     private static let maximumCount = 100
+    /// A longer name counts with the rest.
+    package static let maximumNameBytes = 128
+    private static let rest: ByteString = "(other)"
     private static let slotCount = 256
 
     /// In the order in which they came.
@@ -21,7 +24,7 @@ package struct NamespaceTraffic: Sendable {
     /// All of them by name, and then the rest.
     package var all: [(name: ByteString, bytes: Distribution)] {
         let sorted = namespaces.sorted { $0.name < $1.name }
-        return others.summary.count == 0 ? sorted : sorted + [(name: "(other)", bytes: others)]
+        return others.summary.count == 0 ? sorted : sorted + [(name: Self.rest, bytes: others)]
     }
 
     /// - Parameter bytes: besides those of the path.
@@ -40,6 +43,7 @@ package struct NamespaceTraffic: Sendable {
 
     /// Nil if there is no room for one more.
     private mutating func place(of name: RawSpan) -> Int? {
+        guard name.byteCount <= Self.maximumNameBytes else { return nil }
         var slot = Self.hash(name)
         while slots[slot] != 0 {
             let index = Int(slots[slot]) - 1
@@ -47,7 +51,9 @@ package struct NamespaceTraffic: Sendable {
             slot = (slot + 1) % Self.slotCount
         }
         guard namespaces.count < Self.maximumCount else { return nil }
-        namespaces.append((name: ByteString([UInt8](copying: name)), bytes: Distribution()))
+        let name = ByteString([UInt8](copying: name))
+        guard name != Self.rest else { return nil }
+        namespaces.append((name: name, bytes: Distribution()))
         slots[slot] = UInt8(namespaces.count)
         return namespaces.count - 1
     }

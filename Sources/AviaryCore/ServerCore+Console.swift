@@ -28,20 +28,17 @@ extension ServerCore {
             watchers: watches.watchers(of: path.bytes.raw).map { connections[$0].session })
     }
 
-    /// Why these identities may not hear of the node, or of its nearest parent if it is gone; nil: they may.
-    package func refusal(at path: Path, for identities: [Identity]) -> ZooKeeperError? {
-        var nearest = path
-        while tree.find(nearest) == nil {
-            guard let parent = nearest.parent, parent != nearest else { return .noNode }
-            nearest = parent
+    /// Whether a client with these identities could come across this path: it may list every ancestor, and read the
+    /// node if that exists.
+    package func mayDiscover(_ path: Path, as identities: [Identity]) -> Bool {
+        let bytes = path.bytes
+        for end in 0...bytes.count where end == bytes.count || bytes[end] == UInt8(ascii: "/") {
+            guard let id = end == 0 ? .root : tree.find(bytes.raw.extracting(0..<end)) else {
+                break
+            }
+            guard preparer.access.permits(tree.acl(of: id), .read, identities) else { return false }
         }
-        guard let id = tree.find(nearest) else { return .noNode }
-        do throws(ZooKeeperError) {
-            try preparer.access.check(tree.acl(of: id), .read, identities)
-            return nil
-        } catch {
-            return error
-        }
+        return true
     }
 
     /// The tree as it is now and where a node is in it, to list its children without the lock.

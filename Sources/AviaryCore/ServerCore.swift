@@ -58,7 +58,8 @@ package struct ServerCore: ~Copyable, Sendable {
     var snapshotPolicy: SnapshotPolicy
     var reaper: ContainerReaper
     var clientsAhead = ClientsAhead()
-    var audits = AuditBook()
+    var audits: AuditTracker
+    var loginThrottle = LoginThrottle()
     /// After one mismatch, every later digest differs too.
     var mismatchNotices = NoticePace(perMinute: 5)
     /// Nil unless somebody looks at the console.
@@ -93,6 +94,7 @@ package struct ServerCore: ~Copyable, Sendable {
         self.settings = settings
         self.authentication = authentication
         frames = FrameDecoder(maximumLength: settings.maximumFrameLength)
+        audits = AuditTracker(seed: randomSeed)
         watches = WatchTable(hashSeed: randomSeed)
         snapshotPolicy = SnapshotPolicy(settings: settings, seed: randomSeed)
         connectionThrottle = ConnectionThrottle(
@@ -156,6 +158,7 @@ package struct ServerCore: ~Copyable, Sendable {
             }
             expireSessions(at: now, into: &effects)
             if isLeading { reap(at: now, into: &effects) }
+            if isLeading { settleAudits(at: now, into: &effects) }
         }
     }
 

@@ -1,3 +1,4 @@
+import AviaryWire
 import Glibc
 package import Logging
 
@@ -29,19 +30,21 @@ package struct ConsoleLogHandler: LogHandler {
         unsafe clock_gettime(CLOCK_REALTIME, &now)
         let line = Self.line(
             event.level, "\(event.message)", all, atSeconds: now.tv_sec,
-            milliseconds: now.tv_nsec / 1_000_000, isColored: isColored)
+            milliseconds: now.tv_nsec / 1_000_000, isColored: isColored,
+            keepsTabs: event.source == AuditLog.source)
         Self.writeToStandardError(line)
     }
 
     /// - Parameter seconds: since 1970, UTC.
     static func line(
         _ level: Logger.Level, _ message: String, _ metadata: Logger.Metadata,
-        atSeconds seconds: Int, milliseconds: Int, isColored: Bool
+        atSeconds seconds: Int, milliseconds: Int, isColored: Bool, keepsTabs: Bool = false
     ) -> String {
         let name = level.rawValue + String(repeating: " ", count: 8 - level.rawValue.count)
         var line = "\(timestamp(seconds, milliseconds)) "
         line += isColored ? "\u{1B}[\(color(of: level))m\(name)\u{1B}[0m" : name
-        line += " " + escaped(message)
+        let fields = keepsTabs ? message.split(separator: "\t").map(String.init) : [message]
+        line += " " + fields.map { escaped($0) }.joined(separator: "\t")
         for (key, value) in metadata.sorted(by: { $0.key < $1.key }) {
             line += " \(escaped(key))=\(quotedIfNeeded("\(value)"))"
         }
@@ -96,7 +99,7 @@ package struct ConsoleLogHandler: LogHandler {
         var result = ""
         for scalar in text.unicodeScalars {
             let mustBeEscaped =
-                scalar.properties.generalCategory == .control || (quotes && scalar == "\"")
+                scalar.isControl || (quotes && scalar == "\"")
             result += mustBeEscaped ? scalar.escaped(asASCII: true) : String(scalar)
         }
         return result

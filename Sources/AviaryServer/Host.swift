@@ -194,7 +194,27 @@ final class Host: Sendable {
     }
 
     /// Notes in the audit log what is no transaction.
-    func audit(_ entry: AuditEntry) { auditLog?.write(entry) }
+    func audit(
+        _ operation: AuditEntry.Operation, of session: SessionID = .none, by visitor: Visitor,
+        isSuccess: Bool
+    ) {
+        let identities = enter { core, _, _ in core.auditIdentities(visitor.identities) }
+        auditLog?.write(
+            AuditEntry(
+                operation: operation, path: nil, session: session, identities: identities,
+                host: visitor.remote.host, isSuccess: isSuccess), for: self)
+    }
+
+    var droppedAuditLines: Int? { auditLog?.droppedCount }
+
+    /// See `ServerCore.admit`.
+    func admit(_ attempt: LoginAttempt, isCorrect: Bool) -> Bool {
+        enter { core, effects, now in
+            core.admit(attempt, isCorrect: isCorrect, at: now, into: &effects)
+        }
+    }
+
+    func countRefusedCertificate() { enter { core, _, _ in core.countRefusedCertificate() } }
 
     func admitsNoticeOfVoters() -> Bool {
         voterNotices.withLock { $0.admits(at: Clock.now.monotonicMilliseconds) }
@@ -343,9 +363,15 @@ final class Host: Sendable {
             clientReports.withLock {
                 $0.logExpiry(of: session, timeoutMilliseconds: timeout, to: logger, at: now)
             }
-        case .audited(let entry): auditLog?.write(entry)
-        case .treeChanged(let type, let path, let zxid):
-            viewers.note(type, path, zxid, of: self)
+        case .audited(let entry): auditLog?.write(entry, for: self)
+        case .loginFailed(let attempt, let isThrottled):
+            let user = attempt.user.bytes.isEmpty ? "" : ", user: \(attempt.user)"
+            report(
+                isThrottled ? "logins throttled" : "authentication failed", of: attempt.remote,
+                "Authentication failed for scheme: \(attempt.scheme)\(user)"
+                    + (isThrottled ? "; throttled after too many failures from this address" : ""))
+        case .treeChanged(let type, let path, let zxid, let isPublic):
+            viewers.note(type, path, zxid, isPublic: isPublic, of: self)
         case .roleChanged(let role): tell(role)
         case .quorum(let report): logger.log(report, dataArguments: disk.dataArguments)
         case .readOnlyBegun: logger.notice("serves clients that only read, until there is a leader")

@@ -34,10 +34,6 @@ package struct Server: Sendable {
         let memberTLS = try MemberTLS(configuration, tls, logger)
         let memberSASL = try MemberSASL(configuration)
         let auditLog = try AuditLog(configuration, logger)
-        if let tls { await configuration.reportJudgement(.clients, tls.context, logger) }
-        if let memberTLS {
-            await configuration.reportJudgement(.members, memberTLS.context, logger)
-        }
         let data = try recover(configuration)
         for note in data.notes { logger.warning("recovery", metadata: ["note": "\(note)"]) }
         let replayed = data.replayed
@@ -72,11 +68,13 @@ package struct Server: Sendable {
             if replayed > 0 { core.orderSnapshot(into: &effects) }
         }
         lookAfter(host, disk, on: loop)
-        tls?.lookAfter(on: loop, logger)
-        memberTLS?.context.lookAfter(on: loop, logger)
+        tls?.context.lookAfter(CertificateChecks(configuration, .clients), on: loop, logger)
+        memberTLS?.context.lookAfter(
+            CertificateChecks(configuration, .members, clients: tls?.context), on: loop, logger)
         do throws(LaunchError) {
             let socket = try await clients.open()
-            let admin = try await AdminServer.start(configuration, words.monitor, logger)
+            let admin = try await AdminServer.start(
+                configuration, words.monitor, clients: tls?.context, logger)
             auditLog?.write(server: "serverStart", result: "success")
             return Server(
                 clients: clients, socket: socket, group: group, host: host, words: words,
@@ -131,8 +129,6 @@ package struct Server: Sendable {
     /// The port for clients with TLS; nil: there is none.
     package var securePort: Int? { clients.secure?.number }
 
-    /// The ports that answer by HTTP.
-    package var adminPorts: [Int] { admin?.ports ?? [] }
     /// To be called once it is said where clients connect.
     package func announceAdminServer() { admin?.announce() }
 

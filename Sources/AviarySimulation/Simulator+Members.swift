@@ -213,7 +213,7 @@ extension Simulator {
             note("\(id) reports \(report)")
             judge(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded, .sessionExpired,
-            .audited, .treeChanged:
+            .audited, .treeChanged, .loginFailed:
             break
         }
     }

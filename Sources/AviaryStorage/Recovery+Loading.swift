@@ -1,4 +1,4 @@
-import AviaryCore
+package import AviaryCore
 import AviaryWire
 
 /// What the logs are replayed on.
@@ -89,7 +89,8 @@ extension Recovery {
         }
         var tree = DataTree(
             emptyWithHashSeed: settings.hashSeed, extendedTypes: settings.extendedTypes)
-        var reader = try SnapshotReader(candidate, in: files)
+        var reader = try SnapshotReader(
+            candidate, in: files, maximumBytes: settings.maximumTreeBytes)
         let trailer = try reader.read(into: &tree, from: files)
         tree.finishLoading(zxid: candidate.zxid)
         if trailer.nodesWithoutList > 0 {
@@ -101,4 +102,16 @@ extension Recovery {
         start = Start(name: candidate.name, zxid: candidate.zxid, trailer: trailer)
         return tree
     }
+}
+
+extension DataTree {
+    /// Paths, data, and what each node takes besides.
+    package var estimatedMemoryBytes: Int { Int(approximateDataSize) + 128 * nodeCount }
+}
+
+extension StorageError {
+    package static let treeTooLarge = StorageError(
+        .failed,
+        "The tree is too large to be compared here; on another machine, aviary restore makes trees of a "
+            + "backup, and aviary snapshot --diff compares them")
 }

@@ -134,6 +134,7 @@ extension Recovery {
                 offset: offset)
         }
         tree.apply(entry.header, entry.txn)
+        if tree.estimatedMemoryBytes > settings.maximumTreeBytes { throw .treeTooLarge }
         replayed += 1
         logs[logs.count - 1].count += 1
         digests.replayed(entry, tree.digest)

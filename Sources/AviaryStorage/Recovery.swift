@@ -24,6 +24,8 @@ package struct Recovery: Sendable {
         package var trustsEmptyDatabase = true
         /// What a member has recorded of its history. The logs must have all of it that was committed.
         package var past: Past?
+        /// Recovery fails once the tree takes about this much memory.
+        package var maximumTreeBytes = Int.max
         /// Milliseconds of any clock, to see what takes how long.
         package var clock: @Sendable () -> Int64 = { 0 }
 

@@ -29,10 +29,12 @@ struct SnapshotReader: Sendable {
     }
 
     init<Files: FileSystem & ~Copyable>(
-        _ file: SnapshotFile, in files: borrowing Files
+        _ file: SnapshotFile, in files: borrowing Files, maximumBytes: Int = .max
     ) throws(StorageError) {
+        if file.size > maximumBytes { throw .treeTooLarge }
         window = FileWindow(
-            name: file.name, size: file.size, content: try DecompressedSnapshot(file, files))
+            name: file.name, size: file.size,
+            content: try DecompressedSnapshot(file, files, maximumBytes: maximumBytes))
     }
 
     /// - Throws: `corrupt` if the file is not a whole snapshot. The tree is of no use then.

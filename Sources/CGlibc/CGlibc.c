@@ -70,6 +70,7 @@ int aviary_wait(int process) {
 int aviary_look(int directory, const char *name, int flags, struct aviary_file *file) {
     struct stat info;
     if (fstatat(directory, name, &info, flags) != 0) return -1;
+    file->inode = info.st_ino;
     file->size = info.st_size;
     file->modified = info.st_mtime;
     file->mode = info.st_mode;

@@ -71,7 +71,7 @@ extension Leader {
                 handlers[index].received = zxid
             }
             fallthrough
-        case .request, .revalidate:
+        case .request, .revalidate, .audited:
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         case .followerInfo, .observerInfo, .ackEpoch: refuse(message, from: index, into: &effects)

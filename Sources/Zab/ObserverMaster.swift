@@ -75,7 +75,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
         case (.synchronizing, .ack(epochZxid, _)):
             activate(index, into: &effects)
         // Some of Apache's acknowledge each transaction.
-        case (.synchronizing, .ack), (.active, .ack), (_, .unknown): break
+        case (.synchronizing, .ack), (.active, .ack), (.active, .audited), (_, .unknown): break
         case (.active, .echo(let time)): send(.echo(time), to: index, into: &effects)
         case (.active, .digestMismatch):
             if !hasMismatch { send(.digestMismatch, to: index, into: &effects) }

@@ -1,6 +1,8 @@
 import ArgumentParser
 import AviaryClient
+import AviaryDigests
 import AviaryServer
+import AviaryTLS
 import Glibc
 
 /// Whether a command encrypts what it says to servers, and who it is to them.
@@ -15,9 +17,15 @@ struct ClientEncryption: ParsableArguments {
     @Option(
         name: [.customLong("cert"), .customLong("cert", withSingleDash: true)],
         help: ArgumentHelp(
-            "Connect with TLS, and show this certificate; its private key is in the same file.",
+            "Connect with TLS, and show this certificate; its private key is in the same file, in NAME.key "
+                + "beside NAME.crt, or in --key.",
             valueName: "file"), completion: .file())
     var identity: String?
+
+    @Option(
+        help: ArgumentHelp("A PEM file with the private key of --cert.", valueName: "file"),
+        completion: .file())
+    var key: String?
 
     @Option(
         name: [
@@ -31,25 +39,33 @@ struct ClientEncryption: ParsableArguments {
 
     /// Nil: connections are not encrypted. Ends the program if a file cannot be used.
     func tls() throws -> ClientTLS? {
-        let values = try properties()
-        var tls = ClientTLS(
-            authorities: Self.source(values, "ssl.trustStore"),
-            identity: Self.source(values, "ssl.keyStore"))
-        tls.checksHost = values["ssl.hostnameVerification"]?.lowercased() != "false"
-        if let authorities { tls.authorities = .file(authorities) }
-        if let identity { tls.identity = .file(identity) }
-        let isAsked = authorities != nil || identity != nil
-        return isAsked || values["client.secure"]?.lowercased() == "true" ? tls : nil
-    }
-
-    private func properties() throws -> [String: String] {
         let flags = unsafe getenv(ClientProperties.variable).map { unsafe String(cString: $0) }
+        let keys: TLSKeys
         do throws(ConfigurationError) {
-            return try ClientProperties.parse(
+            let properties = try ClientProperties(
                 try text(), file: clientConfiguration ?? "", flags: flags ?? "")
+            if authorities ?? identity ?? key == nil, try !properties.isSecure() { return nil }
+            keys = properties.keys
         } catch {
             throw ToolExit.unusable(error.description)
         }
+        var tls = ClientTLS(
+            authorities: keys.trustStoreLocation.map {
+                .file(
+                    $0, password: keys.trustStorePassword?.exposed,
+                    passwordFile: keys.trustStorePasswordPath)
+            },
+            identity: keys.keyStoreLocation.map {
+                .file(
+                    $0, password: keys.keyStorePassword?.exposed,
+                    passwordFile: keys.keyStorePasswordPath)
+            })
+        tls.checksHost = keys.hostnameVerification
+        if let authorities { tls.authorities = .file(authorities) }
+        if let identity { tls.identity = .file(identity) }
+        if key != nil, tls.identity == nil { throw ToolExit.unusable("--key needs --cert") }
+        tls.identity?.store.keyPath = key ?? (identity == nil ? keys.keyLocation : nil)
+        return tls
     }
 
     private func text() throws(ConfigurationError) -> String? {
@@ -59,14 +75,5 @@ struct ClientEncryption: ParsableArguments {
         } catch {
             throw ConfigurationError(file: clientConfiguration, line: nil, reason: error.reason)
         }
-    }
-
-    private static func source(
-        _ values: [String: String], _ store: String
-    ) -> ClientTLS.Source? {
-        guard let path = values["\(store).location"], !path.isEmpty else { return nil }
-        return .file(
-            path, password: values["\(store).password"],
-            passwordFile: values["\(store).passwordPath"])
     }
 }

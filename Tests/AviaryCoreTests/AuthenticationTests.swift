@@ -6,6 +6,7 @@ import Testing
 
 /// Authenticates whoever sends its own name after an empty token, but for eve.
 private struct NameExchange: SASLExchange {
+    let checkedUser: ByteString? = nil
     mutating func step(_ token: [UInt8]) -> SASLStep {
         if token.isEmpty { return .challenge([1]) }
         let name = ByteString(token)

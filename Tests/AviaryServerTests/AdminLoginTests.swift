@@ -54,7 +54,7 @@ import Testing
         #expect(logins.login(first, at: idle - 1)?.user == "bob")
         #expect(logins.login(first, at: idle) == nil)
         for number in 1...ConsoleLogins.mostLogins {
-            _ = logins.add("other", [], at: Int64(number))
+            _ = logins.add("other \(number)", [], at: Int64(number))
         }
         #expect(logins.login(first, at: 1) == nil)
     }
@@ -83,13 +83,13 @@ import Testing
         #expect(logins.login(of: request, at: 0)?.unlockedMilliseconds(at: 0) == 0)
     }
 
-    @Test func `passwords are tried one after another`() {
-        let turns = PasswordTurns()
-        let interval = PasswordTurns.intervalMilliseconds
-        #expect((0..<3).map { _ in turns.take(at: 1000) } == [0, interval, 2 * interval])
-        #expect(turns.take(at: 1000 + 3 * interval) == 0)
-        let waits = (0..<1000).compactMap { _ in turns.take(at: 5000) }
-        #expect(waits.last == PasswordTurns.longestWaitMilliseconds)
+    @Test func `strangers' logins do not end one that is good for something`() {
+        let logins = ConsoleLogins()
+        let token = logins.add("operator", [], isProven: true, at: 0)
+        for number in 1...2 * ConsoleLogins.mostLogins {
+            _ = logins.add("user \(number)", [], at: 1)
+        }
+        #expect(logins.login(token, at: 1)?.user == "operator")
     }
 
     @Test func `each port of a host has a cookie of its own`() {

@@ -202,10 +202,10 @@ let threeMembers = memberLimits + ["server.1=a:1:2", "server.2=b:1:2", "server.3
 
     @Test(arguments: [
         ("", ["clientPort=5"], "5 nil"), (";5", [], "5 nil"), (";5", ["clientPort=5"], "5 nil"),
-        (";10.0.0.1:5", [], "5 10.0.0.1"), (";10.0.0.1:5", ["clientPort=5"], "5 nil"),
+        (";10.0.0.1:5", [], "5 10.0.0.1"), (";10.0.0.1:5", ["clientPort=5"], "5 10.0.0.1"),
         (";10.0.0.1:5", ["clientPort=5", "clientPortAddress=10.0.0.1"], "5 10.0.0.1"),
         (";[::1]:5", ["clientPort=5", "clientPortAddress=[0::1]"], "5 0::1"),
-        (";10.0.0.1:5", ["clientPort=5", "clientPortAddress=0.0.0.0"], "5 0.0.0.0"),
+        (";10.0.0.1:5", ["clientPort=5", "clientPortAddress=0.0.0.0"], "5 10.0.0.1"),
     ])
     func `a member's line and zoo.cfg agree`(
         client: String, others: [String], expected: String

@@ -39,12 +39,13 @@ import Testing
 
     @Test func `a password that is given itself is compared as a client's proof`() {
         var policy = SASLPolicy()
-        #expect(policy.identities(user: "bob", password: "secret") == [])
+        #expect(policy.isCorrect(user: "bob", password: "secret") == nil)
         let passwords: [ByteString: ByteString] = ["bob": "secret", "a \"b\" \\": "pässword ☃"]
         policy.begin = { DigestMD5(passwords: passwords, nonce: SASLPolicy.makeNonce()) }
         policy.superUsers = ["bob"]
         let names = { (user: String, password: String) in
-            policy.identities(user: user, password: password).map { "\($0.scheme):\($0.id)" }
+            policy.isCorrect(user: user, password: password) == true
+                ? policy.identities(of: ByteString(user)).map { "\($0.scheme):\($0.id)" } : []
         }
         #expect(names("bob", "secret") == ["sasl:bob", "super:"])
         #expect(names("a \"b\" \\", "pässword ☃") == ["sasl:a \"b\" \\"])

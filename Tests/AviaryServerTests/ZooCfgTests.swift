@@ -1,3 +1,4 @@
+import AviaryDigests
 import Testing
 
 @testable import AviaryServer
@@ -107,7 +108,7 @@ private func refusal(after lines: String...) throws -> String {
         expected.core.skipACL = true
         expected.quorum.initLimit = 10
         expected.quorum.syncLimit = 5
-        expected.security.superDigest = "super:\(hash)"
+        expected.security.superDigest = Secret("super:\(hash)")
         expected.admin.isEnabled = false
         #expect(configuration == expected)
         #expect(warnings.isEmpty)

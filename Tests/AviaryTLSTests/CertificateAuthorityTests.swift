@@ -1,5 +1,6 @@
 import Foundation
 import Testing
+import X509
 
 @testable import AviaryTLS
 
@@ -11,29 +12,28 @@ import Testing
         authority = try CertificateAuthority("orders clients CA", organization: "orders")
     }
 
-    private func judge() throws -> PeerJudge {
+    private func verifier() throws -> CertificateVerifier {
         let file = try folder.write(authority.certificateText, to: "ca.pem")
-        return PeerJudge(trust: try TrustStore(StoreFile(file)))
+        return CertificateVerifier(trust: try TrustStore(StoreFile(file)))
     }
 
     private func entry(_ text: String) throws -> KeyEntry {
         try KeyStore(StoreFile(try folder.write(text, to: "own.pem"))).entries[0]
     }
 
-    @Test func `a server's certificate is for each of its hosts and for servers only`() async throws
-    {
+    @Test func `a server's certificate is for each of its hosts and for servers only`() throws {
         let hosts = ["zk1.example", "10.0.0.5", "fd00::5"]
         let request = CertificateRequest("zk1.example", hosts: hosts, roles: [.server])
         let server = try entry(try authority.issue(request))
-        let judge = try judge()
+        let verifier = try verifier()
         #expect(server.certificate.hosts == hosts)
         for host in hosts {
-            let refusal = await judge.refusal(of: server.chain, as: [.server], names: [host])
+            let refusal = verifier.refusal(of: server.chain, as: [.server], names: [host])
             #expect(refusal == nil)
         }
         #expect(
-            await judge.refusal(of: server.chain, as: [.server], names: ["zk2.example"]) != nil)
-        #expect(await judge.refusal(of: server.chain, as: [.client]) != nil)
+            verifier.refusal(of: server.chain, as: [.server], names: ["zk2.example"]) != nil)
+        #expect(verifier.refusal(of: server.chain, as: [.client]) != nil)
     }
 
     @Test func `a client is who its certificate says, in Java's words`() throws {
@@ -47,11 +47,11 @@ import Testing
         #expect(client.apacheNote == nil)
     }
 
-    @Test func `another authority's certificates are refused`() async throws {
+    @Test func `another authority's certificates are refused`() throws {
         let other = try CertificateAuthority("orders members CA", organization: "orders")
         let member = try entry(
             try other.issue(CertificateRequest("zk1.example", roles: [.client, .server])))
-        #expect(try await judge().refusal(of: member.chain, as: [.client]) != nil)
+        #expect(try verifier().refusal(of: member.chain, as: [.client]) != nil)
     }
 
     @Test func `a renewed certificate says the same, and has another key`() throws {
@@ -59,9 +59,10 @@ import Testing
             "zk1.example", hosts: ["zk1.example", "::1"], roles: [.server, .client])
         let old = try authority.issue(request)
         let path = try folder.write(old, to: "old.pem")
-        let new = try entry(try authority.renewal(of: path)).certificate
-        let before = try entry(old).certificate
-        #expect(CertificateFacts(new) == CertificateFacts(before))
+        let renewed = try entry(try authority.renewal(of: path)).certificate
+        #expect(try CertificateFacts(renewed) == CertificateFacts(entry(old).certificate))
+        let new = try Certificate(derEncoded: renewed.der)
+        let before = try Certificate(derEncoded: entry(old).certificate.der)
         #expect(new.publicKey != before.publicKey)
         #expect(new.serialNumber != before.serialNumber)
     }
@@ -79,7 +80,7 @@ import Testing
         let again = try CertificateAuthority(certificateFile: certificate, keyFile: key)
         #expect(again.organization == "orders")
         let issued = try again.issue(CertificateRequest("app", roles: [.client]))
-        #expect(authority.hasIssued(try entry(issued).certificate))
+        #expect(authority.hasIssued(try Certificate(derEncoded: entry(issued).certificate.der)))
 
         let other = try CertificateAuthority("orders clients CA", organization: "orders")
         let wrong = try folder.write(other.keyText, to: "other-key.pem")

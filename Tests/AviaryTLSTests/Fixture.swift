@@ -18,9 +18,9 @@ enum Fixture {
         StoreFile(path(name), password: password)
     }
 
-    static func chain(_ name: String) throws -> [Certificate] {
+    static func chain(_ name: String) throws -> [TLSCertificate] {
         let blocks = PEMBlock.all(in: try FileBytes.read(path(name)))
-        return try certificates(of: blocks, name).map { try $0.parsed() }
+        return try certificates(of: blocks, name)
     }
 
     /// The rows of a table with tabs, without its head.

@@ -29,11 +29,12 @@ import Testing
 
     @Test(arguments: [
         ("server.p12", "another password"), ("server.jks", "another password"),
-        ("stores/server-pbes2.pem", "another password"), ("stores/server-3des.p12", "not ASCII"),
-        ("stores/server-pbe3des.pem", "not ASCII"),
-        ("stores/server-pkcs1-encrypted.pem", "not ASCII"),
+        ("stores/server-pbes2.pem", "another password"),
+        ("stores/server-3des.p12", "another password"),
+        ("stores/server-pbe3des.pem", "another password"),
+        ("stores/server-pkcs1-encrypted.pem", "another password"),
     ])
-    func `an unusable password outside ASCII is refused`(name: String, reason: String) {
+    func `a wrong password outside ASCII is refused`(name: String, reason: String) {
         let error = #expect(throws: TLSFileError.self) {
             try KeyStore(Fixture.store(name, password: "Schlüssel"))
         }

@@ -20,11 +20,11 @@ import X509
     }
 
     /// Against what a live Apache ZooKeeper makes of each certificate.
-    @Test func `the same clients are let in as by Apache, under the same names`() async throws {
-        let judge = PeerJudge(trust: try TrustStore(Fixture.store("ca.pem")))
+    @Test func `the same clients are let in as by Apache, under the same names`() throws {
+        let verifier = CertificateVerifier(trust: try TrustStore(Fixture.store("ca.pem")))
         for (file, answer) in try Fixture.rows("identities.tsv") {
             let chain = try Fixture.chain(file)
-            let refusal = await judge.refusal(of: chain, as: [.client])
+            let refusal = verifier.refusal(of: chain, as: [.client])
             if answer.hasPrefix("refused") {
                 #expect(refusal != nil, "\(file)")
             } else {
@@ -36,24 +36,25 @@ import X509
     }
 
     @Test(arguments: ["root.pem", "client.pem"])
-    func `a version 1 client certificate is accepted but cannot issue`(trusted: String) async throws
-    {
-        let verifier = PeerJudge(trust: try TrustStore(Fixture.store("version1/\(trusted)")))
+    func `a version 1 client certificate is accepted but cannot issue`(trusted: String) throws {
+        let verifier = CertificateVerifier(
+            trust: try TrustStore(Fixture.store("version1/\(trusted)")))
         let client = try Fixture.chain("version1/client.pem")
-        #expect(await verifier.refusal(of: client, as: [.client]) == nil)
+        #expect(verifier.refusal(of: client, as: [.client]) == nil)
         let forged = try Fixture.chain("version1/forged.pem") + client
-        let refusal = await verifier.refusal(of: forged, as: [.client])
+        let refusal = verifier.refusal(of: forged, as: [.client])
         #expect(refusal?.reason.contains("CN=client is a version 1 certificate") == true)
     }
 
-    @Test func `a certificate that is trusted itself is good whatever it says`() async throws {
-        let judge = PeerJudge(trust: try TrustStore(Fixture.store("stores/trust-leaves.pem")))
+    @Test func `a certificate that is trusted itself is good whatever it says`() throws {
+        let verifier = CertificateVerifier(
+            trust: try TrustStore(Fixture.store("stores/trust-leaves.pem")))
         for name in ["client", "client-expired", "client-serverauth", "client-otherca"] {
-            let refusal = await judge.refusal(of: try Fixture.chain("\(name).pem"), as: [.client])
+            let refusal = verifier.refusal(of: try Fixture.chain("\(name).pem"), as: [.client])
             #expect(refusal == nil, "\(name): \(refusal?.description ?? "")")
         }
         #expect(
-            await judge.refusal(of: try Fixture.chain("client-chain.pem"), as: [.client]) != nil)
+            verifier.refusal(of: try Fixture.chain("client-chain.pem"), as: [.client]) != nil)
     }
 
     @Test(arguments: [
@@ -64,28 +65,49 @@ import X509
     ])
     func `a certificate is for its hosts and addresses`(
         file: String, host: String, isFor: Bool
-    ) async throws {
-        let judge = PeerJudge(trust: try TrustStore(Fixture.store("ca.pem")))
-        let refusal = await judge.refusal(
+    ) throws {
+        let verifier = CertificateVerifier(trust: try TrustStore(Fixture.store("ca.pem")))
+        let refusal = verifier.refusal(
             of: try Fixture.chain(file), as: [.server], names: ["other.test", host])
         #expect((refusal == nil) == isFor, "\(refusal?.description ?? "")")
     }
 
-    @Test func `a revoked certificate is refused`() async throws {
+    @Test func `a revoked certificate is refused`() throws {
         let trust = try TrustStore(Fixture.store("ca.pem"))
         let list = try RevocationList(Fixture.path("ca.crl.pem"), issuers: trust.certificates)
-        let judge = PeerJudge(trust: trust, revocations: list)
-        let refusal = await judge.refusal(
+        let verifier = CertificateVerifier(trust: trust, revocations: list)
+        let refusal = verifier.refusal(
             of: try Fixture.chain("client-revoked.pem"), as: [.client])
         #expect(refusal?.reason == "is revoked")
-        #expect(await judge.refusal(of: try Fixture.chain("client.pem"), as: [.client]) == nil)
+        #expect(verifier.refusal(of: try Fixture.chain("client.pem"), as: [.client]) == nil)
     }
 
-    @Test func `a revocation list of somebody else is refused`() throws {
+    @Test func `a revocation list of a CA outside the trust store is reported, and counts`() throws
+    {
         let other = try TrustStore(Fixture.store("other-ca.pem"))
-        #expect(throws: TLSFileError.self) {
-            try RevocationList(Fixture.path("ca.crl.pem"), issuers: other.certificates)
-        }
+        let list = try RevocationList(Fixture.path("ca.crl.pem"), issuers: other.certificates)
+        #expect(list.notices.contains { $0.contains("is not in the trust store") })
+        #expect(list.contains(try Fixture.chain("client-revoked.pem")[0]))
+    }
+
+    @Test func `a revocation list with a wrong signature is refused`() throws {
+        var der = PEMBlock.all(in: try FileBytes.read(Fixture.path("ca.crl.pem")))[0].der
+        der[der.count - 1] ^= 1
+        let issuers = try Fixture.chain("ca.pem")
+        #expect(throws: TLSFileError.self) { try RevocationList(der, "list", issuers: issuers) }
+    }
+
+    @Test(arguments: [
+        ("*.example.org", "ZK1.example.org.", true), ("zk*.example.org", "zk1.example.org", true),
+        ("zk*.example.org", "db1.example.org", false), ("*.example.org", "a.b.example.org", false),
+        ("*.example.org", "example.org", false), ("*", "localhost", false),
+        ("a*a.org", "a.org", false),
+        ("127.0.0.1", "127.0.0.1", false), ("*.0.0.1", "127.0.0.1", false),
+    ])
+    func `a DNS name matches one label, and never an address`(
+        name: String, host: String, matches: Bool
+    ) {
+        #expect(HostPattern.name(name).matches(host) == matches)
     }
 
     @Test func `names are written as Java writes them`() throws {

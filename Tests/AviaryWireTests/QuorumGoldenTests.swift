@@ -36,7 +36,7 @@ struct QuorumGoldenTests {
             }
             #expect(Array(again.readableBytesView) == message.bytes, "\(message.type)")
         }
-        let aviaryOnly: [QuorumPacket.Kind] = [.catchingUp, .digestMismatch, .echo]
+        let aviaryOnly: [QuorumPacket.Kind] = [.catchingUp, .digestMismatch, .echo, .audited]
         #expect(kinds == Set(QuorumPacket.Kind.allCases).subtracting(aviaryOnly))
     }
 
@@ -98,7 +98,7 @@ struct QuorumGoldenTests {
                 #expect(session.description == message.fields["session"] as? String)
                 #expect(timeout == (message.fields["timeout"] as? Int).map(Int32.init))
             case .ack: break
-            case .unknown, .catchingUp, .digestMismatch, .echo:
+            case .unknown, .catchingUp, .digestMismatch, .echo, .audited:
                 Issue.record("a learner's packet is not known")
             }
         }

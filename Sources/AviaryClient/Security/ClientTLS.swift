@@ -1,5 +1,6 @@
 #if TLS
-    import AviaryTLS
+    import AviaryDigests
+    package import AviaryTLS
 
     /// How a ``ZooKeeper`` encrypts its connections, and who it is to the servers.
     ///
@@ -24,13 +25,13 @@
 
         /// Certificates, and a private key if there is one. A string literal is a file's path.
         public struct Source: Hashable, Sendable, ExpressibleByStringLiteral {
-            let store: StoreFile
+            package var store: StoreFile
 
             public init(stringLiteral path: String) {
                 self = .file(path)
             }
 
-            /// One file with everything.
+            /// One file with everything, or `NAME.crt` with its key in `NAME.key`.
             ///
             /// - Parameter passwordFile: a file with the password, which counts before `password`.
             public static func file(
@@ -51,7 +52,7 @@
             /// The text of a PEM file.
             public static func pem(_ text: String, password: String? = nil) -> Source {
                 var store = StoreFile("the PEM text", password: password)
-                store.content = Array(text.utf8)
+                store.content = Secret(Array(text.utf8))
                 return Source(store: store)
             }
 

@@ -5,6 +5,8 @@ import NIOCore
 package protocol SASLExchange: Sendable {
     /// What follows from the client's next token.
     mutating func step(_ token: [UInt8]) -> SASLStep
+    /// The known user whose password the last token was checked against.
+    var checkedUser: ByteString? { get }
 }
 
 package enum SASLStep: Hashable, Sendable {
@@ -64,7 +66,7 @@ package struct SASLPolicy: Sendable {
 extension ServerCore {
     /// Answered at once, before whatever is pending.
     mutating func sasl(
-        _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32,
+        _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32, at now: Now,
         reply: inout ByteBuffer, into effects: inout StepEffects
     ) throws(WireError) {
         var reader = source
@@ -74,13 +76,22 @@ extension ServerCore {
             // Apache closes the connection here without a word.
             guard let token else { throw .unexpectedNull }
             var exchange = connections[slot].sasl ?? begin()
-            switch exchange.step(token) {
+            let step = exchange.step(token)
+            if step == .refused || exchange.checkedUser != nil {
+                let attempt = LoginAttempt(
+                    scheme: SASLPolicy.scheme, user: exchange.checkedUser ?? "",
+                    from: connections[slot].remote)
+                guard admit(attempt, isCorrect: step != .refused, at: now, into: &effects) else {
+                    return close(
+                        slot, .authenticationFailed(scheme: attempt.scheme), into: &effects)
+                }
+            }
+            switch step {
             case .challenge(let challenge): answer = challenge
             case .authenticated(let user, let proof):
                 answer = proof
                 add(authentication.sasl.identities(of: user), to: slot)
             case .refused:
-                statistics.authFailures += 1
                 if !authentication.sasl.keepsRefused || requiresSASL {
                     refuseSASL(header.xid, on: slot, reply: &reply, into: &effects)
                     return

@@ -41,6 +41,7 @@ extension ServerCore {
         at path: Path, for identities: [Identity]
     ) throws(ZooKeeperError) -> Branch {
         guard let id = tree.find(path) else { throw .noNode }
+        try preparer.access.check(tree.acl(of: id), .read, identities)
         return Branch(tree.snapshot, id, path, for: reader(with: identities))
     }
 }

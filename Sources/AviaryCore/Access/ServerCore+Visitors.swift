@@ -17,11 +17,6 @@ extension ServerCore {
 
     package var sasl: SASLPolicy { authentication.sasl }
 
-    /// Whether somebody can find out a password by guessing: a SASL user's or the superuser's.
-    package var knowsPasswords: Bool {
-        authentication.sasl.begin != nil || authentication.digest?.superDigest != nil
-    }
-
     /// Whether these are the superuser's, or the ACL of `/` names them with all permissions. That it grants
     /// everybody everything, as it does unless somebody has changed it, makes nobody an administrator.
     package func isAdministrator(_ identities: [Identity]) -> Bool {

@@ -40,14 +40,10 @@ extension ServerCore {
         events.areWanted = !watches.isEmpty || isObserved
         let result: TxnResult
         let digest: TxnDigest?
-        /// The nodes that go with a session, for the audit log.
-        var closing: [ByteString] = []
+        if settings.audits { try audit(bytes, at: now, into: &effects) }
         if header.type == .closeSession {
             // Its record may be missing.
             let entry = try LogEntry(header, restFrom: &reader)
-            if settings.audits {
-                closing = tree.ephemeralPaths(of: header.session).map { ByteString($0.bytes) }
-            }
             result = tree.apply(header, entry.txn, firing: &events)
             digest = entry.digest
         } else {
@@ -64,12 +60,6 @@ extension ServerCore {
         if let write = forwarded.claim(header) {
             caller = InFlight.Caller(asked, write)
             record.create2s = write.create2s
-        }
-        if settings.audits {
-            let ephemerals = header.type == .closeSession ? closing : []
-            audit(
-                header, result, created: record.createdPaths(result), ephemerals: ephemerals,
-                into: &effects)
         }
         answer(caller, header, result, of: record, at: now, into: &effects)
     }
@@ -105,20 +95,6 @@ extension ServerCore {
             }
         }
 
-        /// The names that new nodes have got.
-        func createdPaths(_ result: TxnResult) -> [ByteString] {
-            switch result {
-            case .one(.created): return [ByteString([UInt8](copying: path))]
-            case .one: return []
-            case .multi(let results):
-                let parts = parts?.list ?? []
-                return zip(parts, results).compactMap { part, result in
-                    guard case .created = result else { return nil }
-                    return ByteString([UInt8](copying: path(of: part)))
-                }
-            }
-        }
-
         /// What a client asked for with a part.
         func code(_ index: Int, of part: TxnParts.Part) -> OpCode {
             part.type == .create && create2s.contains(index) ? .create2 : part.type
@@ -144,9 +120,13 @@ extension ServerCore {
         swap(&fired, &events)
         for event in fired.list {
             notify(event.type, fired.path(of: event), event.acl, zxid, into: &effects)
-            if isObserved && preparer.access.permits(event.acl, .read, []) {
-                let path = ByteString([UInt8](copying: fired.path(of: event)))
-                effects.notices.append(.treeChanged(event.type, path, zxid))
+            if isObserved {
+                let path = Path(repairing: fired.path(of: event))
+                let isPublic =
+                    preparer.access.permits(event.acl, .read, []) && mayDiscover(path, as: [])
+                    && path.parent.map { tree.find($0) != nil } ?? true
+                effects.notices.append(
+                    .treeChanged(event.type, ByteString(path.bytes), zxid, isPublic: isPublic))
             }
         }
         if isObserved { observedChanges?.told(fired.list.count) }

@@ -44,7 +44,7 @@ extension ServerCore {
             return
         }
         if code == .closeSession { connections[slot].phase = .ending }
-        wait(.inFlight(cost: body.byteCount), on: slot)
+        awaitTransaction(header.xid, code, JuteReader(body), on: slot)
         forward(request, for: connections[slot].id, at: now, into: &effects)
     }
 

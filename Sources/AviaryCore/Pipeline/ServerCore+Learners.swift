@@ -14,6 +14,8 @@ extension ServerCore {
         guard isLeading else { return }
         switch message {
         case .request(let request): take(request, over: link, at: now, into: &effects)
+        case .audited(let zxid, let writer):
+            if settings.audits { audits.confirm(zxid, by: writer, over: link) }
         case .ping(_, let touched):
             for touch in touched { sessions.touch(touch.session, at: now) }
         case .revalidate(let session, let timeout):
@@ -50,7 +52,7 @@ extension ServerCore {
         let code = OpCode(rawValue: request.type)
         let origin = Origin(
             session: request.session, identities: request.identities ?? [], xid: request.cxid,
-            connection: nil)
+            connection: nil, link: link)
         // An Apache leader takes any, and an opcode 13 ends the ensemble (spec H.9).
         guard let code, code.kind == .write || code.kind == .ofServers else {
             proposeError(.unimplemented, code ?? .error, for: origin, at: now, into: &effects)

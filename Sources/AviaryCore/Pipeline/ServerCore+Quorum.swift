@@ -78,6 +78,9 @@ extension ServerCore {
                 receive(message, over: link, at: now, into: &effects)
             case .receivedFromLeader(let message):
                 receive(message, at: now, into: &effects)
+            case .answerPing(let zxid, let link):
+                effects.peers.append(.sendToLeader(.ping(zxid, touched: takeTouched()), link))
+                settleAudits(at: now, into: &effects)
             case let other: pass(on: other, into: &effects)
             }
         }
@@ -120,9 +123,7 @@ extension ServerCore {
         case .sendToLeader(let message, let link):
             effects.peers.append(.sendToLeader(message, link))
         case .disconnectLeader(let link): effects.peers.append(.disconnectLeader(link))
-        case .answerPing(let zxid, let link):
-            effects.peers.append(.sendToLeader(.ping(zxid, touched: takeTouched()), link))
-        case .append, .commit, .adopt, .configured, .startEpoch, .changed, .report,
+        case .answerPing, .append, .commit, .adopt, .configured, .startEpoch, .changed, .report,
             .receivedFromLearner, .receivedFromLeader:
             preconditionFailure("the core carries this out itself")
         }
@@ -212,8 +213,12 @@ extension ServerCore {
             noteSequenceNumbers(into: &effects)
         case .following, .observing: break
         }
-        // What was asked for under another leader may never be answered.
-        audits.removeAll()
+        if let leaderID {
+            audits.beginServing(
+                under: leaderID, isLeading: role == .leading, epoch: lastProposed.epoch,
+                into: &effects)
+            settleAudits(at: now, into: &effects)
+        }
         if isMember { effects.notices.append(.roleChanged(role)) }
     }
 
@@ -287,6 +292,7 @@ extension ServerCore {
 
     private mutating func replace(_ tree: consuming DataTree, at now: Now) {
         inFlight.removeAll()
+        audits.treeReplaced()
         var tree = consume tree
         swap(&tree.writes, &self.tree.writes)
         self.tree = tree

@@ -136,9 +136,9 @@ extension ServerCore {
         connections[slot].statistics.lastOperation = code
         switch code?.kind {
         case .authentication where code == .auth:
-            try authenticate(header, reader, on: slot, reply: &reply, into: &effects)
+            try authenticate(header, reader, on: slot, at: now, reply: &reply, into: &effects)
         case .authentication:
-            try sasl(header, reader, on: slot, reply: &reply, into: &effects)
+            try sasl(header, reader, on: slot, at: now, reply: &reply, into: &effects)
         case _ where lacksAuthentication(slot):
             writeReply(
                 header.xid, .zero, error: .sessionClosedRequireAuth, to: &reply, slot, at: now)
@@ -165,7 +165,7 @@ extension ServerCore {
     }
 
     private mutating func authenticate(
-        _ header: RequestHeader, _ reader: consuming JuteReader, on slot: UInt32,
+        _ header: RequestHeader, _ reader: consuming JuteReader, on slot: UInt32, at now: Now,
         reply: inout ByteBuffer, into effects: inout StepEffects
     ) throws(WireError) {
         var reader = reader
@@ -178,11 +178,17 @@ extension ServerCore {
         if packet.scheme == "ensemble", authentication.ensembleNames != nil {
             statistics.ensembleNames.count(packet.auth, isRight: identities != nil)
         }
+        let (scheme, remote) = (packet.scheme ?? "", connections[slot].remote)
+        // Without an answer, which clients would take as final.
+        guard admit(identities, scheme: scheme, from: remote, at: now, into: &effects) else {
+            return close(slot, .authenticationFailed(scheme: scheme), into: &effects)
+        }
         var answer = ReplyHeader(xid: header.xid, zxid: .zero)
         if identities.map({ add($0, to: slot) }) != true {
             answer.error = ZooKeeperError.authFailed.rawValue
-            statistics.authFailures += 1
-            let scheme = packet.scheme ?? ""
+            if identities != nil {
+                countFailure(LoginAttempt(scheme: scheme, from: remote), into: &effects)
+            }
             close(slot, .authenticationFailed(scheme: scheme), into: &effects)
             // Without an answer a client tries the next server, which may be of the ensemble it means.
             if packet.scheme == "ensemble", authentication.ensembleNames != nil { return }

@@ -15,12 +15,8 @@ extension ServerCore {
         guard let code = OpCode(rawValue: header.type) else { return }
         let session = connections[slot].session
         let connection = connections[slot].id
-        let cost = reader.remaining
-        if settings.audits {
-            let body = reader.span(reader.position..<reader.position + cost)
-            noteForAudit(header, code, body, on: slot)
-        }
-        if isTooLarge(cost) {
+        let reader = reader
+        if isTooLarge(reader.remaining) {
             statistics.largeRequestsRejected += 1
             close(
                 slot, .largeRequests(limit: settings.largeRequestMaximumBytes), into: &effects)
@@ -44,26 +40,26 @@ extension ServerCore {
             session: session, identities: connections[slot].identities, xid: header.xid,
             connection: connection)
         if state.owner != .connection(connection) {
-            wait(.inFlight(cost: cost), on: slot)
+            awaitTransaction(header.xid, code, reader, on: slot)
             proposeError(.sessionMoved, code, for: origin, at: now, into: &effects)
             return
         }
         switch code {
         case .closeSession:
             connections[slot].phase = .ending
-            wait(.inFlight(cost: cost), on: slot)
+            awaitTransaction(header.xid, code, reader, on: slot)
             proposeClose(of: session, xid: header.xid, for: connection, at: now, into: &effects)
         case .sync:
             submitSync(header, reader, on: slot, at: now, reply: &reply, into: &effects)
         default:
             do throws(WireError) {
                 let body = try WriteBody(code, reader)
-                wait(.inFlight(cost: cost), on: slot)
+                awaitTransaction(header.xid, code, reader, on: slot)
                 submit(body, for: origin, at: now, into: &effects)
             } catch {
                 // What Apache stumbles over only after it has given a zxid.
                 if code == .multi || error == .unexpectedNull {
-                    wait(.inFlight(cost: cost), on: slot)
+                    awaitTransaction(header.xid, code, reader, on: slot)
                     proposeError(
                         .marshallingError, code, for: origin, at: now, into: &effects)
                 } else {
@@ -73,6 +69,14 @@ extension ServerCore {
         }
     }
 
+    /// The request is about to be proposed or forwarded, and is answered when its transaction is committed.
+    mutating func awaitTransaction(
+        _ xid: Int32, _ code: OpCode, _ body: JuteReader, on slot: UInt32
+    ) {
+        wait(.inFlight(cost: body.remaining), on: slot)
+        if settings.audits { noteForAudit(xid, code, body, on: slot) }
+    }
+
     /// Whose request it is.
     struct Origin {
         let session: SessionID
@@ -80,6 +84,8 @@ extension ServerCore {
         let xid: Int32
         /// Nil if it was asked for at a learner.
         let connection: ConnectionID?
+        /// The link to that learner.
+        var link: LinkID?
     }
 
     mutating func submit(
@@ -105,9 +111,10 @@ extension ServerCore {
                 try prepareReconfiguration(body, for: asker, into: &entry)
             default: try preparer.prepare(code, &reader, for: asker, in: tree, into: &entry)
             }
+            var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
+            if settings.audits, isMember { tag(&bytes, of: body, from: origin) }
             propose(
-                entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest)), as: code,
-                body.create2s,
+                bytes, as: code, body.create2s,
                 xid: origin.xid, for: origin.connection, at: now, into: &effects)
         } catch {
             proposeError(error, code, for: origin, at: now, into: &effects)
@@ -121,6 +128,7 @@ extension ServerCore {
             preparer.notices.removeAll()
         }
         while let name = preparer.overQuota.popLast() {
+            guard name.bytes.count <= NamespaceTraffic.maximumNameBytes else { continue }
             statistics.quotaExceeded[name, default: 0] += 1
         }
     }
@@ -141,8 +149,11 @@ extension ServerCore {
         let header = TxnHeader(
             session: session, cxid: xid, zxid: lastProposed.next, time: now.wallMilliseconds,
             type: type)
-        let entry = LogEntry(header: header, txn: txn, digest: digest)
-        propose(entry.encoded, as: code, xid: xid, for: connection, at: now, into: &effects)
+        var bytes = LogEntry(header: header, txn: txn, digest: digest).encoded
+        if settings.audits, isMember, digest != nil {
+            audits.tag(AuditAuthor(), from: nil, applied: tree.lastProcessedZxid)?.write(to: &bytes)
+        }
+        propose(bytes, as: code, xid: xid, for: connection, at: now, into: &effects)
     }
 
     /// - Parameter entry: of the next zxid, which it takes.

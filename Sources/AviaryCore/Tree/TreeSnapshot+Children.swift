@@ -20,5 +20,5 @@ extension TreeSnapshot {
 
     package func stat(of id: NodeID) -> Stat { nodes[id].clientStat(extendedTypes: extendedTypes) }
 
-    func acl(of id: NodeID) -> [ACL] { acls[nodes[id].acl] }
+    package func acl(of id: NodeID) -> [ACL] { acls[nodes[id].acl] }
 }

@@ -14,9 +14,10 @@ extension AdminCommands {
         return [("connections", list(false)), ("secure_connections", list(true))]
     }
 
-    var dump: Answer {
-        let (due, ephemerals, learnerSessions) = host.enter { core, _, _ in
-            (core.sessionDueTimes, core.ephemerals, core.learnerSessions)
+    func dump(for visitor: Visitor) -> Answer {
+        let ephemerals = monitor.ephemerals(for: visitor)
+        let (due, learnerSessions) = host.enter { core, _, _ in
+            (core.sessionDueTimes, core.learnerSessions)
         }
         var times: Members = due.map { at, sessions in ("\(at)", Self.list(sessions)) }
         // A follower does not know when sessions end.
@@ -41,8 +42,8 @@ extension AdminCommands {
         ])
     }
 
-    var watches: Answer {
-        let watches = host.enter { core, _, _ in core.watchesByPath }
+    func watches(for visitor: Visitor) -> Answer {
+        let watches = monitor.watches(for: visitor)
         var paths: [SessionID: [Path]] = [:]
         for (path, sessions) in watches {
             for session in sessions { paths[session, default: []].append(path) }
@@ -51,8 +52,8 @@ extension AdminCommands {
         return .members([("session_id_to_watched_paths", .object(members))])
     }
 
-    var watchesByPath: Answer {
-        let watches = host.enter { core, _, _ in core.watchesByPath }
+    func watchesByPath(for visitor: Visitor) -> Answer {
+        let watches = monitor.watches(for: visitor)
         let members = watches.map { ("\($0)", Self.list($1)) }
         return .members([("path_to_session_ids", .object(members))])
     }

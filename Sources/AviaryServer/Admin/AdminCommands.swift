@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryWire
 import NIOCore
+import NIOHTTP1
 import Synchronization
 import Zab
 
@@ -36,6 +37,8 @@ struct AdminCommands: Sendable {
     }
 
     let monitor: Monitor
+    /// `admin.commandURL`.
+    let root: String
     var host: Host { monitor.host }
 
     static let notServing = "This ZooKeeper instance is not currently serving requests"
@@ -49,7 +52,7 @@ struct AdminCommands: Sendable {
             return .members([])
         },
         Command("dirs") { commands, _ in commands.directories },
-        Command("dump") { commands, _ in commands.dump },
+        Command("dump") { $0.dump(for: $1.visitor) },
         Command("environment", "env", "envi", isAlwaysThere: true) { commands, _ in
             commands.environment
         },
@@ -71,7 +74,7 @@ struct AdminCommands: Sendable {
             return .members([("zxid", .string(zxid)), ("timestamp", .integer(seconds))])
         },
         Command("leader", "lead") { commands, _ in commands.leader },
-        Command("monitor", "mntr", isAlwaysThere: true) { commands, _ in commands.values },
+        Command("monitor", "mntr", isAlwaysThere: true) { $0.values(for: $1.visitor) },
         Command("observer_connection_stat_reset", "orst") { _, _ in .members([]) },
         Command("observers", "obsr") { commands, _ in commands.observers },
         Command("ruok") { _, _ in .members([]) },
@@ -95,8 +98,8 @@ struct AdminCommands: Sendable {
         },
         Command("voting_view") { commands, _ in commands.votingView },
         Command("watch_summary", "wchs") { commands, _ in commands.watchSummary },
-        Command("watches", "wchc") { commands, _ in commands.watches },
-        Command("watches_by_path", "wchp") { commands, _ in commands.watchesByPath },
+        Command("watches", "wchc") { $0.watches(for: $1.visitor) },
+        Command("watches_by_path", "wchp") { $0.watchesByPath(for: $1.visitor) },
         Command("zabstate", isAlwaysThere: true) { commands, _ in commands.zabState },
     ]
 
@@ -106,8 +109,15 @@ struct AdminCommands: Sendable {
     /// The names that a list of commands shows.
     static let primaryNames = all.map { $0.names[0] }.sorted()
 
+    func response(to request: AdminRequest) -> AdminResponse {
+        let name = request.path.dropFirst(root.count + 1)
+        guard name.isEmpty else { return answer(to: String(name), request) }
+        let lines = Self.primaryNames.map { "<a href=\"\(root)/\($0)\">\($0)</a>\n<br/>\n" }
+        return AdminResponse(contentType: "text/html; charset=utf-8", body: lines.joined())
+    }
+
     /// - Parameter name: as in the address, with its case.
-    func answer(to name: String, _ request: AdminRequest) -> AdminResponse {
+    private func answer(to name: String, _ request: AdminRequest) -> AdminResponse {
         guard let command = Self.byName[name] else {
             return .command(name, error: "Unknown command: \(name)")
         }
@@ -157,8 +167,9 @@ extension AdminCommands {
     }
 
     /// The keys of `mntr`, without its prefix.
-    private var values: Answer {
-        let members = MonitorText(monitor.metrics).values.map { name, value in (name, value.json) }
+    private func values(for visitor: Visitor) -> Answer {
+        let members = MonitorText(monitor.metrics.filter(monitor.metricFilter(for: visitor))).values
+            .map { name, value in (name, value.json) }
         let isServing = host.enter { core, _, _ in core.role != .looking || core.isReadOnly }
         return isServing ? .members(members) : .error(Self.notServing, members)
     }

@@ -26,8 +26,12 @@ struct AdminRequest: Sendable {
         visitor = Visitor(RemoteAddress(host: "", port: 0))
         method = head.method
         headers = head.headers
-        let parts = head.uri.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
-        path = String(parts.first ?? "/")
+        // The absolute form, as sent to a proxy (RFC 9112, 3.2.2).
+        let isAbsolute = head.uri.hasPrefix("http://") || head.uri.hasPrefix("https://")
+        let target =
+            isAbsolute ? head.uri.drop { $0 != "/" }.dropFirst(2).drop { $0 != "/" } : head.uri[...]
+        let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+        path = parts[0].isEmpty ? "/" : String(parts[0])
         query = (parts.count > 1 ? parts[1] : "").split(separator: "&").map { pair in
             let sides = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             return (
@@ -35,6 +39,9 @@ struct AdminRequest: Sendable {
             )
         }
     }
+
+    /// Of the body; 0 if the request does not say.
+    var announcedBytes: Int { headers.first(name: "Content-Length").map { Int($0) ?? .max } ?? 0 }
 
     func value(_ name: String) -> String? { query.first { $0.name == name }?.value }
 
@@ -56,11 +63,12 @@ struct AdminRequest: Sendable {
     }
 }
 
-struct AdminResponse: Sendable {
+/// A refusal is thrown.
+struct AdminResponse: Error {
     /// What is answered in place of a body of text.
     enum Stream: Sendable {
-        /// Server-sent events, as long as the connection lasts. Changes of nodes are not for everybody.
-        case events(withChanges: Bool)
+        /// Server-sent events, as long as the connection lasts; the closure takes it over.
+        case events(@Sendable (any Channel) -> Void)
         case snapshot(SnapshotContent, byteCount: Int)
         /// Another answer, which takes its time.
         case answer(@Sendable (any EventLoop) -> EventLoopFuture<AdminResponse>)
@@ -100,9 +108,43 @@ struct AdminResponse: Sendable {
         AdminResponse(stream: .answer(answer), contentType: "", body: "")
     }
 
-    static func notAllowed(_ methods: String) -> AdminResponse {
-        var response = text("only \(methods) here\n", status: .methodNotAllowed)
-        response.headers = [("Allow", methods)]
-        return response
+    static func notFound(see path: String = "/") -> AdminResponse {
+        text("nothing is here; see \(path)\n", status: .notFound)
     }
+
+    static func tooLarge(_ limit: Int) -> AdminResponse {
+        error("The request has more than \(limit) bytes.", .payloadTooLarge)
+    }
+
+    static let throttled = error(
+        "Too many logins from this address have failed. Try again.", .tooManyRequests)
+    static let busy = error(
+        "The server is busy with other requests. Try again.", .serviceUnavailable)
+
+    /// With the headers that every response has.
+    ///
+    /// - Parameter byteCount: nil: the body ends with the connection.
+    func head(_ version: HTTPVersion, byteCount: Int?, isKeptAlive: Bool) -> HTTPResponseHead {
+        var all = HTTPHeaders(headers + Self.protection)
+        all.add(name: "Content-Type", value: contentType)
+        all.add(name: "Date", value: JavaDate.httpText(milliseconds: Clock.now.wallMilliseconds))
+        if let byteCount { all.add(name: "Content-Length", value: "\(byteCount)") }
+        if !isKeptAlive { all.add(name: "Connection", value: "close") }
+        // Not "digest", which browsers would take for HTTP's own scheme.
+        if status == .unauthorized { all.add(name: "WWW-Authenticate", value: "ZooKeeper") }
+        return HTTPResponseHead(
+            version: byteCount == nil ? version : .http1_1, status: status, headers: all)
+    }
+
+    /// Whatever a page is made of comes from this server, and nothing of it is taken for a script.
+    private static let protection = [
+        ("X-Content-Type-Options", "nosniff"), ("Referrer-Policy", "no-referrer"),
+        ("Cache-Control", "no-store"),
+        (
+            "Content-Security-Policy",
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+                + "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; "
+                + "require-trusted-types-for 'script'; trusted-types 'none'"
+        ),
+    ]
 }

@@ -11,30 +11,31 @@ import Zab
 /// clients are stuck, and delays nobody.
 struct AdminServer: Sendable {
     private let group: MultiThreadedEventLoopGroup
+    /// Runs the handlers, so that the event loop stays free for health checks.
+    private let worker: NIOThreadPool
     private let channels: [any Channel]
     /// Where it is, or why it is not.
     private let notes: [Logger.Message]
     private let logger: Logger
 
-    /// Connections at one time.
-    private static let mostConnections = 64
-
     /// Opens what the configuration asks for. Nil: nothing.
     ///
-    /// - Parameter tls: for `admin.forceHttps` and `admin.portUnification`.
+    /// - Parameter clients: of the client port, whose superuser is accepted here too.
     static func start(
-        _ configuration: ServerConfiguration, _ monitor: Monitor, _ logger: Logger
+        _ configuration: ServerConfiguration, _ monitor: Monitor, clients: TLSContext?,
+        _ logger: Logger
     ) async throws(LaunchError) -> AdminServer? {
         let admin = configuration.admin
         guard admin.isEnabled || admin.servesMetricsApart else { return nil }
         UploadPlace.clear(below: configuration.dataDir)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let worker = NIOThreadPool(numberOfThreads: 1)
+        worker.start()
         let heartbeat = Heartbeat(monitor.host)
         var channels: [any Channel] = []
         var notes: [Logger.Message] = []
         do throws(LaunchError) {
-            let tls = try Self.tls(configuration, logger)
-            tls?.lookAfter(on: group.next(), logger)
+            let tls = try AdminTLS(configuration, clients: clients, on: group.next(), logger)
             if admin.isEnabled {
                 let host = admin.address ?? "127.0.0.1"
                 let routes = AdminRoutes(
@@ -43,7 +44,7 @@ struct AdminServer: Sendable {
                     commandPath: admin.commandPath)
                 channels += try await open(
                     host, admin.port ?? AdminConfiguration.defaultPort, routes, tls, admin,
-                    on: group, &notes)
+                    on: group, worker, &notes)
             }
             if admin.servesMetricsApart {
                 let routes = AdminRoutes(
@@ -51,25 +52,26 @@ struct AdminServer: Sendable {
                     browserGuard: BrowserGuard(isLocal: isLoopback(admin.metricsHost)),
                     commandPath: nil)
                 channels += try await open(
-                    admin.metricsHost, admin.metricsPort, routes, nil, admin, on: group, &notes)
+                    admin.metricsHost, admin.metricsPort, routes, nil, admin, on: group, worker,
+                    &notes)
             }
         } catch {
             for channel in channels { channel.close(promise: nil) }
+            try? await worker.shutdownGracefully()
             try? await group.shutdownGracefully()
             throw error
         }
-        return AdminServer(group: group, channels: channels, notes: notes, logger: logger)
+        return AdminServer(
+            group: group, worker: worker, channels: channels, notes: notes, logger: logger)
     }
 
     /// Says what came of it, once the server has said where clients connect.
     func announce() { for note in notes { logger.info(note) } }
 
-    /// The ports that are listened on.
-    var ports: [Int] { channels.compactMap { $0.localAddress?.port } }
-
     func stop() async {
         for channel in channels { channel.close(promise: nil) }
         do {
+            try await worker.shutdownGracefully()
             try await group.shutdownGracefully()
         } catch {
             logger.debug("stopping the admin server failed", metadata: ["error": "\(error)"])
@@ -80,30 +82,20 @@ struct AdminServer: Sendable {
         HostText.isLoopback(canonical: HostText.canonical(host))
     }
 
-    private static func tls(
-        _ configuration: ServerConfiguration, _ logger: Logger
-    ) throws(LaunchError) -> TLSContext? {
-        guard let side = configuration.adminKeys else { return nil }
-        var configuration = configuration
-        let certificate: TLSSettings.ClientCertificate =
-            configuration.admin.needsClientCertificate ? .need : .none
-        configuration.encryption[side].clientAuth = certificate.rawValue
-        return try TLSContext(configuration, side, as: [.server], logger)
-    }
-
     /// - Returns: nothing if the port is taken and nobody has asked for it by name.
     private static func open(
-        _ host: String, _ port: Int, _ routes: AdminRoutes, _ tls: TLSContext?,
-        _ admin: AdminConfiguration, on group: MultiThreadedEventLoopGroup,
+        _ host: String, _ port: Int, _ routes: AdminRoutes, _ tls: AdminTLS?,
+        _ admin: AdminConfiguration, on group: MultiThreadedEventLoopGroup, _ worker: NIOThreadPool,
         _ notes: inout [Logger.Message]
     ) async throws(LaunchError) -> [any Channel] {
         let endpoint = PeerAddress.Endpoint(host, port)
-        let count = ConnectionCount(limit: mostConnections)
         do {
             let loop = group.next()
             let sockets = try await loop.flatSubmit {
-                ListeningSockets.open(
-                    [endpoint], with: bootstrap(on: group, count, routes, tls, admin), on: loop)
+                let limits = AdminLimits(
+                    timeout: .milliseconds(Int64(admin.idleMilliseconds)), worker: worker)
+                return ListeningSockets.open(
+                    [endpoint], with: bootstrap(on: loop, limits, routes, tls), on: loop)
             }.get()
             let port = sockets.channels.first?.localAddress?.port ?? port
             let place = PeerAddress.Endpoint(host, port)
@@ -126,50 +118,29 @@ struct AdminServer: Sendable {
     }
 
     private static func bootstrap(
-        on group: MultiThreadedEventLoopGroup, _ count: ConnectionCount, _ routes: AdminRoutes,
-        _ tls: TLSContext?, _ admin: AdminConfiguration
+        on loop: any EventLoop, _ limits: AdminLimits, _ routes: AdminRoutes, _ tls: AdminTLS?
     ) -> ServerBootstrap {
-        let downloads = ConnectionCount(limit: TreeCopies.mostDownloads)
-        return ServerBootstrap(group: group)
+        let limits = NIOLoopBound(limits, eventLoop: loop)
+        return ServerBootstrap(group: loop)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelOption(.backlog, value: 1024)
             .serverChannelInitializer(keptFromChildren)
+            .childChannelOption(.maxMessagesPerRead, value: 1)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.keepFromChildren()
-                    guard count.enter(until: channel.closeFuture) else { throw ChannelError.eof }
-                    let handler = AdminHandler(routes, downloads)
-                    try prepare(channel, handler, tls, admin, routes.monitor.host)
-                }
-            }
-    }
-
-    private static func prepare(
-        _ channel: any Channel, _ handler: AdminHandler, _ tls: TLSContext?,
-        _ admin: AdminConfiguration, _ host: Host
-    ) throws {
-        let idle = IdleStateHandler(
-            allTimeout: .milliseconds(Int64(max(1, admin.idleMilliseconds))))
-        if let tls {
-            let isForced = admin.forcesHTTPS
-            let first = FirstByte { byte, channel in
-                guard byte == FirstByte.ofTLS else {
-                    if isForced {
-                        channel.close(promise: nil)
-                    } else {
-                        host.count { $0.plainVisitors += 1 }
+                    let handler = AdminHandler(channel, routes, limits.value)
+                    let pipeline = channel.pipeline.syncOperations
+                    if let tls {
+                        try pipeline.addHandler(tls.detector(for: handler, routes.monitor.host))
                     }
-                    return !isForced
+                    // A head between the two limits gets a response that says what is wrong.
+                    var decoding = NIOHTTPDecoderLimitConfiguration()
+                    decoding.maxHeaderListSize = 2 * AdminRoutes.maximumHeadBytes
+                    try pipeline.configureHTTPServerPipeline(
+                        withEncoderConfiguration: .init(), withDecoderLimitConfiguration: decoding)
+                    try pipeline.addHandler(handler)
                 }
-                try tls.accept(channel, at: .after(idle), within: .seconds(10)) { result in
-                    if case .success(let peer) = result { handler.secured(certificate: peer?.name) }
-                }
-                return true
             }
-            try channel.pipeline.syncOperations.addHandlers([first, idle])
-        } else {
-            try channel.pipeline.syncOperations.addHandler(idle)
-        }
-        try channel.pipeline.syncOperations.configureHTTPServerPipeline(withErrorHandling: true)
-        try channel.pipeline.syncOperations.addHandler(handler)
     }
 }

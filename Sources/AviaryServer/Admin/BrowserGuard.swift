@@ -14,6 +14,10 @@ struct BrowserGuard: Sendable {
                 "this server listens on this machine only, and \(host) is none of its names; call it "
                 + "localhost, or set admin.serverAddress"
         }
+        // An alert may link to the console. The page itself holds no data, and cannot be framed.
+        if request.path == "/", request.headers.first(name: "Sec-Fetch-Mode") == "navigate" {
+            return nil
+        }
         let site = request.headers.first(name: "Sec-Fetch-Site")
         let isForeign = site == "cross-site" || site == "same-site"
         return isForeign ? "a page of another site may not ask this server" : nil

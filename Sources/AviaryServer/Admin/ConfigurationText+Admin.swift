@@ -8,11 +8,12 @@ extension ConfigurationText {
     var initialText: String {
         guard let file = configuration.file, let text = try? readTextFile(file, mayBeLatin1: true)
         else { return "" }
-        return text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
-            guard let equals = line.firstIndex(of: "="), SecretSetting.matches(line[..<equals])
-            else { return String(line) }
-            return line[...equals] + SecretSetting.placeholder
-        }.joined(separator: "\n")
+        return PropertiesText.rewriting(text) { key, lines in
+            // A password that is commented out is still a password.
+            guard SecretSetting.matches(key ?? lines) else { return lines }
+            let end = lines.last?.isNewline == true ? lines.suffix(1) : ""
+            return (key.map { "\($0)=" } ?? "# ") + SecretSetting.placeholder + end
+        }
     }
 
     /// The settings that differ from the defaults, as Java's properties.

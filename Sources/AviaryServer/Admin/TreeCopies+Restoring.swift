@@ -11,8 +11,7 @@ import Zab
 /// Source: ZooKeeperServer.restoreFromSnapshot, ZooKeeper 3.9.5. Deviations: there the old tree is back after a
 /// restart, sessions go on, and the members of an ensemble can be given different trees.
 extension TreeCopies {
-    func refusalToRestore(_ visitor: Visitor) -> (HTTPResponseStatus, String)? {
-        if let refusal = refusal(of: visitor) { return refusal }
+    var refusalToRestore: (HTTPResponseStatus, String)? {
         let configuration = configuration.configuration
         if !configuration.admin.takesSnapshots {
             return (.serviceUnavailable, "admin.restore.enabled is false")
@@ -28,7 +27,7 @@ extension TreeCopies {
     }
 
     func restore(_ request: AdminRequest) -> AdminResponse {
-        if let (status, error) = refusalToRestore(request.visitor) {
+        if let (status, error) = refusalToRestore {
             return Self.answer("restore", status, error)
         }
         guard let upload = request.upload else {
@@ -77,10 +76,7 @@ extension TreeCopies {
                 guard let tree = box.take() else { return false }
                 return core.restore(tree, at: now, into: &effects)
             }
-            host.audit(
-                AuditEntry(
-                    operation: .restore, path: nil, session: .none,
-                    identities: visitor.identities, host: visitor.remote.host, isSuccess: isBegun))
+            host.audit(.restore, by: visitor, isSuccess: isBegun)
             if !isBegun { throw StorageError(.inUse, "the server is being restored already") }
             return .success(zxid)
         } catch {

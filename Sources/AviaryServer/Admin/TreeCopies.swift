@@ -16,10 +16,6 @@ final class TreeCopies: Sendable {
     private static let longestWait: Int64 = 20_000
     private static let lookInterval = TimeAmount.milliseconds(100)
 
-    static let names = [
-        "snapshot": "snapshot", "snap": "snapshot", "restore": "restore", "rest": "restore",
-    ]
-
     let host: Host
     let configuration: ConfigurationText
     /// When the last snapshot was asked for, in monotonic milliseconds.
@@ -28,19 +24,6 @@ final class TreeCopies: Sendable {
     init(_ monitor: Monitor) {
         host = monitor.host
         configuration = monitor.configuration
-    }
-
-    /// - Parameter name: of a command; nil is returned if it is another one.
-    func response(to name: String, _ request: AdminRequest) -> AdminResponse? {
-        guard let command = Self.names[name] else { return nil }
-        let isSnapshot = command == "snapshot"
-        let isRight = isSnapshot ? [.GET, .HEAD].contains(request.method) : request.method == .POST
-        guard isRight else { return .notAllowed(isSnapshot ? "GET, HEAD" : "POST") }
-        if !isSnapshot { return restore(request) }
-        if let (status, error) = refusal(of: request.visitor) {
-            return Self.answer(command, status, error)
-        }
-        return snapshot(request)
     }
 
     static func answer(
@@ -52,22 +35,9 @@ final class TreeCopies: Sendable {
         return response
     }
 
-    func refusal(of visitor: Visitor) -> (HTTPResponseStatus, String)? {
-        if visitor.isRefused { return (.unauthorized, "Not authenticated") }
-        guard visitor.isNamed else {
-            return (.unauthorized, "Auth info is missing for the command")
-        }
-        if host.enter({ core, _, _ in core.isAdministrator(visitor.identities) }) { return nil }
-        return (
-            .forbidden,
-            "Not authorized: this is for the superuser, and for those whom the ACL of / names with all "
-                + "permissions, as after setAcl / world:anyone:cdrwa,digest:USER:HASH:cdrwa"
-        )
-    }
-
     // MARK: Snapshots
 
-    private func snapshot(_ request: AdminRequest) -> AdminResponse {
+    func snapshot(_ request: AdminRequest) -> AdminResponse {
         let admin = configuration.configuration.admin
         guard admin.servesSnapshots else {
             return Self.answer("snapshot", .serviceUnavailable, "admin.snapshot.enabled is false")
@@ -82,11 +52,7 @@ final class TreeCopies: Sendable {
             host.count { $0.snapshotsRefused += 1 }
             return Self.answer("snapshot", .tooManyRequests, nil)
         }
-        host.audit(
-            AuditEntry(
-                operation: .snapshot, path: nil, session: .none,
-                identities: request.visitor.identities, host: request.visitor.remote.host,
-                isSuccess: true))
+        host.audit(.snapshot, by: request.visitor, isSuccess: true)
         // As Java reads it.
         let streams = request.value("streaming").map { $0.lowercased() == "true" } ?? true
         return streams ? download : .later { loop in self.takeSnapshot(on: loop) }

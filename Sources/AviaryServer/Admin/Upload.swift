@@ -27,7 +27,8 @@ final class Upload: Sendable {
 
     fileprivate init(at place: UploadPlace) throws(StorageError) {
         self.place = place
-        let files = try PosixFiles(directory: place.directory)
+        var files = try PosixFiles(directory: place.directory)
+        files.creationMode = 0o600
         directory = files.directory
         state = Mutex(State(files: files))
         try state.withLock { state throws(StorageError) in

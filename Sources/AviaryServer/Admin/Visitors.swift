@@ -11,6 +11,7 @@ struct Visitor: Sendable {
     var login: ConsoleLogins.Login?
     /// What the request says of itself is no identity here.
     var isRefused = false
+    fileprivate(set) var isAdministrator = false
 
     init(_ remote: RemoteAddress) {
         self.remote = remote
@@ -32,6 +33,14 @@ struct Visitor: Sendable {
             "Clients of this server have to log in by \(names). To see nodes, do so too, or log in as the superuser."
     }
 
+    /// Nil: the visitor may unlock writing.
+    func refusalToUnlock(_ settings: AdminConfiguration) -> (String, HTTPResponseStatus)? {
+        if settings.isConsoleReadOnly {
+            return ("Nothing can be changed here: console.readOnly is set.", .forbidden)
+        }
+        return login == nil ? ("Log in first.", .unauthorized) : nil
+    }
+
     var asker: InnerClient.Asker { InnerClient.Asker(remote: remote, identities: identities) }
 }
 
@@ -41,7 +50,7 @@ struct Visitors: Sendable {
     let host: Host
     let logins: ConsoleLogins
 
-    func visitor(of request: AdminRequest) -> Visitor {
+    func visitor(of request: AdminRequest) throws(AdminResponse) -> Visitor {
         var visitor = Visitor(request.remote)
         if let name = request.certificate {
             visitor.own += host.enter { core, _, _ in
@@ -49,26 +58,42 @@ struct Visitors: Sendable {
             }
         }
         if let header = request.headers.first(name: "Authorization") {
-            let own = identities(header, visitor)
+            let own = try identities(header, visitor)
             visitor.isRefused = own == nil
             visitor.own += own ?? []
         }
-        visitor.login = logins.login(of: request, at: Clock.now.monotonicMilliseconds)
+        let now = Clock.now.monotonicMilliseconds
+        // What pages ask for by themselves is no sign of anybody.
+        if request.method == .POST || request.path == "/api/login" { logins.use(request, at: now) }
+        visitor.login = logins.login(of: request, at: now)
+        let identities = visitor.identities
+        visitor.isAdministrator =
+            visitor.isNamed && host.enter { core, _, _ in core.isAdministrator(identities) }
         return visitor
     }
 
     /// - Parameter header: as in `digest bob:secret`.
     ///
     /// Source: Commands.handleAuthentication, ZooKeeper 3.9.5.
-    private func identities(_ header: String, _ visitor: Visitor) -> [Identity]? {
+    private func identities(_ header: String, _ visitor: Visitor) throws(AdminResponse)
+        -> [Identity]?
+    {
         let parts = header.split(separator: " ", maxSplits: 1)
-        guard let scheme = parts.first else { return nil }
+        // Other schemes are a proxy's, or a password without one; neither belongs in the log.
+        guard let scheme = parts.first.map({ ByteString($0) }),
+            ["digest", "ip", "x509", "ensemble"].contains(scheme)
+        else { return nil }
         let auth = parts.count > 1 ? Array(parts[1].utf8) : nil
-        return host.enter { core, _, _ in
-            core.identities(
-                scheme: ByteString(scheme), auth: auth, from: visitor.remote,
-                own: visitor.identities)
+        let (found, isAdmitted) = host.enter { core, effects, now in
+            let found = core.identities(
+                scheme: scheme, auth: auth, from: visitor.remote, own: visitor.identities)
+            return (
+                found,
+                core.admit(found, scheme: scheme, from: visitor.remote, at: now, into: &effects)
+            )
         }
+        guard isAdmitted else { throw .throttled }
+        return found
     }
 }
 

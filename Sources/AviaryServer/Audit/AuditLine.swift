@@ -26,6 +26,7 @@ struct AuditLine: Sendable {
         if case .setACL(let acl) = entry.operation {
             fields.append(("acl", acl.map(\.auditText).joined(separator: ",")))
         }
+        if let zxid = entry.takenOver { fields.append(("taken_over", "\(zxid)")) }
         self.init(
             fields, isFailure: !entry.isSuccess, result: entry.isSuccess ? "success" : "failure")
     }
@@ -53,7 +54,9 @@ struct AuditLine: Sendable {
         return (named + identities.filter { $0.scheme == "ip" }).map { identity in
             let id = "\(identity.id)"
             switch identity.scheme {
-            case "digest": return String(id.prefix { $0 != ":" })
+            // Anybody can choose such a name, so it must not pass for a list or a certificate's subject.
+            case "digest": return escaped("\(identity.digestUser ?? "")", also: ",=")
+            case "unverified": return "unverified:\(id)"
             case "super": return "super"
             default: return id
             }
@@ -61,12 +64,14 @@ struct AuditLine: Sendable {
     }
 
     /// So that no node's name can look like another field, or another line.
-    private static func escaped(_ text: String) -> String {
-        guard text.unicodeScalars.contains(where: { $0.value < 0x20 || $0 == "\u{7F}" }) else {
-            return text
+    private static func escaped(_ text: String, also others: String = "") -> String {
+        let isSpecial = { (scalar: Unicode.Scalar) in
+            scalar.isControl || others.unicodeScalars.contains(scalar)
         }
+        guard text.unicodeScalars.contains(where: isSpecial) else { return text }
         return text.unicodeScalars.map { scalar in
-            guard scalar.value < 0x20 || scalar == "\u{7F}" else { return String(scalar) }
+            guard isSpecial(scalar) else { return String(scalar) }
+            if scalar.value > 0xFF { return scalar.escaped(asASCII: true) }
             return "\\x" + (scalar.value < 16 ? "0" : "") + String(scalar.value, radix: 16)
         }.joined()
     }

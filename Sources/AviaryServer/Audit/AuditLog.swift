@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryWire
 import Glibc
 import Logging
 import NIOPosix
@@ -6,12 +7,16 @@ import Synchronization
 
 /// Writes down who has changed what. Lines are made by a thread of their own; a client never waits for them.
 final class AuditLog: Sendable {
-    /// Lines that wait for the disk; those beyond are lost, and counted.
-    private static let longestQueue = 100_000
+    /// Marks its lines in the server's log.
+    static let source = "audit"
+    /// Of lines that wait for the disk; those beyond are dropped, and counted.
+    private static let maximumQueueBytes = 64 << 20
 
     private struct State: Sendable {
-        var waiting = 0
+        var queue: [(entry: AuditEntry, time: timespec)] = []
+        var queuedBytes = 0
         var dropped = 0
+        var notices = NoticePace(perMinute: 1)
     }
 
     private let thread = NIOThreadPool(numberOfThreads: 1)
@@ -26,6 +31,8 @@ final class AuditLog: Sendable {
     /// - Throws: if `audit.file` cannot be written.
     init?(_ configuration: ServerConfiguration, _ logger: Logger) throws(LaunchError) {
         guard configuration.core.audits else { return nil }
+        var logger = logger
+        logger.logLevel = min(logger.logLevel, .info)
         self.logger = logger
         hasFile = configuration.auditFile != nil
         owner = unsafe getpwuid(getuid()).map { unsafe String(cString: $0.pointee.pw_name) } ?? ""
@@ -44,31 +51,26 @@ final class AuditLog: Sendable {
         thread.start()
     }
 
-    /// How many lines did not fit into the queue.
+    /// How many lines did not fit into the queue or onto the disk.
     var droppedCount: Int { state.withLock { $0.dropped } }
 
-    func write(_ entry: AuditEntry) {
-        let isAdmitted = state.withLock { state in
-            if state.waiting >= Self.longestQueue {
-                state.dropped += 1
-                return false
-            }
-            state.waiting += 1
-            return true
-        }
-        guard isAdmitted else { return }
+    func write(_ entry: AuditEntry, for host: Host) {
         let time = Self.now
-        thread.submit { [self] _ in
-            write(AuditLine(entry, owner: owner), at: time)
-            state.withLock { $0.waiting -= 1 }
+        let count = state.withLock { state -> Int? in
+            guard state.queuedBytes < Self.maximumQueueBytes else { return nil }
+            state.queuedBytes += entry.estimatedBytes
+            state.queue.append((entry, time))
+            return state.queue.count
         }
+        if count == nil { drop(1, "the disk does not keep up") }
+        if count == 1 { thread.submit { [self] _ in drain(for: host) } }
     }
 
     /// - Parameter operation: `serverStart` or `serverStop`.
     func write(server operation: String, result: String) {
         let time = Self.now
         thread.submit { [self] _ in
-            write(AuditLine(server: operation, result: result, owner: owner), at: time)
+            _ = write([(AuditLine(server: operation, result: result, owner: owner), time)])
         }
     }
 
@@ -81,17 +83,44 @@ final class AuditLog: Sendable {
         }
     }
 
-    private func write(_ line: AuditLine, at time: timespec) {
+    /// Lines that could not be written are not confirmed, so that the leader writes them.
+    private func drain(for host: Host) {
+        let batch = state.withLock { state in
+            state.queuedBytes = 0
+            return exchange(&state.queue, with: [])
+        }
+        guard write(batch.map { (AuditLine($0.entry, owner: owner), $0.time) }),
+            let zxid = batch.lazy.compactMap(\.entry.completes).last
+        else { return }
+        host.state.withLock { $0.core.auditWritten(through: zxid) }
+    }
+
+    private func write(_ lines: [(AuditLine, timespec)]) -> Bool {
         guard hasFile else {
-            logger.log(level: line.isFailure ? .error : .info, "audit \(line.text)")
-            return
+            for (line, _) in lines {
+                logger.log(
+                    level: line.isFailure ? .error : .info, "audit \(line.text)",
+                    source: Self.source)
+            }
+            return true
         }
-        let level = line.isFailure ? "ERROR" : "INFO"
-        let text = "\(Self.text(of: time)) \(level) audit.Slf4jAuditLogger: \(line.text)\n"
-        if let error = file.withLock({ $0?.append(text) ?? nil }) {
-            state.withLock { $0.dropped += 1 }
-            logger.error("the audit log cannot be written", metadata: ["error": "\(error)"])
+        let text = lines.map { line, time in
+            "\(Self.text(of: time)) \(line.isFailure ? "ERROR" : "INFO") audit.Slf4jAuditLogger: \(line.text)\n"
+        }.joined()
+        guard let error = file.withLock({ $0?.append(text) ?? nil }) else { return true }
+        drop(lines.count, error)
+        return false
+    }
+
+    private func drop(_ count: Int, _ reason: String) {
+        let total = state.withLock { state -> Int? in
+            state.dropped += count
+            return state.notices.admits(at: Clock.now.monotonicMilliseconds) ? state.dropped : nil
         }
+        guard let total else { return }
+        logger.error(
+            "the audit log cannot be written",
+            metadata: ["error": "\(reason)", "dropped": "\(total)"])
     }
 
     private static var now: timespec {
@@ -111,5 +140,13 @@ final class AuditLog: Sendable {
             decoding: buffer.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self)
         let milliseconds = String(time.tv_nsec / 1_000_000)
         return "\(text),\(String(repeating: "0", count: 3 - milliseconds.count))\(milliseconds)"
+    }
+}
+
+extension AuditEntry {
+    fileprivate var estimatedBytes: Int {
+        let acl: [ACL] = if case .setACL(let list) = operation { list } else { [] }
+        return 200 + (path?.bytes.count ?? 0) + identities.reduce(0) { $0 + $1.id.bytes.count }
+            + acl.reduce(0) { $0 + $1.byteCount }
     }
 }

@@ -1,3 +1,4 @@
+import CGlibc
 import Glibc
 
 /// A file for lines that is put aside when it is long: `name`, `name.1`, and so on, the oldest last.
@@ -9,42 +10,60 @@ struct RotatedFile: Sendable {
 
     private let path: String
     private var descriptor: CInt
-    private var size: Int
+    private var inode: UInt64?
+    /// A write failed in the middle of a line.
+    private var isTorn = false
 
     init(_ path: String) throws(TextFileError) {
         self.path = path
         descriptor = Self.open(path)
         if descriptor < 0 { throw TextFileError(reason: "cannot be written: \(Self.lastError)") }
-        size = Int(lseek(descriptor, 0, SEEK_END))
+        inode = Self.inode(of: path)
     }
 
     /// - Returns: why it failed; nil: it did not.
     mutating func append(_ text: String) -> String? {
-        if size + text.utf8.count > Self.longest, size > 0 { rotate() }
-        var rest = Array(text.utf8)[...]
+        let size = Int(lseek(descriptor, 0, SEEK_END))
+        if Self.inode(of: path) != inode {
+            // Another program, such as logrotate, has moved it.
+            reopen()
+        } else if size > 0, size + text.utf8.count > Self.longest {
+            rotate()
+        }
+        var rest = Array(((isTorn ? "\n" : "") + text).utf8)[...]
         while !rest.isEmpty {
             let count = unsafe rest.withUnsafeBytes { bytes in
                 unsafe write(descriptor, bytes.baseAddress, bytes.count)
             }
             if count < 0 && errno == EINTR { continue }
             guard count >= 0 else { return Self.lastError }
+            isTorn = rest.prefix(count).last != UInt8(ascii: "\n")
             rest = rest.dropFirst(count)
-            size += count
         }
         return nil
     }
 
     private mutating func rotate() {
+        let path = PosixFiles.resolved(path)
         for number in stride(from: Self.oldFiles - 1, to: 0, by: -1) {
             _ = unsafe rename("\(path).\(number)", "\(path).\(number + 1)")
         }
         _ = unsafe rename(path, "\(path).1")
+        reopen()
+    }
+
+    private mutating func reopen() {
         let next = Self.open(path)
         // Without a new one the old goes on.
         guard next >= 0 else { return }
         close(descriptor)
         descriptor = next
-        size = 0
+        inode = Self.inode(of: path)
+    }
+
+    private static func inode(of path: String) -> UInt64? {
+        var file = aviary_file()
+        return unsafe aviary_look(AT_FDCWD, path, 0, &file) == 0 ? file.inode : nil
     }
 
     private static func open(_ path: String) -> CInt {

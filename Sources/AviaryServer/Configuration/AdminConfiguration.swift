@@ -20,6 +20,7 @@ package struct AdminConfiguration: Sendable, Hashable {
     /// Deviation: Apache's manual says 5 minutes, and its server takes the milliseconds for microseconds.
     package var rateLimitMilliseconds = 300
     package var isConsoleReadOnly = false
+    package var exposesPaths = false
     /// `metricsProvider.className`, of which one serves metrics on a port of their own.
     package var metricsProvider: String?
     package var metricsHost = "0.0.0.0"

@@ -1,29 +1,73 @@
+import AviaryDigests
+import AviaryWire
+
 /// The settings of Java's client: `-client-configuration` of zkCli.sh names a file with them, and
-/// `CLIENT_JVMFLAGS` has them as `-Dzookeeper.KEY=VALUE`.
+/// `CLIENT_JVMFLAGS` has them as `-Dzookeeper.KEY=VALUE`. Kafka's client file spells them a little differently.
 ///
 /// Source: ZKClientConfig, ZooKeeper 3.9.5.
-package enum ClientProperties {
+package struct ClientProperties {
     /// The variable of the environment.
     package static let variable = "CLIENT_JVMFLAGS"
 
-    /// By their names without `zookeeper.`; what the file says counts.
-    ///
+    /// By their names in lower case, without `zookeeper.`.
+    private var values: [String: String] = [:]
+    private let file: String
+    private let isFromFile: Bool
+
     /// - Parameters:
-    ///   - text: of the file `file`; nil: there is none.
+    ///   - text: of the file `file`, which counts before the flags; nil: there is none.
     ///   - flags: of the environment.
-    package static func parse(
-        _ text: String?, file: String, flags: String
-    ) throws(ConfigurationError) -> [String: String] {
-        var values: [String: String] = [:]
+    package init(_ text: String?, file: String, flags: String = "") throws(ConfigurationError) {
+        self.file = text == nil ? Self.variable : file
+        isFromFile = text != nil
         let prefix = "zookeeper."
-        for (name, value) in JavaOptions.properties(in: flags) where name.hasPrefix(prefix) {
-            values[String(name.dropFirst(prefix.count))] = value
+        var all: [(String, String)] = JavaOptions.properties(in: flags).filter {
+            $0.0.hasPrefix(prefix)
         }
-        guard let text else { return values }
-        for entry in try ZooCfg.entries(of: text, file: file) {
-            let hasPrefix = entry.key.hasPrefix(prefix)
-            values[hasPrefix ? String(entry.key.dropFirst(prefix.count)) : entry.key] = entry.value
+        all += try ZooCfg.entries(of: text ?? "", file: file).map { ($0.key, $0.value) }
+        for (name, value) in all {
+            values[String(name.lowercased().trimmingPrefix(prefix))] = value
         }
-        return values
+    }
+
+    package subscript(name: String) -> String? {
+        values[name.lowercased()].flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// - Throws: if that is unclear, rather than fall back to plaintext.
+    package func isSecure() throws(ConfigurationError) -> Bool {
+        let switches = ["client.secure", "ssl.client.enable"].compactMap { key in
+            self[key].map { (key: key, value: $0.lowercased().filter { $0 != "\"" && $0 != "'" }) }
+        }
+        if let odd = switches.first(where: { Bool($0.value) == nil }) {
+            throw ConfigurationError(
+                file: file, line: nil,
+                reason: "zookeeper.\(odd.key)=\(odd.value.onOneLine) is neither true nor false")
+        }
+        if switches.isEmpty, isFromFile, keys.keyStoreLocation ?? keys.trustStoreLocation != nil {
+            throw ConfigurationError(
+                file: file, line: nil,
+                reason:
+                    "names certificates, and does not turn TLS on; add zookeeper.client.secure=true, or "
+                    + "=false for plaintext")
+        }
+        return switches.contains { $0.value == "true" }
+    }
+
+    package var keys: TLSKeys {
+        var keys = TLSKeys()
+        keys.keyStoreLocation = self["ssl.keyStore.location"]
+        keys.keyLocation = self["ssl.keyStore.keyLocation"]
+        keys.keyStorePassword = self["ssl.keyStore.password"].map(Secret.init)
+        keys.keyStorePasswordPath = self["ssl.keyStore.passwordPath"]
+        keys.trustStoreLocation = self["ssl.trustStore.location"]
+        keys.trustStorePassword = self["ssl.trustStore.password"].map(Secret.init)
+        keys.trustStorePasswordPath = self["ssl.trustStore.passwordPath"]
+        keys.enabledProtocols = self["ssl.enabledProtocols"] ?? self["ssl.enabled.protocols"]
+        keys.protocolName = self["ssl.protocol"]
+        keys.hostnameVerification =
+            self["ssl.hostnameVerification"]?.lowercased() != "false"
+            && values["ssl.endpoint.identification.algorithm"] != ""
+        return keys
     }
 }

@@ -1,3 +1,4 @@
+package import AviaryDigests
 package import AviaryTLS
 import AviaryWire
 import Zab
@@ -29,6 +30,7 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     package var fipsMode: String?
     /// `plaintext=accepted`: somebody has decided that clients need no encryption.
     package var plaintext: String?
+    package var allowsUnlistedServers = false
     package var memberSASL = MemberSASLKeys()
     package var clients = TLSKeys()
     package var members = TLSKeys()
@@ -87,10 +89,11 @@ package struct MemberSASLKeys: Sendable, Hashable {
 /// The `ssl.` keys of one side, as a `zoo.cfg` has them.
 package struct TLSKeys: Sendable, Hashable {
     package var keyStoreLocation: String?
-    package var keyStorePassword: String?
+    package var keyLocation: String?
+    package var keyStorePassword: Secret<String>?
     package var keyStorePasswordPath: String?
     package var trustStoreLocation: String?
-    package var trustStorePassword: String?
+    package var trustStorePassword: Secret<String>?
     package var trustStorePasswordPath: String?
     /// One of Java's names, as in `TLSv1.3`.
     package var protocolName: String?
@@ -140,11 +143,13 @@ extension ServerConfiguration {
         var settings = TLSSettings()
         settings.keyStore = place(keys.keyStoreLocation).map {
             StoreFile(
-                $0, password: keys.keyStorePassword, passwordPath: place(keys.keyStorePasswordPath))
+                $0, password: keys.keyStorePassword?.exposed,
+                passwordPath: place(keys.keyStorePasswordPath))
         }
+        settings.keyStore?.keyPath = place(keys.keyLocation)
         settings.trustStore = place(keys.trustStoreLocation).map {
             StoreFile(
-                $0, password: keys.trustStorePassword,
+                $0, password: keys.trustStorePassword?.exposed,
                 passwordPath: place(keys.trustStorePasswordPath))
         }
         settings.revocationFile = place(keys.crlFile)

@@ -32,29 +32,32 @@ enum PropertiesText {
 
     /// The text without some of its entries; comments and all others stay as they are.
     static func text(_ text: String, without isLeftOut: (String) -> Bool) -> String {
-        var kept: [Substring] = []
-        var isLeavingOut = false
-        var goesOn = false
-        for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
-            let content = Array(line.utf16).drop(while: Unit.isBlank)
-            if !goesOn {
-                let key = (try? entries(of: String(line)))?.first?.key
-                isLeavingOut = key.map { isLeftOut($0.trimmed) } ?? false
-                if key == nil {
-                    kept.append(line)
-                    continue
-                }
-            }
-            if !isLeavingOut { kept.append(line) }
-            let end = content.last == Unit.carriageReturn ? content.dropLast() : content
-            goesOn = !end.reversed().prefix { $0 == Unit.backslash }.count.isMultiple(of: 2)
+        rewriting(text) { key, lines in key.map(isLeftOut) == true ? "" : lines }
+    }
+
+    /// - Parameter rewrite: gets the lines of each entry with its key, and every other line with none.
+    static func rewriting(_ text: String, _ rewrite: (String?, String) -> String) -> String {
+        let units = Array(text.utf16)
+        let starts = naturalLines(of: units).map(\.startIndex) + [units.count]
+        let entries = Dictionary(
+            uniqueKeysWithValues: logicalLines(of: text).map { ($0.number - 1, $0) })
+        var result = ""
+        var index = 0
+        while index < starts.count - 1 {
+            let end = index + (entries[index]?.count ?? 1)
+            var reader = entries[index].map { EntryReader(units: $0.units, line: $0.number) }
+            let lines = String(decoding: units[starts[index]..<starts[end]], as: UTF16.self)
+            result += rewrite((try? reader?.entry())?.key.trimmed, lines)
+            index = end
         }
-        return kept.joined(separator: "\n")
+        return result
     }
 
     private struct LogicalLine {
         var units: [UInt16] = []
         var number: Int
+        /// Of natural lines.
+        var count = 0
     }
 
     /// The text without comments and blank lines, and with continued lines joined.
@@ -72,6 +75,7 @@ enum PropertiesText {
             let goesOn = !backslashes.isMultiple(of: 2)
             var line = continued ?? LogicalLine(number: index + 1)
             line.units += goesOn ? content.dropLast() : content
+            line.count += 1
             continued = goesOn ? line : nil
             if !goesOn { finished.append(line) }
         }

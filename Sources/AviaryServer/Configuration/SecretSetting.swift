@@ -17,6 +17,10 @@ enum SecretSetting {
 }
 
 extension PropertiesText.Entry {
+    var withoutSecret: Self {
+        Self(key: key, value: SecretSetting.redacted(value, of: key), line: line, source: source)
+    }
+
     /// `key=value` for a message.
     var redacted: String { "\(key)=\(SecretSetting.redacted(value, of: key))" }
 }

@@ -1,4 +1,5 @@
 import AviaryCore
+package import AviaryDigests
 import AviaryWire
 
 /// The keys about who a client is and what that allows.
@@ -7,7 +8,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package var digestEnabled = true
     package var digestAlgorithm = DigestAlgorithm.sha1
     /// `user:hash` of the superuser, as the digest scheme makes it; nil: there is none.
-    package var superDigest: String?
+    package var superDigest: Secret<String>?
     /// A JAAS file with the users of SASL DIGEST-MD5 (`java.security.auth.login.config`).
     package var jaasFile: String?
     /// The section of the JAAS file (`sasl.serverconfig`).
@@ -17,7 +18,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     /// SASL users who bypass all checks: `superUser`, and `superUser.` with anything after it.
     package var superUsers: [String] = []
     /// The password of the SASL user `super` (`SASLAuthenticationProvider.superPassword`).
-    package var saslSuperPassword: String?
+    package var saslSuperPassword: Secret<String>?
     /// The name in a certificate, as Java writes it, that bypasses all checks.
     package var x509SuperUser: String?
     package var letAnySaslUserDoX: String?
@@ -82,7 +83,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     /// Why nobody could log in as the superuser; nil: the hash may be one.
     var mistakeInSuperDigest: String? {
         guard let superDigest else { return nil }
-        let hash = superDigest.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""
+        let hash = superDigest.exposed.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""
         if Base64.decode(String(hash))?.count == digestAlgorithm.byteCount { return nil }
         return
             "has no \(digestAlgorithm.rawValue) hash, so nobody can log in with it; make one with: "
@@ -115,19 +116,14 @@ package enum DigestAlgorithm: String, Sendable, Hashable, CaseIterable {
     case sha256 = "SHA-256"
     case sha384 = "SHA-384"
     case sha512 = "SHA-512"
+    case sha3With256 = "SHA3-256"
+    case sha3With384 = "SHA3-384"
+    case sha3With512 = "SHA3-512"
 
     /// The length of a hash.
-    var byteCount: Int {
-        switch self {
-        case .md5: 16
-        case .sha1: 20
-        case .sha256: 32
-        case .sha384: 48
-        case .sha512: 64
-        }
-    }
+    var byteCount: Int { hash([]).count }
 
-    var openSSLName: String { rawValue.lowercased().filter { $0 != "-" } }
+    var openSSLName: String { rawValue.lowercased().replacing("sha-", with: "sha") }
 
     /// Java also takes `SHA-1` and `SHA`, and does not mind the case.
     init?(javaName name: String) {

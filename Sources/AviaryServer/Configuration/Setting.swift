@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryDigests
 import AviaryStorage
 import NIOCore
 
@@ -15,6 +16,8 @@ enum Setting: Sendable {
     case yesOrNo(Field<Bool>)
     case text(Field<String>)
     case optionalText(Field<String?>)
+    /// May be empty.
+    case secret(Field<Secret<String>?>)
     case directory(Field<String>)
     /// One of a few words, in any case.
     case oneOf(Field<String>, [String])
@@ -84,6 +87,7 @@ enum Setting: Sendable {
         case .text(let field), .directory(let field), .oneOf(let field, _):
             configuration[keyPath: field]
         case .optionalText(let field): configuration[keyPath: field] ?? ""
+        case .secret(let field): configuration[keyPath: field]?.description ?? ""
         case .whitelist: configuration.fourLetterWords.text
         case .digestAlgorithm: configuration.security.digestAlgorithm.rawValue
         case .snapshotCompression: configuration.snapshotCompression.rawValue

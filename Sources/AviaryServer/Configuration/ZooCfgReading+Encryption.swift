@@ -5,6 +5,9 @@ import AviaryWire
 extension ZooCfgReading {
     mutating func finishEncryption() {
         let encryption = configuration.encryption
+        if let name = encryption.members.protocolName, TLSSettings.Version(rawValue: name) == nil {
+            warn("ssl.quorum.protocol", "has no effect: only TLSv1.2 and TLSv1.3 are supported")
+        }
         for side in TLSSide.allCases {
             warnAboutSuites(of: side)
             let isUsed =

@@ -317,11 +317,14 @@ extension ZooCfgReading {
         {
             guard let listed else { throw missing("clientPort", example: "2181") }
             configuration.clientPort = listed.port
-            let isEverywhere = HostText.isWildcard(canonical: listed.host)
-            if configuration.clientPortAddress == nil && !isEverywhere {
-                configuration.clientPortAddress = listed.host
-            }
         }
-        configuration.clientPortAddress = configuration.clientPortAddress?.withoutBrackets
+        let own = configuration.clientPortAddress?.withoutBrackets
+        let isOpen = own.map { HostText.isWildcard(canonical: HostText.canonical($0)) } ?? true
+        // Of two addresses the narrower one wins.
+        if let listed, isOpen, !HostText.isWildcard(canonical: listed.host) {
+            configuration.clientPortAddress = listed.host.withoutBrackets
+        } else {
+            configuration.clientPortAddress = own
+        }
     }
 }

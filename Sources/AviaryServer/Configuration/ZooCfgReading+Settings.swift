@@ -1,3 +1,4 @@
+import AviaryDigests
 import AviaryStorage
 import AviaryWire
 
@@ -34,6 +35,8 @@ extension ZooCfgReading {
             configuration[keyPath: field] = entry.value.lowercased()
         case .optionalText(let field):
             configuration[keyPath: field] = entry.value
+        case .secret(let field):
+            configuration[keyPath: field] = Secret(entry.value)
         case .directory(let field):
             if let doubt = Self.doubt(aboutPath: entry.value) { warn(entry, doubt) }
             configuration[keyPath: field] = entry.value.withoutSlashesAtEnd

@@ -41,7 +41,7 @@ struct ZooCfgReading {
             lines[entry.key] = entry.line
         }
         configuration.origins = SettingOrigins(
-            entries: others.filter { last[$0.key] == $0 } + memberEntries)
+            entries: others.filter { last[$0.key] == $0 }.map(\.withoutSecret) + memberEntries)
         for entry in others where last[entry.key] == entry {
             try take(entry)
             // An unknown key does not count, and may be a misspelled one with a password.
@@ -82,7 +82,9 @@ struct ZooCfgReading {
             warn(entry, "has no value, so the server listens on all addresses")
             return false
         }
-        if entry.key == "4lw.commands.whitelist" { return true }
+        if entry.key == "4lw.commands.whitelist" || entry.key.hasSuffix("Store.password") {
+            return true
+        }
         throw refusal(entry, "has no value; write \(entry.key)=\(example)")
     }
 

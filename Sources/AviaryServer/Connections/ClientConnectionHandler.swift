@@ -71,6 +71,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             host.secured(id, certificate: peer.map { ByteString($0.name) })
         case .failure(let failure):
             let remote = RemoteAddress(context.channel.remoteAddress)
+            if failure.isRefusal { host.countRefusedCertificate() }
             host.report("TLS handshake", of: remote, "\(remote.host) \(failure)")
         }
     }

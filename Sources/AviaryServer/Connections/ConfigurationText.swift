@@ -16,7 +16,9 @@ struct ConfigurationText: Sendable {
     }
 
     /// Until the first of this server's certificates ends; nil: it has none.
-    var certificateDaysLeft: Int? { tls.compactMap { $0.certificate?.daysLeft }.min() }
+    var certificateDaysLeft: Int? { tls.compactMap(\.daysLeft).min() }
+
+    var hasFailedReload: Bool { tls.contains(where: \.hasFailedReload) }
 
     /// The answer to `conf`.
     ///

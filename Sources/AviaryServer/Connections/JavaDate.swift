@@ -15,6 +15,12 @@ enum JavaDate {
         return "\(weekdays[days % 7]) \(months[month - 1]) \(twoDigits(day)) \(time) UTC \(year)"
     }
 
+    /// The same words in HTTP's order: `Sat, 21 Nov 2026 01:44:06 GMT`.
+    static func httpText(milliseconds: Int64) -> String {
+        let words = text(milliseconds: milliseconds).split(separator: " ")
+        return "\(words[0]), \(words[2]) \(words[1]) \(words[5]) \(words[3]) GMT"
+    }
+
     private static func twoDigits(_ number: Int) -> String {
         number < 10 ? "0\(number)" : "\(number)"
     }

@@ -9,12 +9,11 @@ import Zab
 /// Compares the tree at two moments for the console, or with another server's. Logs and snapshots are read one
 /// comparison at a time, by a thread that no client waits for; the page asks again until its answer is there.
 final class Comparisons: Sendable {
-    struct Question: Hashable, Sendable {
+    private struct Question: Hashable, Sendable {
         /// A transaction as in `0x1f`, or a time.
         let from: String
         /// Empty: now.
         let to: String
-        let identities: [Identity]
     }
 
     private struct State {
@@ -26,8 +25,7 @@ final class Comparisons: Sendable {
     /// A page asks again at once; later the same question may have another answer.
     private static let longestWait: Int64 = 10_000
     /// Larger trees would take the memory that clients need: there may be two at a time.
-    private static let mostNodes = 300_000
-    private static let mostSnapshotBytes = 128 << 20
+    private static let maximumTreeBytes = 96 << 20
     private static let bytesPerSecond = 64 << 20
 
     private let monitor: Monitor
@@ -37,7 +35,8 @@ final class Comparisons: Sendable {
         self.monitor = monitor
     }
 
-    func response(to question: Question) -> AdminResponse {
+    func compareMoments(_ request: AdminRequest) -> AdminResponse {
+        let question = Question(from: request.value("from") ?? "", to: request.value("to") ?? "")
         let now = Clock.now.monotonicMilliseconds
         let (answer, isNext) = state.withLock { state -> (AdminResponse?, Bool) in
             state.answers.removeAll { now - $0.at > Self.longestWait }
@@ -69,7 +68,12 @@ final class Comparisons: Sendable {
     }
 
     /// The tree in a snapshot of another server, beside this server's at the same transaction.
-    func response(to upload: Upload, for identities: [Identity]) -> AdminResponse {
+    func compareUpload(_ request: AdminRequest) -> AdminResponse {
+        guard let upload = request.upload else {
+            return .error(
+                "Another snapshot is being sent, or dataDir cannot be written; try again soon.",
+                .serviceUnavailable)
+        }
         let isFree = state.withLock { state in
             defer { state.isBusy = true }
             return !state.isBusy
@@ -81,7 +85,7 @@ final class Comparisons: Sendable {
             NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
                 defer { self.state.withLock { $0.isBusy = false } }
                 return Self.answer { () throws(StorageError) in
-                    try self.compare(upload, for: identities)
+                    try self.compare(upload)
                 }
             }
         }
@@ -90,57 +94,45 @@ final class Comparisons: Sendable {
     // MARK: Trees
 
     private func compare(_ question: Question) throws(StorageError) -> JSON {
-        try checkSizes(try files(\.dataDir))
+        try checkSize()
         let first = try tree(at: try Self.target(question.from))
         let second =
             question.to.isEmpty
             ? monitor.host.enter { core, _, _ in core.tree.snapshot }
             : try tree(at: try Self.target(question.to))
-        return differences(of: first, at: first.zxid, and: second, for: question.identities)
+        return differences(of: first, at: first.zxid, and: second)
     }
 
     private func compare(
-        _ upload: Upload, for identities: [Identity]
+        _ upload: Upload
     ) throws(StorageError) -> JSON {
         let files = try upload.files()
-        try checkSizes(files)
-        try checkSizes(try self.files(\.dataDir))
+        try checkSize()
         var restoration = Restoration(Restoration.Settings(recovery: recoverySettings))
         let other = try restoration.prepare(snapshots: files, logs: files).snapshot
         let last = restoration.recovery.start?.reach ?? other.newestVisibleZxid
         return differences(
-            of: other, at: last, and: try tree(at: .zxid(last)), for: identities)
+            of: other, at: last, and: try tree(at: .zxid(last)))
     }
 
-    private func checkSizes(_ files: borrowing ReadOnlyFiles<PosixFiles>) throws(StorageError) {
-        let nodes = monitor.host.enter { core, _, _ in core.tree.nodeCount }
-        let largest = try SnapshotName.all(in: files).map(\.size).max() ?? 0
-        guard nodes <= Self.mostNodes, largest <= Self.mostSnapshotBytes else {
-            throw StorageError(
-                .failed,
-                "The tree is too large to be compared here, with \(nodes) nodes; on another machine, "
-                    + "aviary restore makes trees of a backup, and aviary snapshot --diff compares them"
-            )
-        }
+    /// Recovery stops at the limit anyway; this spares it the work.
+    private func checkSize() throws(StorageError) {
+        let bytes = monitor.host.enter { core, _, _ in core.tree.estimatedMemoryBytes }
+        if bytes > Self.maximumTreeBytes { throw .treeTooLarge }
     }
 
     private func differences(
-        of first: TreeSnapshot, at zxid: Zxid, and second: TreeSnapshot,
-        for identities: [Identity]
+        of first: TreeSnapshot, at zxid: Zxid, and second: TreeSnapshot
     ) -> JSON {
-        var list = DifferenceList(
-            monitor.host.enter { core, _, _ in core.reader(with: identities) })
+        var list = DifferenceList()
         TreeDifference.forEachNode(of: first, and: second) { path, one, other in
             list.add(path, one, first.acls, other, second.acls)
-        }
-        let hidden = monitor.host.enter { core, _, _ in
-            Set(list.paths.filter { core.refusal(at: $0, for: identities) != nil })
         }
         return .object(
             [
                 ("isReady", .bool(true)), ("from", .string("\(zxid)")),
                 ("to", .string("\(second.zxid)")),
-            ] + list.members(without: hidden))
+            ] + list.members)
     }
 
     private func files(
@@ -156,6 +148,7 @@ final class Comparisons: Sendable {
     private var recoverySettings: Recovery.Settings {
         var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
         settings.extendedTypes = true
+        settings.maximumTreeBytes = Self.maximumTreeBytes
         settings.keepsOrphans = monitor.configuration.configuration.ensemble != nil
         return settings
     }
@@ -197,17 +190,10 @@ private struct DifferenceList {
     private static let mostItems = 300
     private static let longestData = 4 << 10
 
-    private let reader: Reader
     private var items: [Item] = []
     private var counts: [Kind: Int] = [:]
 
-    init(_ reader: Reader) {
-        self.reader = reader
-    }
-
-    var paths: [Path] { items.map(\.path) }
-
-    /// A node of either tree; nil: it has none. Nodes that one of the lists closes are left out.
+    /// A node of either tree; nil: it has none.
     mutating func add(
         _ path: Path, _ one: TreeSnapshot.Node?, _ acls: ACLTable, _ other: TreeSnapshot.Node?,
         _ otherACLs: ACLTable
@@ -219,7 +205,6 @@ private struct DifferenceList {
         let list = one.map { acls[$0.acl] }
         let otherList = other.map { otherACLs[$0.acl] }
         if isAlike && list == otherList { return }
-        guard [list, otherList].allSatisfy({ $0.map(reader.mayRead) ?? true }) else { return }
         let kind: Kind = one == nil ? .added : other == nil ? .removed : .changed
         counts[kind, default: 0] += 1
         guard items.count < Self.mostItems else { return }
@@ -229,9 +214,8 @@ private struct DifferenceList {
                 hasOtherACL: kind == .changed && list != otherList))
     }
 
-    func members(without hidden: Set<Path>) -> [(key: String, value: JSON)] {
-        let shown = items.filter { !hidden.contains($0.path) }
-        let list = shown.map { item -> JSON in
+    var members: [(key: String, value: JSON)] {
+        let list = items.map { item -> JSON in
             .object([
                 ("kind", .string(item.kind.rawValue)), ("path", .string("\(item.path)")),
                 ("before", Self.data(of: item.before)), ("after", Self.data(of: item.after)),
@@ -239,8 +223,7 @@ private struct DifferenceList {
             ])
         }
         let numbers = [Kind.added, .removed, .changed].map { kind -> (key: String, value: JSON) in
-            let hiddenCount = items.count { $0.kind == kind && hidden.contains($0.path) }
-            return (kind.rawValue, .number((counts[kind] ?? 0) - hiddenCount))
+            (kind.rawValue, .number(counts[kind] ?? 0))
         }
         return numbers + [("differences", .array(list))]
     }

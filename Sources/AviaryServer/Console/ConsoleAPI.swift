@@ -1,74 +1,62 @@
 import AviaryCore
 import AviaryStorage
 import AviaryWire
+import NIOCore
 import NIOHTTP1
+import NIOPosix
 import Synchronization
 import Zab
 
 /// What the console's pages ask for: JSON, with ids as text. Whoever reaches the port sees what a ZooKeeper client from
 /// there could read without logging in.
 struct ConsoleAPI: Sendable {
-    /// What tells nothing of nodes that Apache's commands do not tell everybody, and what leads to a login.
-    static let openCalls: Set = [
-        "/api/state", "/api/ensemble", "/api/sessions", "/api/watches", "/api/storage",
-        "/api/findings", "/api/settings", "/api/login", "/api/logout", "/api/unlock", "/api/lock",
-    ]
     /// Longer data is cut off; clients have the whole.
     private static let longestData = 64 << 10
     private static let longestPage = 500
 
     let monitor: Monitor
     private let lists = ChildLists()
-    private let checkup: Checkup
-    private let comparisons: Comparisons
+    /// Reading a log takes a thread of the shared pool, so there is one reader at a time.
+    private let historyReaders = ConnectionCount(limit: 1)
     private var host: Host { monitor.host }
 
-    init(_ monitor: Monitor) {
-        self.monitor = monitor
-        checkup = Checkup(monitor)
-        comparisons = Comparisons(monitor)
-    }
-
-    /// Nil for an address that has no answer.
-    func response(to request: AdminRequest) -> AdminResponse? {
-        switch request.path {
-        case "/api/state": .json(state)
-        case "/api/ensemble": .json(ensemble)
-        case "/api/children": children(request)
-        case "/api/node": node(request)
-        case "/api/history": history(request)
-        case "/api/sessions": .json(sessions)
-        case "/api/watches": .json(watches)
-        case "/api/storage": StorageReport(monitor: monitor).response
-        case "/api/compare": comparison(request)
-        case "/api/findings": .json(checkup.json)
-        case "/api/settings": .json(SettingsReport(monitor: monitor).json)
-        default: nil
-        }
-    }
+    init(_ monitor: Monitor) { self.monitor = monitor }
 
     /// As an event each second.
     var state: JSON {
         let disk = host.diskStatistics
-        let isWritable = host.isLogWritable
-        let uptime = monitor.uptimeMilliseconds
-        return host.enter { core, _, now in
-            let statistics = core.statistics
-            return .object([
-                ("version", .string(AviaryVersion.number)), ("mode", .string(core.mode)),
-                ("serves", .bool(core.servesClients)),
-                ("zxid", .string("\(core.tree.lastProcessedZxid)")),
-                ("nodes", .number(core.tree.nodeCount)),
-                ("bytes", .number(core.tree.approximateDataSize)),
-                ("connections", .number(core.connectionCount)),
-                ("sessions", .number(core.sessionCount)), ("watches", .number(core.watches.count)),
-                ("requests", .number(statistics.packetsReceived)),
-                ("waiting", .number(core.outstandingCount)),
-                ("syncs", .number(disk.syncTimes.count)),
-                ("syncMilliseconds", .integer(disk.syncTimes.percentile(0.99))),
-                ("logWritable", .bool(isWritable)), ("uptime", .integer(uptime)),
-            ])
+        let core = host.enter { core, _, _ in
+            (
+                mode: core.mode, serves: core.servesClients, zxid: core.tree.lastProcessedZxid,
+                nodes: core.tree.nodeCount, bytes: core.tree.approximateDataSize,
+                connections: core.connectionCount, sessions: core.sessionCount,
+                watches: core.watches.count,
+                requests: core.statistics.packetsReceived, waiting: core.outstandingCount
+            )
         }
+        return .object([
+            ("version", .string(AviaryVersion.number)), ("mode", .string(core.mode)),
+            ("serves", .bool(core.serves)), ("zxid", .string("\(core.zxid)")),
+            ("nodes", .number(core.nodes)), ("bytes", .number(core.bytes)),
+            ("connections", .number(core.connections)), ("sessions", .number(core.sessions)),
+            ("watches", .number(core.watches)), ("requests", .number(core.requests)),
+            ("waiting", .number(core.waiting)), ("syncs", .number(disk.syncTimes.count)),
+            ("syncMilliseconds", .integer(disk.syncTimes.percentile(0.99))),
+            ("logWritable", .bool(host.isLogWritable)),
+            ("uptime", .integer(monitor.uptimeMilliseconds)),
+        ])
+    }
+
+    func events(_ request: AdminRequest) -> AdminResponse {
+        let hearsChanges = request.visitor.refusalOfNodes(by: host) == nil
+        let hearsAll = request.visitor.isAdministrator
+        let subscribe = { @Sendable (channel: any Channel) in
+            let isAdmitted = host.viewers.add(
+                channel, hearsChanges: hearsChanges, hearsAll: hearsAll, host
+            ) { state.line }
+            if !isAdmitted { channel.close(promise: nil) }
+        }
+        return AdminResponse(stream: .events(subscribe), contentType: "text/event-stream", body: "")
     }
 
     // MARK: The tree
@@ -91,7 +79,7 @@ struct ConsoleAPI: Sendable {
             ]), status: isAbsent ? .notFound : .forbidden)
     }
 
-    private func children(_ request: AdminRequest) -> AdminResponse {
+    func children(_ request: AdminRequest) -> AdminResponse {
         let path = Path(request.value("path") ?? "/")
         let found: (TreeSnapshot, NodeID)
         do throws(ZooKeeperError) {
@@ -115,7 +103,12 @@ struct ConsoleAPI: Sendable {
         let start =
             after.map { last in named.partitioningIndex { $0.name > last } }
             ?? request.value("start").flatMap { Int($0) } ?? 0
+        let reader = host.enter { core, _, _ in core.reader(with: identities(request)) }
         let page = named.dropFirst(max(0, start)).prefix(max(0, limit)).map { child -> JSON in
+            guard reader.mayRead(tree.acl(of: child.id)) else {
+                let hidden = ["children", "bytes", "ephemeral"].map { ($0, JSON.null) }
+                return .object([("name", .string("\(child.name)"))] + hidden)
+            }
             let stat = tree.stat(of: child.id)
             return .object([
                 ("name", .string("\(child.name)")), ("children", .number(stat.numChildren)),
@@ -129,7 +122,7 @@ struct ConsoleAPI: Sendable {
             ]))
     }
 
-    private func node(_ request: AdminRequest) -> AdminResponse {
+    func node(_ request: AdminRequest) -> AdminResponse {
         let path = Path(request.value("path") ?? "/")
         let own = identities(request)
         let found = host.enter { core, _, _ -> Result<ServerCore.NodeView, ZooKeeperError> in
@@ -177,14 +170,21 @@ struct ConsoleAPI: Sendable {
         return .object(members)
     }
 
-    /// Also of a node that is gone; then its nearest parent has to be readable.
-    private func history(_ request: AdminRequest) -> AdminResponse {
+    /// Also of a node that is gone.
+    func history(_ request: AdminRequest) -> AdminResponse {
         let path = Path(request.value("path") ?? "/")
-        let own = identities(request)
-        let (error, clients) = host.enter { core, _, _ in
-            (core.refusal(at: path, for: own), core.connectionViews)
+        return .later { loop in
+            let done = loop.makePromise(of: Void.self)
+            let response =
+                historyReaders.enter(until: done.futureResult)
+                ? NIOThreadPool.singleton.runIfActive(eventLoop: loop) { readHistory(of: path) }
+                : loop.makeSucceededFuture(.busy)
+            return response.always { _ in done.succeed() }
         }
-        if let error { return refusal(error) }
+    }
+
+    private func readHistory(of path: Path) -> AdminResponse {
+        let clients = host.enter { core, _, _ in core.connectionViews }
         let history: NodeHistory
         do throws(StorageError) {
             let logs = monitor.configuration.configuration.dataLogDir + "/version-2"
@@ -206,29 +206,12 @@ struct ConsoleAPI: Sendable {
             .object([("changes", .array(changes)), ("isWhole", .bool(history.isWhole))]))
     }
 
-    private func comparison(_ request: AdminRequest) -> AdminResponse {
-        comparisons.response(
-            to: Comparisons.Question(
-                from: request.value("from") ?? "", to: request.value("to") ?? "",
-                identities: identities(request)))
-    }
-
-    /// What an administrator has sent is compared with this server's tree.
-    func comparison(with upload: Upload?, _ request: AdminRequest) -> AdminResponse {
-        guard let upload else {
-            return .error(
-                "Another snapshot is being sent, or dataDir cannot be written; try again soon.",
-                .serviceUnavailable)
-        }
-        return comparisons.response(to: upload, for: identities(request))
-    }
-
     // MARK: Clients
 
-    private var sessions: JSON {
-        let (views, ephemerals) = host.enter { core, _, _ in
-            (core.connectionViews, core.ephemerals)
-        }
+    /// Who the clients are is for administrators.
+    func sessions(for visitor: Visitor) -> JSON {
+        let views = host.enter { core, _, _ in core.connectionViews }
+        let ephemerals = monitor.ephemerals(for: visitor)
         let counts = Dictionary(uniqueKeysWithValues: ephemerals.map { ($0.session, $0.paths) })
         return .object([
             (
@@ -236,12 +219,15 @@ struct ConsoleAPI: Sendable {
                 .array(
                     views.filter { $0.session != .none }.map { view in
                         let statistics = view.statistics
+                        let identities = view.identities.filter {
+                            visitor.isAdministrator || $0.scheme == "ip"
+                        }
                         let paths = counts[view.session] ?? []
                         return .object([
                             ("session", .string("\(view.session)")),
                             ("address", .string(view.remote.text)),
                             ("encrypted", .bool(view.isEncrypted)),
-                            ("identities", .array(view.identities.map { .string($0.consoleText) })),
+                            ("identities", .array(identities.map { .string($0.consoleText) })),
                             ("timeout", .number(view.timeoutMilliseconds)),
                             ("since", .integer(statistics.establishedAt)),
                             ("last", .string(statistics.lastOperation?.shortName ?? "")),
@@ -255,8 +241,8 @@ struct ConsoleAPI: Sendable {
         ])
     }
 
-    private var watches: JSON {
-        let watches = host.enter { core, _, _ in core.watchesByPath }
+    func watches(for visitor: Visitor) -> JSON {
+        let watches = monitor.watches(for: visitor)
         let most = watches.sorted { $0.sessions.count > $1.sessions.count }.prefix(Self.longestPage)
         return .object([
             ("count", .number(watches.count)),
@@ -275,7 +261,7 @@ struct ConsoleAPI: Sendable {
 
     // MARK: Members
 
-    private var ensemble: JSON {
+    var ensemble: JSON {
         let (own, leader, members, mode, zxid, learners) = host.enter { core, _, _ in
             (
                 core.ownID, core.leaderID, core.ensemble?.members ?? [], core.mode,
@@ -362,7 +348,6 @@ extension ByteString {
 extension Identity {
     /// Without the hash of a password.
     fileprivate var consoleText: String {
-        let id = scheme == "digest" ? String("\(id)".prefix { $0 != ":" }) : "\(id)"
-        return "\(scheme):\(id)"
+        "\(scheme):\(digestUser ?? id)"
     }
 }

@@ -9,51 +9,38 @@ struct ConsoleAccounts: Sendable {
     let host: Host
     let logins: ConsoleLogins
     let settings: AdminConfiguration
-    private let turns = PasswordTurns()
-    private var isReadOnly: Bool { settings.isConsoleReadOnly }
+    private var now: Int64 { Clock.now.monotonicMilliseconds }
 
-    /// Nil for an address that has no answer.
-    func response(to request: AdminRequest) -> AdminResponse? {
-        let now = Clock.now.monotonicMilliseconds
-        // What pages ask for by themselves is no sign of anybody.
-        if request.method == .POST || request.path == "/api/login" { logins.use(request, at: now) }
-        switch (request.method, request.path) {
-        case (.GET, "/api/login"): return .json(account(of: request.visitor, request, at: now))
-        case (.POST, "/api/login"): return logIn(request, at: now)
-        case (.POST, "/api/logout"):
-            logins.end(request)
-            var visitor = request.visitor
-            visitor.login = nil
-            var response = AdminResponse.json(account(of: visitor, request, at: now))
-            response.headers = [ConsoleLogins.cookie("", for: request)]
-            return response
-        case (.POST, "/api/unlock"):
-            if let refusal = refusal(of: request.visitor) { return refusal }
-            logins.unlock(request, at: now)
-        case (.POST, "/api/lock"): logins.lock(request, at: now)
-        default: return nil
-        }
+    private static let maximumNameBytes = 256
+
+    /// Who the request is from, as its login stands now.
+    func account(_ request: AdminRequest) -> AdminResponse {
         var visitor = request.visitor
         visitor.login = logins.login(of: request, at: now)
-        return .json(account(of: visitor, request, at: now))
+        return .json(json(of: visitor, request))
     }
 
-    /// Why a visitor cannot write; nil: it is only locked, if at all.
-    private func refusal(of visitor: Visitor) -> AdminResponse? {
-        if isReadOnly {
-            return .error("Nothing can be changed here: console.readOnly is set.", .forbidden)
+    func logOut(_ request: AdminRequest) -> AdminResponse {
+        logins.end(request)
+        var response = account(request)
+        response.headers = [ConsoleLogins.cookie("", for: request)]
+        return response
+    }
+
+    func unlock(_ request: AdminRequest) -> AdminResponse {
+        if let (reason, status) = request.visitor.refusalToUnlock(settings) {
+            return .error(reason, status)
         }
-        return visitor.login == nil ? .error("Log in first.", .unauthorized) : nil
+        logins.unlock(request, at: now)
+        return account(request)
     }
 
-    /// Why a visitor cannot write now.
-    func refusalToWrite(of visitor: Visitor) -> AdminResponse? {
-        if let refusal = refusal(of: visitor) { return refusal }
-        let left = visitor.login?.unlockedMilliseconds(at: Clock.now.monotonicMilliseconds) ?? 0
-        return left > 0 ? nil : .error("Writing is locked. Unlock it first.", .forbidden)
+    func lock(_ request: AdminRequest) -> AdminResponse {
+        logins.lock(request, at: now)
+        return account(request)
     }
 
-    private func account(of visitor: Visitor, _ request: AdminRequest, at now: Int64) -> JSON {
+    private func json(of visitor: Visitor, _ request: AdminRequest) -> JSON {
         let names = visitor.login?.identities ?? []
         let (isAdministrator, nodeCount) = host.enter { core, _, _ in
             (core.isAdministrator(visitor.identities), core.nodeCount(naming: names))
@@ -67,7 +54,7 @@ struct ConsoleAccounts: Sendable {
             ("superuser", .bool(visitor.identities.contains { $0.isSuperUser })),
             ("administrator", .bool(isAdministrator)), ("nodes", .number(nodeCount)),
             ("snapshot", snapshot ? .string("\(settings.commandPath)/snapshot") : .null),
-            ("readOnly", .bool(isReadOnly)),
+            ("readOnly", .bool(settings.isConsoleReadOnly)),
             ("unlocked", .integer(visitor.login?.unlockedMilliseconds(at: now) ?? 0)),
             ("refusal", Self.refusalToLogIn(request).map { .string($0) } ?? .null),
             ("hidden", visitor.refusalOfNodes(by: host).map { .string($0) } ?? .null),
@@ -85,35 +72,30 @@ struct ConsoleAccounts: Sendable {
 
     // MARK: Logging in
 
-    private func logIn(_ request: AdminRequest, at now: Int64) -> AdminResponse {
+    func logIn(_ request: AdminRequest) -> AdminResponse {
         if let refusal = Self.refusalToLogIn(request) { return .error(refusal, .forbidden) }
         let members = JSONReader.object(request.body[...]) ?? [:]
         if case .bool(true)? = members["certificate"] {
-            return logInByCertificate(request, at: now)
+            return logInByCertificate(request)
         }
         guard case .string(let user)? = members["user"],
             case .string(let password)? = members["password"], !user.isEmpty, !user.contains(":")
         else { return .error("Name a user, without a colon, and a password.", .badRequest) }
-        let canGuess = host.enter { core, _, _ in core.knowsPasswords }
-        guard let wait = canGuess ? turns.take(at: now) : 0 else {
-            return .error(
-                "Too many passwords are being tried. Try again in 10 seconds.", .tooManyRequests)
+        guard user.utf8.count <= Self.maximumNameBytes else {
+            return .error("A name has at most \(Self.maximumNameBytes) bytes.", .badRequest)
         }
-        if wait == 0 { return logIn(user, password, request) }
-        return .later { loop in
-            loop.scheduleTask(in: .milliseconds(wait)) { logIn(user, password, request) }
-                .futureResult
-        }
+        return logIn(user, password, request)
     }
 
-    private func logInByCertificate(_ request: AdminRequest, at now: Int64) -> AdminResponse {
+    private func logInByCertificate(_ request: AdminRequest) -> AdminResponse {
         guard let name = request.certificate else {
             return .error("This browser has shown no certificate.", .forbidden)
         }
         let identities = host.enter { core, _, _ in
             core.identities(ofCertificate: ByteString(name))
         }
-        return admit(request, logins.add(name, identities, certificate: name, at: now), at: now)
+        return admit(
+            request, logins.add(name, identities, certificate: name, isProven: true, at: now))
     }
 
     /// Any password makes an identity of the scheme digest, and the right one of a SASL user one more.
@@ -127,21 +109,34 @@ struct ConsoleAccounts: Sendable {
                     from: request.remote, own: request.visitor.own), core.sasl
             )
         }
-        let identities = (digest ?? []).adding(sasl.identities(user: user, password: password))
+        let isSASLUser = sasl.isCorrect(user: user, password: password)
+        let isDigestUser = digest?.last.flatMap { own in
+            host.enter { core, _, _ in core.isCorrect(digest: own) }
+        }
+        let isCorrect = isSASLUser == true || isDigestUser == true
+        if isSASLUser != nil || isDigestUser != nil {
+            let attempt = LoginAttempt(
+                scheme: isSASLUser == nil ? "digest" : "sasl", user: ByteString(user),
+                from: request.remote)
+            guard host.admit(attempt, isCorrect: isCorrect) else { return .throttled }
+        }
+        let identities = (digest ?? []).adding(
+            isSASLUser == true ? sasl.identities(of: ByteString(user)) : [])
         if identities.isEmpty {
             return .error(
                 sasl.begin == nil
                     ? "This server knows no passwords: DigestAuthenticationProvider.enabled is false."
                     : "No user has this name and this password.", .forbidden)
         }
-        let now = Clock.now.monotonicMilliseconds
-        return admit(request, logins.add(user, identities, at: now), at: now)
+        let isProven =
+            isCorrect || host.enter { core, _, _ in core.nodeCount(naming: identities) > 0 }
+        return admit(request, logins.add(user, identities, isProven: isProven, at: now))
     }
 
-    private func admit(_ request: AdminRequest, _ token: String, at now: Int64) -> AdminResponse {
+    private func admit(_ request: AdminRequest, _ token: String) -> AdminResponse {
         var visitor = request.visitor
         visitor.login = logins.login(token, at: now)
-        var response = AdminResponse.json(account(of: visitor, request, at: now))
+        var response = AdminResponse.json(json(of: visitor, request))
         response.headers = [ConsoleLogins.cookie(token, for: request)]
         return response
     }

@@ -7,20 +7,14 @@ enum ConsoleFile {
         "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml",
     ]
 
-    /// - Parameter path: of the address; `/` is the page itself.
-    static func named(_ path: String) -> AdminResponse? {
-        let name: String
-        if path == "/" {
-            name = "index.html"
-        } else if path.hasPrefix("/console/") {
-            name = String(path.dropFirst("/console/".count))
-        } else {
-            return nil
-        }
+    /// `/` is the page itself.
+    static func response(to request: AdminRequest) -> AdminResponse {
+        let name =
+            request.path == "/" ? "index.html" : String(request.path.dropFirst("/console/".count))
         var size = 0
         guard let bytes = unsafe aviary_console_file(name, &size),
             let type = name.split(separator: ".").last.flatMap({ types[String($0)] })
-        else { return nil }
+        else { return .notFound() }
         let content = unsafe UnsafeRawBufferPointer(start: bytes, count: size)
         return AdminResponse(
             contentType: type, body: unsafe String(decoding: content, as: UTF8.self))

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryWire
 import NIOHTTP1
 import Synchronization
@@ -10,12 +11,18 @@ final class ConsoleLogins: Sendable {
         let identities: [Identity]
         /// The name in the certificate that the browser has logged in with; nil: it has given a password.
         let certificate: String?
+        /// Whether its credentials are good for anything: any password makes a login.
+        let isProven: Bool
         /// In monotonic milliseconds, as all times here.
         fileprivate(set) var usedAt: Int64
         fileprivate(set) var unlockedUntil: Int64 = 0
 
         /// For how long the browser may still write.
         func unlockedMilliseconds(at now: Int64) -> Int64 { max(0, unlockedUntil - now) }
+
+        fileprivate var standing: Int {
+            identities.contains(where: \.isSuperUser) ? 2 : isProven ? 1 : 0
+        }
 
         fileprivate func isAlive(at now: Int64) -> Bool { now - usedAt < idleMilliseconds }
 
@@ -25,7 +32,8 @@ final class ConsoleLogins: Sendable {
         }
     }
 
-    /// Above the operators of a server. One more ends the login that was used least recently.
+    /// Above the operators of a server. One more ends another: an unproven one if there is any, of the user with the
+    /// most, and of those the one that was used least recently.
     static let mostLogins = 100
     static let idleMilliseconds: Int64 = 3_600_000
     static let unlockedMilliseconds: Int64 = 600_000
@@ -35,18 +43,24 @@ final class ConsoleLogins: Sendable {
 
     /// - Returns: the value of the cookie.
     func add(
-        _ user: String, _ identities: [Identity], certificate: String? = nil, at now: Int64
+        _ user: String, _ identities: [Identity], certificate: String? = nil,
+        isProven: Bool = false, at now: Int64
     ) -> String {
         let token = Hexadecimal.secret(byteCount: Self.tokenByteCount)
         logins.withLock { logins in
             logins = logins.filter { $0.value.isAlive(at: now) }
+            let counts = Dictionary(logins.values.map { ($0.user, 1) }, uniquingKeysWith: +)
+            let rank = { (login: Login) in
+                (login.standing, -counts[login.user, default: 0], login.usedAt)
+            }
             if logins.count >= Self.mostLogins,
-                let oldest = logins.min(by: { $0.value.usedAt < $1.value.usedAt })
+                let oldest = logins.min(by: { rank($0.value) < rank($1.value) })
             {
                 logins[oldest.key] = nil
             }
             logins[token] = Login(
-                user: user, identities: identities, certificate: certificate, usedAt: now)
+                user: user, identities: identities, certificate: certificate, isProven: isProven,
+                usedAt: now)
         }
         return token
     }

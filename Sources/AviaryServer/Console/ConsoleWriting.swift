@@ -10,30 +10,21 @@ struct ConsoleWriting: Sendable {
     private static let mostDeleted = 10_000
 
     let host: Host
-    let accounts: ConsoleAccounts
 
-    /// Nil for an address that has no answer.
-    func response(to request: AdminRequest) -> AdminResponse? {
-        if request.method == .GET && request.path == "/api/below" { return below(request) }
-        guard request.method == .POST else { return nil }
-        let action: (Request) -> AdminResponse?
-        switch request.path {
-        case "/api/create": action = create
-        case "/api/set": action = setData
-        case "/api/acl": action = setACL
-        case "/api/delete": action = delete
-        case "/api/close": action = close
-        default: return nil
+    /// - Parameter action: returns nil if the request lacks something.
+    static func decoding(
+        _ action: @escaping @Sendable (Request) -> AdminResponse?
+    ) -> @Sendable (AdminRequest) -> AdminResponse {
+        { request in
+            JSONReader.object(request.body[...]).flatMap {
+                action(Request(members: $0, visitor: request.visitor))
+            }
+                ?? .error("The request is not complete.", .badRequest)
         }
-        if let refusal = accounts.refusalToWrite(of: request.visitor) { return refusal }
-        guard let members = JSONReader.object(request.body[...]),
-            let response = action(Request(members: members, visitor: request.visitor))
-        else { return .error("The request is not complete.", .badRequest) }
-        return response
     }
 
     /// The JSON of a request.
-    private struct Request {
+    struct Request {
         let members: [String: JSONReader.Value]
         let visitor: Visitor
 
@@ -66,7 +57,7 @@ struct ConsoleWriting: Sendable {
 
     // MARK: Nodes
 
-    private func create(_ request: Request) -> AdminResponse? {
+    func create(_ request: Request) -> AdminResponse? {
         guard let path = request.path, let data = request.data else { return nil }
         guard let acl = request.acl else { return Self.wrongACL }
         let persistent: Int32 = 0
@@ -75,7 +66,7 @@ struct ConsoleWriting: Sendable {
         return write(.create, record, request.visitor)
     }
 
-    private func setData(_ request: Request) -> AdminResponse? {
+    func setData(_ request: Request) -> AdminResponse? {
         guard let path = request.path, let data = request.data, let version = request.version else {
             return nil
         }
@@ -83,7 +74,7 @@ struct ConsoleWriting: Sendable {
             .setData, SetDataRequest(path: path, data: data, version: version), request.visitor)
     }
 
-    private func setACL(_ request: Request) -> AdminResponse? {
+    func setACL(_ request: Request) -> AdminResponse? {
         guard let path = request.path, let version = request.version else { return nil }
         guard let acl = request.acl else { return Self.wrongACL }
         return write(
@@ -128,7 +119,7 @@ struct ConsoleWriting: Sendable {
     }
 
     /// How many nodes would go with one.
-    private func below(_ request: AdminRequest) -> AdminResponse {
+    func below(_ request: AdminRequest) -> AdminResponse {
         switch paths(below: Path(request.value("path") ?? "/"), request.visitor) {
         case .success(let paths): .json(.object([("count", .number(paths.count))]))
         case .failure(let refusal): .error(refusal.sentence, .conflict)
@@ -136,7 +127,7 @@ struct ConsoleWriting: Sendable {
     }
 
     /// With what is below it, in one transaction, if its number is the one that the browser has said.
-    private func delete(_ request: Request) -> AdminResponse? {
+    func delete(_ request: Request) -> AdminResponse? {
         guard let path = request.path, let version = request.version,
             let count = request.number("below")
         else { return nil }
@@ -158,28 +149,17 @@ struct ConsoleWriting: Sendable {
 
     // MARK: Sessions
 
-    private func close(_ request: Request) -> AdminResponse? {
+    func close(_ request: Request) -> AdminResponse? {
         guard let text = request.text("session"), text.hasPrefix("0x"),
             let number = UInt64(text.dropFirst(2), radix: 16)
         else { return nil }
         let session = SessionID(Int64(bitPattern: number))
         let visitor = request.visitor
-        let (isAdministrator, isKnown) = host.enter { core, _, _ in
-            (core.isAdministrator(visitor.identities), core.hasSession(session))
-        }
-        guard isAdministrator else {
-            return .error(
-                "Only the superuser, and those whom the ACL of / names with all permissions, close sessions.",
-                .forbidden)
-        }
+        let isKnown = host.enter { core, _, _ in core.hasSession(session) }
         guard isKnown else { return .error("This session is over.", .notFound) }
         return .later { [host] loop in
             InnerClient.close(session, host, for: visitor.asker, on: loop).map { outcome in
-                host.audit(
-                    AuditEntry(
-                        operation: .closeSession, path: nil, session: session,
-                        identities: visitor.identities, host: visitor.remote.host,
-                        isSuccess: outcome == .done))
+                host.audit(.closeSession, of: session, by: visitor, isSuccess: outcome == .done)
                 return Self.response(to: outcome)
             }
         }

@@ -9,7 +9,7 @@ struct NodeHistory {
         case ended
     }
 
-    /// Read in about half a second: nobody else is answered meanwhile.
+    /// No older log is begun once this much is read.
     private static let mostBytes = 64 << 20
     private static let mostChanges = 100
 
@@ -22,23 +22,26 @@ struct NodeHistory {
         let files = try PosixFiles(reading: directory)
         var left = Self.mostBytes
         for name in try LogName.all(in: files).reversed() {
+            guard left > 0 else {
+                isWhole = false
+                break
+            }
             var found: [(kind: Kind, header: TxnHeader)] = []
             var cursor = try LogCursor(files, names: [name])
             var end = 0
-            while end <= left, let record = try cursor.next(files) {
+            while let record = try cursor.next(files) {
                 end = record.offset
                 let header = record.entry.header
                 for kind in Self.kinds(in: record.entry.txn, of: path) {
                     found.append((kind, header))
                 }
+                if found.count > 4 * Self.mostChanges { found = found.suffix(Self.mostChanges + 1) }
             }
             left -= end
-            // Of a log that was not read to its end the newest is missing.
-            if left < 0 { break }
             changes += found.reversed()
             if changes.count > Self.mostChanges { break }
         }
-        isWhole = left >= 0 && changes.count <= Self.mostChanges
+        isWhole = isWhole && changes.count <= Self.mostChanges
         changes = Array(changes.prefix(Self.mostChanges))
     }
 

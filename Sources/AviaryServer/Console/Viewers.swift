@@ -10,6 +10,8 @@ final class Viewers: Sendable {
     private static let mostStreams = 32
     /// Different changes of one message; writes that are more are only counted.
     private static let mostChanges = 200
+    /// A change with a longer path is only counted.
+    private static let maximumPathBytes = 4096
     private static let gathering = TimeAmount.milliseconds(100)
     /// After changes that were only counted: nobody reads so many one by one.
     private static let longGathering = TimeAmount.milliseconds(500)
@@ -18,6 +20,7 @@ final class Viewers: Sendable {
     private struct Change: Sendable, Hashable {
         let type: WatchEventType
         let path: ByteString
+        let isPublic: Bool
     }
 
     private struct State {
@@ -25,6 +28,8 @@ final class Viewers: Sendable {
         var streams = 0
         /// Those that hear of changes.
         var channels: [ObjectIdentifier: any Channel] = [:]
+        /// Those that also hear of nodes that are not public.
+        var administrators: Set<ObjectIdentifier> = []
         /// Those that did not take a message of changes, as they had not read the ones before.
         var behind: Set<ObjectIdentifier> = []
         var changes: [(change: Change, last: Zxid, count: Int)] = []
@@ -46,7 +51,7 @@ final class Viewers: Sendable {
     ///   - current: the server's state as one line of JSON, asked for each second.
     /// - Returns: false if there are too many.
     func add(
-        _ channel: any Channel, hearsChanges: Bool, _ host: Host,
+        _ channel: any Channel, hearsChanges: Bool, hearsAll: Bool = false, _ host: Host,
         current: @escaping @Sendable () -> String
     ) -> Bool {
         let (isAdmitted, isFirst) = state.withLock { state in
@@ -54,6 +59,7 @@ final class Viewers: Sendable {
             state.streams += 1
             guard hearsChanges else { return (true, false) }
             state.channels[ObjectIdentifier(channel)] = channel
+            if hearsAll { state.administrators.insert(ObjectIdentifier(channel)) }
             return (true, state.channels.count == 1)
         }
         guard isAdmitted else { return false }
@@ -65,6 +71,7 @@ final class Viewers: Sendable {
             ticking.cancel()
             let isLast = state.withLock { state in
                 state.streams -= 1
+                state.administrators.remove(ObjectIdentifier(channel))
                 state.behind.remove(ObjectIdentifier(channel))
                 let heard = state.channels.removeValue(forKey: ObjectIdentifier(channel)) != nil
                 return heard && state.channels.isEmpty
@@ -107,14 +114,21 @@ final class Viewers: Sendable {
     // MARK: Changes
 
     /// A node has changed. Called by any thread, outside the server's lock.
-    func note(_ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, of host: Host) {
+    func note(
+        _ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, isPublic: Bool = true,
+        of host: Host
+    ) {
         let next = state.withLock { state -> (any EventLoop, TimeAmount)? in
             if state.channels.isEmpty { return nil }
-            let change = Change(type: type, path: path)
-            if let index = state.indices[change] {
+            let change = Change(type: type, path: path, isPublic: isPublic)
+            if !isPublic && state.administrators.isEmpty {
+                // Nobody hears of it, but it has used up room that only the next message renews.
+            } else if let index = state.indices[change] {
                 state.changes[index].last = zxid
                 state.changes[index].count += 1
-            } else if state.changes.count < Self.mostChanges {
+            } else if state.changes.count < Self.mostChanges,
+                path.bytes.count <= Self.maximumPathBytes
+            {
                 state.indices[change] = state.changes.count
                 state.changes.append((change, last: zxid, count: 1))
             } else if type != .nodeChildrenChanged {
@@ -140,6 +154,20 @@ final class Viewers: Sendable {
             }
             return (Array(state.channels.values), state.changes, state.skipped)
         }
+        let administrators = state.withLock { $0.administrators }
+        let all = Self.event(changes, more: skipped + leftOut)
+        let open = Self.event(changes.filter(\.change.isPublic), more: skipped + leftOut)
+        for channel in channels {
+            if let event = administrators.contains(ObjectIdentifier(channel)) ? all : open {
+                send(event, to: channel)
+            }
+        }
+    }
+
+    private static func event(_ changes: [(change: Change, last: Zxid, count: Int)], more: Int)
+        -> Event?
+    {
+        if changes.isEmpty && more == 0 { return nil }
         let list = JSON.array(
             changes.map { change, last, count in
                 .object([
@@ -147,9 +175,9 @@ final class Viewers: Sendable {
                     ("zxid", .string("\(last)")), ("times", .number(count)),
                 ])
             })
-        let news = JSON.object([("changes", list), ("more", .number(skipped + leftOut))]).line
-        let event = Event("change", news, isNeeded: true)
-        for channel in channels { send(event, to: channel) }
+        return Event(
+            "change", JSON.object([("changes", list), ("more", .number(more))]).line, isNeeded: true
+        )
     }
 }
 

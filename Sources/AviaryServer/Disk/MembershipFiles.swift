@@ -14,6 +14,7 @@ struct MembershipFiles: ~Copyable, Sendable {
     private var files: PosixFiles
     /// Of the `zoo.cfg`.
     private let name: String
+    private var path: String { "\(files.directory)/\(name)" }
     private var saved = Zxid.zero
 
     init(beside configurationFile: String) throws(StorageError) {
@@ -26,7 +27,7 @@ struct MembershipFiles: ~Copyable, Sendable {
 
     /// Keeps the members as an operator wrote them.
     mutating func backUp() throws(StorageError) {
-        try files.replace("\(name).bak", with: try text)
+        try PosixFiles.replace("\(path).bak", with: try text, like: path)
     }
 
     /// Returns when what is decided and what is proposed would outlive a crash.
@@ -45,9 +46,10 @@ struct MembershipFiles: ~Copyable, Sendable {
                 Self.isOfMembers(key)
                     || isListed && ["clientPort", "clientPortAddress"].contains(key)
             }
-            let end = rest.isEmpty || rest.hasSuffix("\n") ? "" : "\n"
-            try files.replace(
-                name, with: "\(rest)\(end)dynamicConfigFile=\(files.directory)/\(dynamic)\n")
+            let end = rest.isEmpty || rest.last?.isNewline == true ? "" : "\n"
+            try PosixFiles.replace(
+                path, with: "\(rest)\(end)dynamicConfigFile=\(files.directory)/\(dynamic)\n",
+                like: path)
             saved = committed.version
         }
         let next = "\(name).dynamic.next"
@@ -66,7 +68,6 @@ struct MembershipFiles: ~Copyable, Sendable {
 
     private var text: String {
         get throws(StorageError) {
-            let path = "\(files.directory)/\(name)"
             do throws(TextFileError) {
                 return try readTextFile(path, mayBeLatin1: true)
             } catch {

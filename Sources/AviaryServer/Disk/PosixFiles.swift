@@ -7,6 +7,8 @@ import Glibc
 package struct PosixFiles: FileSystem, ~Copyable, Sendable {
     /// Absolute, and without symbolic links.
     package let directory: String
+    /// Of new files, before the umask.
+    package var creationMode: UInt32 = 0o666
     /// Those that are being written.
     private var written: [String: WrittenFile] = [:]
 
@@ -85,10 +87,10 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
     package mutating func create(_ file: String) throws(StorageError) {
         try close(file)
         let flags = O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC
-        var descriptor = unsafe open(path(file), flags, 0o644)
+        var descriptor = unsafe open(path(file), flags, creationMode)
         // Another user's file can give way to one of ours where the directory is writable.
         if descriptor < 0, errno == EACCES, unsafe unlink(path(file)) == 0 {
-            descriptor = unsafe open(path(file), flags, 0o644)
+            descriptor = unsafe open(path(file), flags, creationMode)
         }
         if descriptor < 0 { throw failed("create", file) }
         written[file] = WrittenFile(descriptor)
@@ -184,6 +186,37 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         if Glibc.close(closed.descriptor) != 0 { throw failed("close", file) }
     }
 
+    /// The file that a path leads to through symbolic links; the path itself if there is none.
+    package static func resolved(_ path: String) -> String {
+        guard let real = unsafe realpath(path, nil) else { return path }
+        defer { unsafe free(real) }
+        return unsafe String(cString: real)
+    }
+
+    /// Replaces a file of the operator's atomically. A link to it stays, and it gets the mode of `model`, and its
+    /// owner as far as this process may give files away.
+    package static func replace(_ path: String, with text: String, like model: String)
+        throws(StorageError)
+    {
+        let target = resolved(path)
+        let name = String(target.split(separator: "/").last ?? "")
+        var files = try PosixFiles(directory: target.dropLast(name.count) + ".")
+        var old = aviary_file()
+        guard unsafe aviary_look(AT_FDCWD, model, 0, &old) == 0 else {
+            throw files.failed("look at", name)
+        }
+        files.creationMode = 0o600
+        try files.replace(name, with: text) { files, unfinished throws(StorageError) in
+            let descriptor = try files.descriptor(of: unfinished)
+            let hasGroup =
+                fchown(descriptor, old.owner, old.group) == 0
+                || fchown(descriptor, .max, old.group) == 0
+            // Another group gets no more than everybody had.
+            let mode = hasGroup ? old.mode & 0o777 : old.mode & 0o707 | (old.mode & 0o7) << 3
+            if fchmod(descriptor, mode) != 0 { throw files.failed("set the mode of", unfinished) }
+        }
+    }
+
     // MARK: Inside
 
     private func path(_ file: String) -> String {
@@ -208,7 +241,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         for part in directory.split(separator: "/") {
             let parent = made.isEmpty ? "." : made
             made += made.isEmpty || made.hasSuffix("/") ? "\(part)" : "/\(part)"
-            if unsafe mkdir(made, 0o755) == 0 {
+            if unsafe mkdir(made, 0o777) == 0 {
                 _ = try syncDirectory(parent)
             } else if errno != EEXIST {
                 throw StorageError(

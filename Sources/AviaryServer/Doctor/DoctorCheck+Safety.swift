@@ -73,13 +73,19 @@ extension DoctorCheck {
         if isUnknown { return .lacking("conf") }
         return .all(
             facts.members.compactMap { member in
+                if member.now.value("tls_reload_failed") == 1 {
+                    return (
+                        .serious, "The changed certificate files of \(member.name) were refused.",
+                        "Correct them before it restarts. Its log says why, and it still uses the old ones."
+                    )
+                }
                 let days =
                     member.certificateDaysLeft
                     ?? member.now.value("tls_certificate_days_left").map { Int($0) }
                 guard let days, days < fewestDays else { return nil }
                 return (
                     days < 0 ? .serious : .soon,
-                    "The certificate of \(member.name) \(days < 0 ? "has ended" : "ends in \(days) days").",
+                    "The certificate of \(member.name) or its CA \(days < 0 ? "has expired" : "expires in \(days) days").",
                     "Put a new one in its place. Aviary needs no restart; Apache's server needs one unless "
                         + "client.certReload=true."
                 )

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryWire
 import Zab
 
@@ -45,7 +46,12 @@ struct Metrics: Sendable {
         add(name, .distribution(value), of: key)
     }
 
+    func filter(_ isIncluded: (Metric) -> Bool) -> Metrics {
+        Metrics(list: list.filter(isIncluded))
+    }
+
     private mutating func add(_ name: String, _ value: Metric.Value, of key: String? = nil) {
+        guard key?.utf8.count ?? 0 <= NamespaceTraffic.maximumNameBytes else { return }
         list.append(Metric(name: name, key: key, value: value))
     }
 }

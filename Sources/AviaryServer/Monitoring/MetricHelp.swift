@@ -3,6 +3,7 @@ enum MetricHelp {
     /// Aviary's own in `mntr`, which are called `aviary_…` on the page.
     static let own: Set<String> = [
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
+        "tls_reload_failed", "audit_lines_dropped",
     ]
 
     /// In `mntr` for collectors that ask for them; the page has the same under other names.
@@ -141,7 +142,10 @@ enum MetricHelp {
         "synced_non_voting_followers": "Those of them that do not vote.",
         "synced_observers": "Observers in step with this server.",
         "throttled_ops": "Requests refused because they had waited too long.",
-        "tls_certificate_days_left": "Days until the first of the server's certificates ends.",
+        "tls_certificate_days_left":
+            "Days until the first of the server's certificates or their CAs expires.",
+        "tls_reload_failed": "1 while changed certificate files are refused.",
+        "audit_lines_dropped": "Audit lines that could not be written since the start.",
         "tls_handshake_exceeded":
             "How often clients had to wait because of netty.server.outstandingHandshake.limit.",
         "unavailable_time": "Time from the end of one role to serving in the next, in ms.",

@@ -20,7 +20,11 @@ extension Metrics {
         add(host.portStatistics)
         // Aviary's own.
         gauge("log_writable", host.isLogWritable ? 1 : 0)
-        if let days = configuration.certificateDaysLeft { gauge("tls_certificate_days_left", days) }
+        if let days = configuration.certificateDaysLeft {
+            gauge("tls_certificate_days_left", days)
+            gauge("tls_reload_failed", configuration.hasFailedReload ? 1 : 0)
+        }
+        if let count = host.droppedAuditLines { gauge("audit_lines_dropped", count) }
         gauge("fsync_threshold_exceed_count", host.diskStatistics.slowSyncs)
         for (key, value) in configuration.fileDescriptors { gauge(key, value) }
         host.enter { core, _, _ in addQuorumTimes(core) }

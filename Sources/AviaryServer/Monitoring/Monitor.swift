@@ -32,13 +32,15 @@ final class Monitor: Sendable {
     /// The page for Prometheus.
     ///
     /// - Parameter names: the samples that are wanted; none: all.
-    func page(of names: [String] = []) -> String {
+    func page(of names: [String], for visitor: Visitor) -> String {
         let now = Clock.now.monotonicMilliseconds
         let current = metrics
         let totals = history.withLock { $0.totals(of: current, at: now) }
         let isServing = host.enter { core, _, _ in core.role != .looking }
+        let isVisible = metricFilter(for: visitor)
         return PrometheusText(
-            totals, own: ownMetrics, isServing: isServing, names: Set(names)
+            totals.filter { isVisible($0.metric) }, own: ownMetrics, isServing: isServing,
+            names: Set(names)
         ).text
     }
 

@@ -13,8 +13,13 @@ struct MonitorText {
 
     /// By the names without `zk_`.
     private(set) var values: [(name: String, value: Value)] = []
+    /// The key that each word stands for.
+    private var keys: [String: [UInt8]] = [:]
 
     init(_ metrics: Metrics) {
+        for key in metrics.list.compactMap(\.key) where Self.word(key) == key {
+            keys[key] = Array(key.utf8)
+        }
         for metric in metrics.list { add(metric) }
     }
 
@@ -29,7 +34,7 @@ struct MonitorText {
     }
 
     private mutating func add(_ metric: Metric) {
-        let name = metric.key.map { "\(Self.word($0))_\(metric.name)" } ?? metric.name
+        let name = metric.key.map { "\(uniqueWord($0))_\(metric.name)" } ?? metric.name
         switch metric.value {
         case .text(let value): values.append((name, .text(value)))
         case .counter(let value), .gauge(let value): add(name, Int64(value))
@@ -41,6 +46,15 @@ struct MonitorText {
                 add("\(prefix)_\(name)", distribution.percentile(part))
             }
         }
+    }
+
+    /// `a b` must not take the lines of `a_b`.
+    private mutating func uniqueWord(_ key: String) -> String {
+        let bytes = Array(key.utf8)
+        var word = Self.word(key)
+        while keys[word, default: bytes] != bytes { word += "_" }
+        keys[word] = bytes
+        return word
     }
 
     /// The names of nodes may hold anything, and some readers give up at a line that they cannot take

@@ -1,7 +1,6 @@
 import AviaryCore
 import AviarySockets
 import AviaryTLS
-import Glibc
 import Logging
 import NIOCore
 import NIOPosix
@@ -31,10 +30,6 @@ struct ClientTLS: Sendable {
         context = try TLSContext(configuration, .clients, as: [.server], logger)
     }
 
-    func lookAfter(on loop: any EventLoop, _ logger: Logger) {
-        context.lookAfter(on: loop, logger)
-    }
-
     /// What a client's certificate must be, whose connection this is.
     ///
     /// Deviation: Apache compares it with a name of the server's own.
@@ -45,8 +40,9 @@ struct ClientTLS: Sendable {
         expectation.names = ["\(RemoteAddress(address).host)"]
         guard allowsReverseLookup else { return expectation }
         expectation.otherNames = {
-            let name = try? await NIOThreadPool.singleton.runIfActive { address.reverseName }
-            return [name ?? nil].compactMap { $0 }
+            NIOThreadPool.singleton.runIfActive(eventLoop: channel.eventLoop) {
+                [address.reverseName].compactMap { $0 }
+            }
         }
         return expectation
     }
@@ -89,70 +85,5 @@ struct ClientTLS: Sendable {
         let answer = ByteBuffer(string: "this port speaks TLS\(other)\n")
         channel.writeAndFlush(answer).whenComplete { _ in channel.close(promise: nil) }
         return false
-    }
-}
-
-extension TLSContext {
-    /// Reads the files of one side's keys; whatever is wrong with them ends the start.
-    convenience init(
-        _ configuration: ServerConfiguration, _ side: TLSSide, as roles: Set<TLSRole>,
-        _ logger: Logger
-    ) throws(LaunchError) {
-        let key = "\(side.prefix)keyStore.location"
-        if configuration.encryption[side].keyStoreLocation == nil {
-            let use =
-                side == .clients
-                ? "secureClientPort or client.portUnification"
-                : "sslQuorum, portUnification, admin.forceHttps or admin.portUnification"
-            throw LaunchError(
-                message:
-                    "\(use) asks for TLS, and \(key) is not set; name a file with this server's "
-                    + "certificate and private key, or make both with: aviary init --help",
-                exitCode: 2)
-        }
-        do throws(ConfigurationError) {
-            let settings = try configuration.tlsSettings(side) { unsafe access($0, F_OK) == 0 }
-            do throws(TLSFileError) {
-                try self.init(settings, as: roles)
-            } catch {
-                throw ConfigurationError(
-                    file: configuration.file ?? "zoo.cfg", line: nil,
-                    reason: "the \(side.prefix) keys: \(error)")
-            }
-        } catch {
-            throw LaunchError(message: error.description, exitCode: 2)
-        }
-        for notice in notices { logger.warning("\(notice)") }
-    }
-
-    private static let refreshInterval = TimeAmount.seconds(10)
-
-    /// Reads files that change again, and warns before a certificate ends.
-    func lookAfter(on loop: any EventLoop, _ logger: Logger) {
-        let interval = Self.refreshInterval
-        loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
-            // Opening a store takes thousands of rounds of hashing.
-            NIOThreadPool.singleton.submit { state in
-                guard case .active = state else { return }
-                do throws(TLSFileError) {
-                    guard try self.refresh() else { return }
-                    logger.notice("changed certificates are in use", metadata: self.metadata)
-                    for notice in self.notices { logger.warning("\(notice)") }
-                } catch {
-                    logger.error(
-                        "changed certificates cannot be used, so the old ones stay",
-                        metadata: ["error": "\(error)"])
-                }
-            }
-        }
-        loop.scheduleRepeatedTask(initialDelay: .zero, delay: .hours(24)) { _ in
-            guard let end = self.end else { return }
-            logger.warning("\(end.text)", metadata: self.metadata)
-        }
-    }
-
-    private var metadata: Logger.Metadata {
-        guard let certificate else { return [:] }
-        return ["certificate": "\(certificate.name)", "ends": "\(certificate.lastDay)"]
     }
 }

@@ -153,6 +153,7 @@ final class MemberListener {
                     channel.close(promise: nil)
                 }
             case .failure(let failure):
+                if failure.isRefusal { security.host?.countRefusedCertificate() }
                 security.refuse(nil, channel, security.text(of: failure, isCaller: true))
             }
         }
@@ -173,7 +174,13 @@ final class MemberListener {
         try channel.pipeline.syncOperations.addHandler(first)
         let admission = security.admission(of: peer, on: channel)
         guard let sasl = security.sasl else { return try accept(channel, admission) }
-        try authenticate(channel, sasl.acceptance(isElection: isElection), admission)
+        var exchange = sasl.acceptance(isElection: isElection)
+        let remote = RemoteAddress(channel.remoteAddress)
+        exchange.admit = { [security] user, isCorrect in
+            let attempt = LoginAttempt(scheme: "sasl", user: user, from: remote)
+            return security.host?.admit(attempt, isCorrect: isCorrect) ?? true
+        }
+        try authenticate(channel, exchange, admission)
     }
 
     private func authenticate(

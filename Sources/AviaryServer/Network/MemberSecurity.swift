@@ -16,6 +16,8 @@ final class MemberSecurity {
     /// Nil: members do without SASL.
     let sasl: MemberSASL?
     var members: [ServerID: PeerAddress]
+    /// Counts and throttles failed logins.
+    weak var host: Host?
     private let own: ServerID
     private let logger: Logger
     /// Members at the addresses where this server has reached them.
@@ -53,41 +55,27 @@ final class MemberSecurity {
 
     // MARK: Certificates
 
-    private static let roles = TLSRole.allCases
-
     /// What the certificate of a caller must be for, before it has said which server it is.
-    ///
-    /// Deviation: Apache lets in whoever has a certificate of the authority, and so a client too, which
-    /// then gets all data.
     func expectationOfCallers(_ tls: MemberTLS) -> TLSExpectation {
         let isAnyone = !tls.comparesNames || tls.admitsJoiners
         let hosts = members.keys.sorted().flatMap { members[$0]?.hosts ?? [] }
-        return TLSExpectation(roles: Self.roles, names: isAnyone ? nil : hosts)
+        return TLSExpectation(roles: [.client], names: isAnyone ? nil : hosts)
     }
 
     /// What the certificate of a server that this one calls must be for.
     func expectation(of server: ServerID, at host: String, _ tls: MemberTLS) -> TLSExpectation {
         let hosts = members[server]?.hosts ?? [host]
-        return TLSExpectation(roles: Self.roles, names: tls.comparesNames ? hosts : nil)
+        return TLSExpectation(roles: [.server], names: tls.comparesNames ? hosts : nil)
     }
 
     /// - Parameter peer: nil if the caller has shown no certificate, and need not.
     func admission(of peer: TLSPeer?, on channel: any Channel) -> Admission {
-        guard let tls, tls.comparesNames, let peer else { return { _ in true } }
+        guard let tls, let peer else { return { _ in true } }
         return { [self] server in
-            let reason: String
-            if let member = members[server] {
-                if peer.isFor(oneOf: member.hosts) { return true }
-                let (own, wanted) = (peer.hosts.hostList, member.hosts.hostList)
-                reason =
-                    "its certificate \(peer.name) is for \(own), and server.\(server) is \(wanted); "
-                    + Self.hostsAdvice
-            } else {
-                if tls.admitsJoiners { return true }
-                reason =
-                    "there is no line server.\(server) here; add it, or set reconfigEnabled=true on all "
-                    + "members to let servers join"
+            guard let reason = tls.refusal(of: peer, as: server, among: members) else {
+                return true
             }
+            host?.countRefusedCertificate()
             refuse(server, channel, reason)
             return false
         }
@@ -95,7 +83,10 @@ final class MemberSecurity {
 
     // MARK: What is logged
 
-    private static let hostsAdvice =
+    static let rolesAdvice =
+        "members call each other, so they need a certificate for clients and servers both, or a key store with one "
+        + "for each"
+    static let hostsAdvice =
         "give it a certificate for that host, or set ssl.quorum.hostnameVerification=false here"
 
     /// What to do about a connection that did not get through TLS.
@@ -108,8 +99,7 @@ final class MemberSecurity {
         let advice: String? =
             switch failure.cause {
             case .hosts: Self.hostsAdvice
-            case .roles:
-                "members need a certificate for clients and servers both, as they call each other"
+            case .roles: Self.rolesAdvice
             case .issuer: "add the issuer to \(trustStore), or give it a certificate of a known one"
             case .certificate: "replace the file that its ssl.quorum.keyStore.location names"
             case .ownCertificate:

@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryTLS
+import AviaryWire
 import Logging
 import NIOCore
 import Zab
@@ -15,6 +16,8 @@ struct MemberTLS: Sendable {
     let comparesNames: Bool
     /// Whether servers may call that are no members yet (`reconfigEnabled`).
     let admitsJoiners: Bool
+    private let allowsUnlisted: Bool
+    private let clients: TLSContext?
     /// How long a caller may take to say something.
     let detectionTime: TimeAmount
 
@@ -31,24 +34,40 @@ struct MemberTLS: Sendable {
         admitsJoiners = configuration.core.reconfigEnabled
         let wanted = keys.members.detectionTimeoutMilliseconds
         detectionTime = .milliseconds(Int64(wanted > 0 ? wanted : TLSKeys.defaultDetectionTime))
-        for warning in warnings(clients) { logger.warning("\(warning)") }
+        allowsUnlisted = keys.allowsUnlistedServers
+        self.clients = clients?.context
     }
 
-    /// What lets in others than members, though nothing is wrong with the files.
-    private func warnings(_ clients: ClientTLS?) -> [String] {
-        var warnings: [String] = []
-        if !comparesNames, let clients, context.sharesAuthority(with: clients.context) {
-            warnings.append(
-                "a client's certificate may open the quorum port, and with it all data: clients and "
-                    + "members have an authority in common, and ssl.quorum.hostnameVerification=false; "
-                    + "take that line out, or give members an authority of their own")
+    /// Why a caller with a trusted certificate cannot be this server; nil: it can.
+    ///
+    /// Deviation: Apache lets in every certificate of the authority, and so a client too, which then gets all data.
+    func refusal(
+        of peer: TLSPeer, as server: ServerID, among members: [ServerID: PeerAddress]
+    ) -> String? {
+        let isShared = context.authorityOfOthers(clients) != nil
+        let hosts = members[server]?.hosts ?? members.values.flatMap(\.hosts)
+        let isForHost = peer.isFor(oneOf: hosts)
+        guard peer.allows(.server) || context.hasKeyPerRole || isForHost && !isShared else {
+            return "its certificate \(peer.name) is not for servers, so it may be a client's; "
+                + MemberSecurity.rolesAdvice
         }
-        if context.settings.clientCertificate != .need {
-            warnings.append(
-                "whoever reaches the quorum port may read all data: ssl.quorum.clientAuth="
-                    + "\(context.settings.clientCertificate) lets members in without a certificate")
+        guard comparesNames else { return nil }
+        if members[server] != nil {
+            return isForHost
+                ? nil
+                : "its certificate \(peer.name) is for \(peer.hosts.hostList), and server.\(server) is "
+                    + "\(hosts.hostList); \(MemberSecurity.hostsAdvice)"
         }
-        return warnings
+        guard admitsJoiners else {
+            return
+                "there is no line server.\(server) here; add it, or set reconfigEnabled=true on all "
+                + "members to let servers join"
+        }
+        if isForHost || !isShared || allowsUnlisted { return nil }
+        return
+            "server \(server) is not a member yet, and the CA of its certificate \(peer.name) also issues to "
+            + "others; add it as an observer first, or set ssl.quorum.allowUnlistedServers=true, which gives every "
+            + "such certificate all data"
     }
 }
 

@@ -32,6 +32,7 @@ extension Host {
             self.links.value?.clientAddress =
                 membership.committed.member(membership.server)?.clientAddress
             if let clients { self.links.value?.moveClientPort = clients.move }
+            self.links.value?.security.host = self
             self.links.value?.learnerQueues = self.learnerQueues
         }
         try await openPorts(attempts: configuration.electionPortBindRetry)

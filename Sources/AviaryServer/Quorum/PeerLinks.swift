@@ -28,7 +28,7 @@ final class PeerLinks {
     private let election: ElectionLinks
     private let learners: LearnerLinks
     private let leader: LeaderLinks
-    private let security: MemberSecurity
+    let security: MemberSecurity
     private let electionPort: MemberListener
     private let quorumPort: MemberListener
     /// Where observers come while this server follows; see `ObserverMaster`.

@@ -1,6 +1,8 @@
 import AviaryCore
 import AviaryDigests
 import AviaryWire
+import Crypto
+import FoundationEssentials
 
 extension Authentication {
     /// Reads the files that the configuration names.
@@ -14,7 +16,8 @@ extension Authentication {
         membersUseJAAS: Bool = false, warn: (String) -> Void
     ) throws(ConfigurationError) {
         let algorithm = security.digestAlgorithm
-        let digest = Digest(superDigest: security.superDigest.map { ByteString($0) }) { bytes in
+        let digest = Digest(superDigest: security.superDigest.map { ByteString($0.exposed) }) {
+            bytes in
             Base64.encode(algorithm.hash(bytes))
         }
         let names = (security.ensembleAuthName ?? "").split(separator: ",")
@@ -52,7 +55,7 @@ extension SASLPolicy {
             passwords.merge(own) { _, own in own }
         }
         if let password = security.saslSuperPassword, !passwords.isEmpty {
-            passwords["super"] = ByteString(password)
+            passwords["super"] = ByteString(password.exposed)
         }
         if !passwords.isEmpty {
             let passwords = passwords
@@ -88,6 +91,9 @@ extension DigestAlgorithm {
         case .sha256: Digests.sha256(bytes)
         case .sha384: Digests.sha384(bytes)
         case .sha512: Digests.sha512(bytes)
+        case .sha3With256: Array(SHA3_256.hash(data: bytes))
+        case .sha3With384: Array(SHA3_384.hash(data: bytes))
+        case .sha3With512: Array(SHA3_512.hash(data: bytes))
         }
     }
 }

@@ -21,6 +21,7 @@ package struct DigestMD5: SASLExchange {
     private let realm: String
     private let digestURI: String
     private var state = State.new
+    package private(set) var checkedUser: ByteString?
 
     /// - Parameters:
     ///   - passwords: by user.
@@ -46,8 +47,10 @@ package struct DigestMD5: SASLExchange {
             return .challenge(challenge)
         case .challenged:
             guard token.count <= Self.maximumTokenBytes, let response = DigestResponse(token),
-                isMeantForThis(response), let password = passwords[response.user],
-                Self.isEqual(proof(response, password, "AUTHENTICATE"), response.proof)
+                isMeantForThis(response), let password = passwords[response.user]
+            else { return .refused }
+            checkedUser = response.user
+            guard Self.isEqual(proof(response, password, "AUTHENTICATE"), response.proof)
             else { return .refused }
             let own = [UInt8]("rspauth=".utf8) + proof(response, password, "")
             return .authenticated(user: response.user, token: own)

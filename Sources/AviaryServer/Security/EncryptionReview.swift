@@ -4,8 +4,7 @@ import AviaryWire
 import Logging
 import Zab
 
-/// What a configuration comes to for connections that are encrypted: the same at the start of a server and in
-/// `aviary certificates check`.
+/// What `aviary certificates check` says of a configuration.
 package struct EncryptionReview: Sendable {
     package struct Finding: Sendable, Hashable {
         package let side: TLSSide
@@ -23,13 +22,12 @@ package struct EncryptionReview: Sendable {
     /// Reads the files that the configuration names.
     ///
     /// - Parameter keys: those that are set.
-    package init(_ configuration: ServerConfiguration, keys: Set<String>) async {
+    package init(_ configuration: ServerConfiguration, keys: Set<String>) {
         self.configuration = configuration
         self.keys = keys
-        let clients = await review(.clients)
-        let members = configuration.ensemble == nil ? nil : await review(.members)
+        let clients = review(.clients)
+        if configuration.ensemble != nil { _ = review(.members, clients: clients) }
         addPorts()
-        if let clients, let members { addSharedAuthorities(clients, members) }
         addIdentities()
     }
 
@@ -40,7 +38,7 @@ package struct EncryptionReview: Sendable {
     // MARK: Files
 
     /// - Returns: nil if this side has no TLS, or none that works.
-    private mutating func review(_ side: TLSSide) async -> TLSContext? {
+    private mutating func review(_ side: TLSSide, clients: TLSContext? = nil) -> TLSContext? {
         let encryption = configuration.encryption
         let isUsed = side == .clients ? encryption.isUsedByClients : encryption.isUsedByMembers
         guard isUsed else {
@@ -68,8 +66,9 @@ package struct EncryptionReview: Sendable {
             let hosts = own.hosts.hostList
             add(side, .right, "\(file.path): \(own.name), for \(hosts); ends \(own.lastDay)")
         }
-        let judgement = await configuration.judgement(side, context)
-        let all = [context.end].compactMap { $0 } + judgement + context.remarks
+        let all =
+            CertificateChecks(configuration, side, clients: clients).findings(of: context)
+            + context.remarks
         findings += all.map { Finding(side: side, finding: $0) }
         addVersions(side, context.settings.versions)
         return context
@@ -85,7 +84,7 @@ package struct EncryptionReview: Sendable {
     private mutating func addMissingUse(_ side: TLSSide) {
         let key = "\(side.prefix)keyStore.location"
         let use = side == .clients ? "secureClientPort=2281" : "sslQuorum=true"
-        if configuration.encryption[side].keyStoreLocation != nil {
+        if configuration.encryption[side].keyStoreLocation != nil, configuration.adminKeys != side {
             add(side, .wrong, "\(key) is set, and nothing uses it: TLS needs \(use) too")
         } else {
             let way =
@@ -140,18 +139,6 @@ package struct EncryptionReview: Sendable {
         }
     }
 
-    private mutating func addSharedAuthorities(_ clients: TLSContext, _ members: TLSContext) {
-        let shared = members.authorities(sharedWith: clients)
-        guard let first = shared.first else { return }
-        let isOpen = !configuration.encryption.members.hostnameVerification
-        add(
-            .members, isOpen ? .wrong : .apache,
-            "\(first) is trusted for clients and for members, so that "
-                + (isOpen ? "" : "at Apache's members ")
-                + "a client's certificate may open the ports between members, past all access control "
-                + "lists; give members an authority of their own")
-    }
-
     private mutating func addIdentities() {
         let security = configuration.security
         if let name = security.x509SuperUser, let usual = X509Policy.usualForm(of: ByteString(name))
@@ -165,28 +152,6 @@ package struct EncryptionReview: Sendable {
             add(
                 .clients, .note,
                 "SASL users are set; Java clients from 3.9.4 on need -Dzookeeper.fips-mode=false")
-        }
-    }
-}
-
-extension ServerConfiguration {
-    /// What clients or other members will say of this server's certificate.
-    func judgement(_ side: TLSSide, _ context: TLSContext) async -> [TLSFinding] {
-        let own = ensemble?.member(core.server)
-        let isChecked = side == .clients || encryption.members.hostnameVerification
-        let names = isChecked ? own?.addresses.map(\.host) ?? [] : []
-        return await context.judgeOwnCertificate(
-            as: side == .clients ? [.server] : [.server, .client],
-            names: names.filter { !HostText.isWildcard(canonical: $0) },
-            areEqual: side == .members)
-    }
-
-    /// Says at the start of a server whom its certificate will keep away.
-    func reportJudgement(
-        _ side: TLSSide, _ context: TLSContext, _ logger: Logger
-    ) async {
-        for finding in await judgement(side, context) where finding.weight == .wrong {
-            logger.warning("\(finding.text)")
         }
     }
 }

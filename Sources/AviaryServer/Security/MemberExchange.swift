@@ -49,6 +49,8 @@ struct AcceptedMember: MemberExchange {
     }
 
     let opening: AuthenticationPacket? = nil
+    /// See `ServerCore.admit`.
+    var admit: (_ user: ByteString, _ isCorrect: Bool) -> Bool = { _, _ in true }
     private var exchange: DigestMD5
     private let isRequired: Bool
     private var state: State
@@ -87,7 +89,13 @@ struct AcceptedMember: MemberExchange {
             state = .authenticating
         }
         guard let packet = try bytes.takeAuthenticationPacket() else { return MemberExchangeStep() }
-        switch exchange.step(packet.token) {
+        let step = exchange.step(packet.token)
+        if step == .refused || exchange.checkedUser != nil,
+            !admit(exchange.checkedUser ?? "", step != .refused)
+        {
+            throw MemberRefusal("too many logins from its address have failed")
+        }
+        switch step {
         case .challenge(let token):
             return MemberExchangeStep(answer: AuthenticationPacket(.inProgress, token))
         case .authenticated(_, let token):

@@ -93,18 +93,21 @@ struct DecompressedSnapshot: Sendable {
     /// Where each piece begins.
     private var starts: [Int] = []
     private(set) var count = 0
+    private let maximumBytes: Int
 
     private static let readByteCount = 1 << 20
 
     /// Nil for a snapshot that is not compressed.
     init?<Files: FileSystem & ~Copyable>(
-        _ file: SnapshotFile, _ files: borrowing Files
+        _ file: SnapshotFile, _ files: borrowing Files, maximumBytes: Int = .max
     ) throws(StorageError) {
+        self.maximumBytes = maximumBytes
         switch file.compression {
         case .none: return nil
         case .gz: try readGzip(file, files)
         case .snappy: try readSnappy(file, files)
         }
+        if count > maximumBytes { throw .treeTooLarge }
     }
 
     /// Fewer bytes than asked for at the end, and only there.
@@ -124,7 +127,7 @@ struct DecompressedSnapshot: Sendable {
     }
 
     private mutating func add(_ piece: [UInt8]) {
-        if piece.isEmpty { return }
+        if piece.isEmpty || count > maximumBytes { return }
         starts.append(count)
         pieces.append(piece)
         count += piece.count

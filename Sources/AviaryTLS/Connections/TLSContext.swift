@@ -1,25 +1,20 @@
+import CCertificates
 import NIOCore
 import NIOSSL
 import Synchronization
-import X509
-
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
 
 /// One side's keys and certificates, ready for connections. Files that change are read again by `refresh`;
 /// connections that are up stay so.
 package final class TLSContext: Sendable {
     private struct Material {
-        let server: NIOSSLContext?
-        let client: NIOSSLContext?
-        let judge: PeerJudge
-        let own: KeyEntry?
+        let contexts: [TLSRole: NIOSSLContext]
+        let keys: [TLSRole: KeyEntry]
+        let verifier: CertificateVerifier
         let notices: [String]
-        /// What the files were like when they were last looked at.
-        var stamps: [FileStamp?]
+        /// What the files were like when they were read.
+        let stamps: [FileStamp?]
+        /// Why the files as they are now are not in use.
+        var reloadFailure: TLSFileError?
     }
 
     package let settings: TLSSettings
@@ -41,39 +36,50 @@ package final class TLSContext: Sendable {
 
     /// The certificate that others are shown; nil for a client without one.
     package var certificate: CertificateFacts? {
-        material.withLock { $0.own?.certificate }.map(CertificateFacts.init)
+        (own(.server) ?? own(.client)).map { CertificateFacts($0.certificate) }
     }
 
-    /// Whether both trust an authority, so that whoever has a certificate for the one may use it for the
-    /// other.
-    package func sharesAuthority(with other: TLSContext) -> Bool {
-        guard let own = judge.trust, let others = other.judge.trust else {
-            return judge.trust == nil && other.judge.trust == nil
-        }
-        return own.certificates.contains(where: others.contains)
-    }
+    /// Whether the key store has different certificates for calling and for being called.
+    package var hasKeyPerRole: Bool { own(.client)?.certificate != own(.server)?.certificate }
 
-    var judge: PeerJudge { material.withLock { $0.judge } }
-    var own: KeyEntry? { material.withLock { $0.own } }
+    package var hasFailedReload: Bool { material.withLock { $0.reloadFailure != nil } }
+
+    var verifier: CertificateVerifier { material.withLock { $0.verifier } }
+
+    func own(_ role: TLSRole) -> KeyEntry? { material.withLock { $0.keys[role] } }
 
     /// Reads the files again if one of them has changed. Blocks.
     ///
-    /// - Returns: whether there was something new. If it cannot be used, the old stays, and this throws once.
-    package func refresh() throws(TLSFileError) -> Bool {
+    /// - Parameter check: throws if what the files hold now must not be used.
+    /// - Returns: whether something new is in use. If it cannot be used, the old stays and each call tries again,
+    ///   but the same error is thrown only once.
+    package func refresh(
+        check: (TLSContext) throws(TLSFileError) -> Void = { _ in }
+    ) throws(TLSFileError) -> Bool {
         let stamps = Self.stamps(settings)
-        if material.withLock({ $0.stamps == stamps }) { return false }
+        if material.withLock({ $0.stamps == stamps && $0.reloadFailure == nil }) { return false }
         do throws(TLSFileError) {
-            let next = try Self.read(settings, roles)
+            let candidate = try TLSContext(settings, as: roles)
+            try check(candidate)
+            let next = candidate.material.withLock { $0 }
             material.withLock { $0 = next }
             return true
         } catch {
-            material.withLock { $0.stamps = stamps }
+            if material.withLock({ exchange(&$0.reloadFailure, with: error) }) == error {
+                return false
+            }
             throw error
         }
     }
 
-    func context(for role: TLSRole) -> NIOSSLContext? {
-        material.withLock { role == .server ? $0.server : $0.client }
+    /// Together, since a session that the one resumes was verified by the other.
+    func context(for role: TLSRole) -> (NIOSSLContext, CertificateVerifier) {
+        material.withLock {
+            guard let context = $0.contexts[role] else {
+                preconditionFailure("the role was not asked for")
+            }
+            return (context, $0.verifier)
+        }
     }
 
     // MARK: Reading
@@ -89,31 +95,65 @@ package final class TLSContext: Sendable {
     ) throws(TLSFileError) -> Material {
         // Before the files: one that changes meanwhile is read again.
         let stamps = stamps(settings)
-        var own: KeyEntry?
-        if let file = settings.keyStore {
-            own = try KeyStore(file).entry(for: roles.contains(.server) ? .server : .client)
-        }
-        var trust: TrustStore?
-        if let file = settings.trustStore { trust = try TrustStore(file) }
+        let store = try settings.keyStore.map(KeyStore.init)
+        // A public CA vouches for hosts, and for nobody's identity as a client.
+        let trust =
+            try settings.trustStore.map(TrustStore.init) ?? (roles == [.server] ? .none : .system)
         var revocations: RevocationList?
         if let path = settings.revocationFile {
-            revocations = try RevocationList(path, issuers: trust?.certificates ?? [])
+            revocations = try RevocationList(path, issuers: trust.certificates)
+        }
+        var keys: [TLSRole: KeyEntry] = [:]
+        var contexts: [TLSRole: NIOSSLContext] = [:]
+        for role in roles {
+            keys[role] = store?.entry(for: role)
+            do {
+                contexts[role] = try context(role, settings, keys[role], trust)
+            } catch {
+                throw TLSFileError(
+                    settings.keyStore?.path ?? "", "cannot be used for TLS: \(error)")
+            }
         }
         return Material(
-            server: roles.contains(.server) ? try context(.server, settings, own) : nil,
-            client: roles.contains(.client) ? try context(.client, settings, own) : nil,
-            judge: PeerJudge(trust: trust, revocations: revocations), own: own,
-            notices: (trust?.notices ?? []) + (revocations?.notices ?? []), stamps: stamps)
+            contexts: contexts, keys: keys,
+            verifier: CertificateVerifier(trust: trust, revocations: revocations),
+            notices: trust.notices + (revocations?.notices ?? []), stamps: stamps)
+    }
+
+    private static let signatureAlgorithms: [SignatureAlgorithm] = [
+        .ecdsaSecp256R1Sha256, .rsaPssRsaeSha256, .rsaPkcs1Sha256, .ecdsaSecp384R1Sha384,
+        .rsaPssRsaeSha384, .rsaPkcs1Sha384, .ecdsaSecp521R1Sha512, .rsaPssRsaeSha512,
+        .rsaPkcs1Sha512,
+        .ed25519, .rsaPkcs1Sha1,
+    ]
+    /// Clients limit the size of a certificate request.
+    private static let maximumCANameBytes = 8192
+
+    /// Clients choose their certificate by these names, and send none if its issuer is not listed. So the list has
+    /// every issuer or none.
+    private static func announcedCAs(in trust: TrustStore) -> [TLSCertificate] {
+        let all = trust.certificates
+        let isComplete = all.allSatisfy { $0.fields.is_ca || !trust.issuers(of: $0).isEmpty }
+        return isComplete && all.reduce(0, { $0 + $1.subject.count }) <= maximumCANameBytes
+            ? all : []
     }
 
     private static func context(
-        _ role: TLSRole, _ settings: TLSSettings, _ own: KeyEntry?
-    ) throws(TLSFileError) -> NIOSSLContext {
+        _ role: TLSRole, _ settings: TLSSettings, _ own: KeyEntry?, _ trust: TrustStore
+    ) throws -> NIOSSLContext {
         var configuration = TLSConfiguration.makeClientConfiguration()
-        configuration.certificateChain = own?.certificates.map { .certificate($0) } ?? []
+        configuration.certificateChain =
+            try own?.chain.map { .certificate(try NIOSSLCertificate($0)) } ?? []
         configuration.privateKey = own.map { .privateKey($0.key) }
-        // Whom to trust is `PeerJudge`'s to say, which is asked for each certificate that comes.
-        configuration.trustRoots = .certificates([])
+        configuration.verifySignatureAlgorithms = signatureAlgorithms
+        // TLS 1.2 accepts a server's P-521 certificate only if the client has offered that curve.
+        if role == .client {
+            configuration.curves = [.x25519_MLKEM768, .x25519, .secp256r1, .secp384r1, .secp521r1]
+        }
+        // Only for their names: `CertificateVerifier` is asked about each chain.
+        let named = role == .server && settings.sendsCANames ? announcedCAs(in: trust) : []
+        configuration.trustRoots = .certificates(try named.map { try NIOSSLCertificate($0) })
+        configuration.sendCANameList = true
         configuration.certificateVerification = .noHostnameVerification
         if role == .server {
             switch settings.clientCertificate {
@@ -136,10 +176,6 @@ package final class TLSContext: Sendable {
         }
         configuration.minimumTLSVersion = versions.contains(.tls12) ? .tlsv12 : .tlsv13
         configuration.maximumTLSVersion = versions.contains(.tls13) ? .tlsv13 : .tlsv12
-        do {
-            return try NIOSSLContext(configuration: configuration)
-        } catch {
-            throw TLSFileError(settings.keyStore?.path ?? "", "cannot be used for TLS: \(error)")
-        }
+        return try NIOSSLContext(configuration: configuration)
     }
 }

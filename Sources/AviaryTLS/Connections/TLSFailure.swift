@@ -25,6 +25,9 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
     package let description: String
     package let cause: Cause
 
+    /// Whether this side has refused the other's certificate, or the lack of one.
+    package var isRefusal: Bool { [.hosts, .roles, .issuer, .certificate].contains(cause) }
+
     package init(_ description: String, cause: Cause = .other) {
         self.description = description
         self.cause = cause
@@ -61,7 +64,13 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
 
     private static let explanations: [(String, String, Cause)] = [
         (
-            "PEER_DID_NOT_RETURN_A_CERTIFICATE", "shows no certificate, and one is needed",
+            "PEER_DID_NOT_RETURN_A_CERTIFICATE",
+            "shows no certificate, and one is needed; clients also withhold one that no trusted CA has issued, or "
+                + "whose key is not RSA, ECDSA or Ed25519",
+            .certificate
+        ),
+        (
+            "KEY_USAGE_BIT_INCORRECT", "shows a certificate whose key usage lacks digitalSignature",
             .certificate
         ),
         ("UNSUPPORTED_PROTOCOL", "has no TLS version in common with us", .nothingInCommon),
@@ -73,7 +82,7 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
             .nothingInCommon
         ),
         ("UNKNOWN_CA", "does not know who issued our certificate", .ownCertificate),
-        ("CERTIFICATE_EXPIRED", "says that our certificate has ended", .ownCertificate),
+        ("CERTIFICATE_EXPIRED", "says that our certificate has expired", .ownCertificate),
         ("CERTIFICATE_REVOKED", "says that our certificate is revoked", .ownCertificate),
         (
             "CERTIFICATE_REQUIRED", "needs a certificate, and we have none to show", .ownCertificate

@@ -1,22 +1,24 @@
 package import NIOCore
 import NIOSSL
 import NIOTLS
-import Synchronization
-import X509
 
 /// The other side of an encrypted connection.
 package struct TLSPeer: Sendable {
     /// The subject of its certificate, as access control lists name it.
     package let name: String
-    private let certificate: Certificate
+    private let certificate: TLSCertificate
+    private let isPinned: Bool
 
-    init(_ certificate: Certificate) {
+    init(_ certificate: TLSCertificate, isPinned: Bool) {
+        self.isPinned = isPinned
         self.certificate = certificate
         name = certificate.name
     }
 
     /// The hosts and addresses that its certificate is for, for messages.
     package var hosts: [String] { certificate.hosts }
+
+    package func allows(_ role: TLSRole) -> Bool { isPinned || certificate.allows(role) }
 
     /// Whether its certificate is for one of these hosts or addresses.
     package func isFor(oneOf names: [String]) -> Bool { certificate.isFor(oneOf: names) }
@@ -28,7 +30,9 @@ package struct TLSExpectation: Sendable {
     package var names: [String]?
     package var roles: [TLSRole]
     /// More names of which one will do, looked up only if `names` are none of the certificate's.
-    package var otherNames: (@Sendable () async -> [String])?
+    package var otherNames: (@Sendable () -> EventLoopFuture<[String]>)?
+    /// One subject that is also accepted if another context trusts it.
+    package var guest: (name: String, context: TLSContext)?
 
     package init(roles: [TLSRole], names: [String]? = nil) {
         self.roles = roles
@@ -52,17 +56,16 @@ extension TLSContext {
         expecting expectation: TLSExpectation = TLSExpectation(roles: [.client]),
         within limit: TimeAmount, readsItself: Bool = false, finished: @escaping Finished
     ) throws {
-        guard let context = context(for: .server) else {
-            preconditionFailure("a context for clients accepts nobody")
-        }
-        let verdict = Verdict()
-        let callback = verification(expectation, verdict, on: channel.eventLoop)
+        let (context, verifier) = context(for: .server)
+        let verification = PeerVerification(verifier, expectation)
+        let callback: NIOSSLCustomVerificationCallback = verification.verify
         let tls = NIOSSLServerHandler(
             context: context,
             customVerificationCallback: settings.clientCertificate == .none ? nil : callback,
             configuration: NIOSSLHandler.Configuration())
-        let handshake = TLSHandshake(tls, verdict, limit, readsItself, finished)
-        try channel.pipeline.syncOperations.addHandlers([tls, handshake], position: position)
+        let handshake = TLSHandshake(tls, verification, limit, readsItself, finished)
+        try channel.pipeline.syncOperations.addHandlers(
+            [HandshakeSizeLimit(verification), tls, handshake], position: position)
     }
 
     /// Encrypts a connection that this side has made, on its event loop.
@@ -74,14 +77,12 @@ extension TLSContext {
         _ channel: any Channel, to host: String, expecting expectation: TLSExpectation,
         within limit: TimeAmount, finished: @escaping Finished
     ) throws {
-        guard let context = context(for: .client) else {
-            preconditionFailure("a context for servers connects to nobody")
-        }
-        let verdict = Verdict()
+        let (context, verifier) = context(for: .client)
+        let verification = PeerVerification(verifier, expectation)
         let tls = try NIOSSLClientHandler(
             context: context, serverHostname: Self.indication(host),
-            customVerificationCallback: verification(expectation, verdict, on: channel.eventLoop))
-        let handshake = TLSHandshake(tls, verdict, limit, true, finished)
+            customVerificationCallback: verification.verify)
+        let handshake = TLSHandshake(tls, verification, limit, true, finished)
         try channel.pipeline.syncOperations.addHandlers([tls, handshake], position: .last)
     }
 
@@ -90,43 +91,6 @@ extension TLSContext {
         let isName = host.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F } && host.utf8.count < 256
         return isName && !host.isEmpty && IPText.bytes(of: host) == nil ? host : nil
     }
-
-    private func verification(
-        _ expectation: TLSExpectation, _ verdict: Verdict, on loop: any EventLoop
-    ) -> NIOSSLCustomVerificationCallback {
-        let judge = judge
-        return { certificates, promise in
-            Task {
-                let chain = certificates.compactMap { try? $0.parsed() }
-                let isWhole = chain.count == certificates.count
-                let refusal =
-                    isWhole
-                    ? await judge.refusal(of: chain, expectation)
-                    : CertificateRefusal(name: "", .certificate, "cannot be read")
-                verdict.refusal.withLock { $0 = refusal }
-                promise.succeed(refusal == nil ? .certificateVerified : .failed)
-            }
-        }
-    }
-}
-
-extension PeerJudge {
-    fileprivate func refusal(
-        of chain: [Certificate], _ expectation: TLSExpectation
-    ) async -> CertificateRefusal? {
-        var names = expectation.names
-        if let known = names, let leaf = chain.first, let otherNames = expectation.otherNames,
-            !leaf.isFor(oneOf: known)
-        {
-            names = known + (await otherNames())
-        }
-        return await refusal(of: chain, as: expectation.roles, names: names)
-    }
-}
-
-/// What came of a look at the other side's certificate.
-final class Verdict: Sendable {
-    let refusal = Mutex<CertificateRefusal?>(nil)
 }
 
 /// Waits for the end of a handshake, and goes.
@@ -134,18 +98,21 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
 
     private let tls: NIOSSLHandler
-    private let verdict: Verdict
+    /// Nil: the peer is only looked at.
+    private let verification: PeerVerification?
     private let limit: TimeAmount
     private let readsItself: Bool
     private var finished: TLSContext.Finished?
+    private var hasFailed = false
     private var deadline: Scheduled<Void>?
 
     init(
-        _ tls: NIOSSLHandler, _ verdict: Verdict, _ limit: TimeAmount, _ readsItself: Bool,
+        _ tls: NIOSSLHandler, _ verification: PeerVerification?, _ limit: TimeAmount,
+        _ readsItself: Bool,
         _ finished: @escaping TLSContext.Finished
     ) {
         self.tls = tls
-        self.verdict = verdict
+        self.verification = verification
         self.limit = limit
         self.readsItself = readsItself
         self.finished = finished
@@ -171,6 +138,11 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
         if readsItself { context.read() }
     }
 
+    /// A peer that is refused after its handshake may have sent requests with it.
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        if !hasFailed { context.fireChannelRead(data) }
+    }
+
     func channelReadComplete(context: ChannelHandlerContext) {
         if readsItself && finished != nil { context.read() }
         context.fireChannelReadComplete()
@@ -180,21 +152,18 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
         guard case .handshakeCompleted = event as? TLSUserEvent else {
             return context.fireUserInboundEventTriggered(event)
         }
-        let peer: TLSPeer?
-        do {
-            peer = try tls.peerCertificate.map { TLSPeer(try $0.parsed()) }
-        } catch {
-            return end(
-                .failure(TLSFailure("shows a certificate that cannot be read")), context.channel)
+        let peer = verification?.peer(tls.peerCertificate)
+        if let refusal = verification?.refusal {
+            return end(.failure(TLSFailure(refusal, refusal: refusal)), context.channel)
         }
+        guard !hasFailed else { return }
         end(.success(peer), context.channel)
         context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         guard finished != nil else { return context.fireErrorCaught(error) }
-        let refusal = verdict.refusal.withLock { $0 }
-        end(.failure(TLSFailure(error, refusal: refusal)), context.channel)
+        end(.failure(TLSFailure(error, refusal: verification?.refusal)), context.channel)
     }
 
     func channelInactive(context: ChannelHandlerContext) {
@@ -208,7 +177,8 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
         deadline?.cancel()
         guard let finished else { return }
         self.finished = nil
+        if case .failure = result { hasFailed = true }
         finished(result)
-        if case .failure = result { channel.close(promise: nil) }
+        if hasFailed { channel.close(promise: nil) }
     }
 }

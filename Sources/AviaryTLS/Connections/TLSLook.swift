@@ -1,7 +1,5 @@
 package import NIOCore
 import NIOSSL
-import Synchronization
-import X509
 
 /// What a server shows in a TLS handshake.
 package struct TLSLook: Sendable {
@@ -28,35 +26,24 @@ extension TLSContext {
         at channel: any Channel, of host: String, within limit: TimeAmount,
         finished: @escaping (TLSLook) -> Void
     ) throws {
-        guard let context = context(for: .client) else {
-            preconditionFailure("a context for servers connects to nobody")
-        }
-        let seen = Seen()
-        let judge = settings.trustStore == nil ? nil : judge
+        let (context, verifier) = context(for: .client)
+        let hasTrustStore = settings.trustStore != nil
+        var look = TLSLook()
         let tls = try NIOSSLClientHandler(
             context: context, serverHostname: Self.indication(host),
             customVerificationCallback: { certificates, promise in
-                Task {
-                    let chain = certificates.compactMap { try? $0.parsed() }
-                    let refusal = await judge?.refusal(of: chain, as: [.server])
-                    let isForHost = chain.first?.isFor(oneOf: [host]) ?? false
-                    seen.look.withLock {
-                        $0.certificates = chain.map(CertificateFacts.init)
-                        $0.isForHost = isForHost
-                        $0.refusal = refusal?.description
-                    }
-                    promise.succeed(.certificateVerified)
+                let chain = certificates.compactMap(\.parsed)
+                look.certificates = chain.map(CertificateFacts.init)
+                look.isForHost = chain.first?.isFor(oneOf: [host]) ?? false
+                if hasTrustStore {
+                    look.refusal = verifier.refusal(of: chain, as: [.server])?.description
                 }
+                promise.succeed(.certificateVerified)
             })
-        let handshake = TLSHandshake(tls, Verdict(), limit, true) { result in
-            var look = seen.look.withLock { $0 }
+        let handshake = TLSHandshake(tls, nil, limit, true) { result in
             if case .failure(let failure) = result { look.failure = failure }
             finished(look)
         }
         try channel.pipeline.syncOperations.addHandlers([tls, handshake], position: .last)
     }
-}
-
-private final class Seen: Sendable {
-    let look = Mutex(TLSLook())
 }

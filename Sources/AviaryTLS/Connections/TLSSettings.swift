@@ -16,13 +16,14 @@ package struct TLSSettings: Sendable, Hashable {
     }
 
     package var keyStore: StoreFile?
-    /// Nil: the system's authorities.
+    /// Nil: the system's CAs, or none in a context that only accepts connections.
     package var trustStore: StoreFile?
     package var revocationFile: String?
     package var versions: Set<Version> = [.tls12, .tls13]
     /// By Java's names; none: the library's choice.
     package var cipherSuites: [String] = []
     package var clientCertificate = ClientCertificate.need
+    package var sendsCANames = true
 
     package init() {}
 

@@ -34,3 +34,14 @@ enum EncryptedKey {
         return parts[1].octets
     }
 }
+
+/// A `.p7b` file: signed data that has only certificates (RFC 2315, section 9.1).
+enum PKCS7 {
+    static func certificates(in bytes: [UInt8]) -> [[UInt8]]? {
+        guard let parts = try? BER.parse(bytes).children,
+            parts.first?.objectIdentifier == .signedData
+        else { return nil }
+        let list = parts.last?.children.first?.children.first { $0.isTagged(0) }
+        return list?.children.map { Array($0.encodedBytes) }
+    }
+}

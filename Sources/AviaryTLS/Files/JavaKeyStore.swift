@@ -57,11 +57,17 @@ struct JavaKeyStore {
 
     static func begins(_ bytes: [UInt8]) -> Bool { bytes.starts(with: magic) }
 
-    init(_ bytes: [UInt8], password: String) throws(Failure) {
-        let secret = password.utf16.flatMap { [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)] }
+    /// - Parameter password: nil skips the integrity check, as in Java; certificates are not encrypted.
+    init(_ bytes: [UInt8], password: String?) throws(Failure) {
+        let secret = (password ?? "").utf16.flatMap {
+            [UInt8($0 >> 8), UInt8(truncatingIfNeeded: $0)]
+        }
         guard bytes.count >= Self.magic.count + Self.digestLength else { throw .damaged }
         let content = bytes.dropLast(Self.digestLength)
-        guard Digests.sha1(secret + Self.salt + content) == Array(bytes.suffix(Self.digestLength))
+        guard
+            password == nil
+                || Digests.sha1(secret + Self.salt + content)
+                    == Array(bytes.suffix(Self.digestLength))
         else {
             throw .mismatch
         }

@@ -1,41 +1,43 @@
+import CCertificates
 import NIOSSL
-import SwiftASN1
-import X509
 
 /// A private key, and the certificates that say whose it is: its own first, then each one's issuer.
 struct KeyEntry: Sendable {
-    let chain: [Certificate]
-    let certificates: [NIOSSLCertificate]
+    let chain: [TLSCertificate]
     let key: NIOSSLPrivateKey
     /// What Apache could not read about it, with the way out; nil: it can.
     var apacheNote: String?
 
-    var certificate: Certificate { chain[0] }
+    var certificate: TLSCertificate { chain[0] }
 
     /// Nil if none of the certificates is the key's.
-    init?(_ key: NIOSSLPrivateKey, among certificates: [NIOSSLCertificate]) throws {
-        guard let own = certificates.first(where: { key.fits($0) }) else { return nil }
-        var rest: [(Certificate, NIOSSLCertificate)] = try certificates.compactMap {
-            $0 == own ? nil : (try $0.parsed(), $0)
-        }
-        var chain = [try own.parsed()]
-        var ordered = [own]
-        while let last = chain.last, last.subject != last.issuer,
-            let index = rest.firstIndex(where: { $0.0.subject == last.issuer })
-        {
-            let (parsed, certificate) = rest.remove(at: index)
-            chain.append(parsed)
-            ordered.append(certificate)
+    init?(_ key: NIOSSLPrivateKey, among certificates: [TLSCertificate]) {
+        guard let own = certificates.first(where: key.fits) else { return nil }
+        var chain = [own]
+        // A CA may have been cross-signed or renewed, and peers differ in which certificate they need.
+        while let issuer = certificates.first(where: { other in
+            !chain.contains(other) && chain.contains { $0.names(issuer: other) }
+                && other.problemAsIssuer(isTrusted: true) == nil
+        }) {
+            chain.append(issuer)
         }
         self.chain = chain
-        self.certificates = ordered
         self.key = key
     }
 }
 
 extension NIOSSLPrivateKey {
+    /// Nil: the password is wrong, or the key is damaged. NIOSSL's own reader traps on a password outside ASCII.
+    static func read(pem: String, password: String) -> NIOSSLPrivateKey? {
+        var der = [UInt8](repeating: 0, count: pem.utf8.count + 1024)
+        let count = unsafe aviary_decode_key(pem, password, &der, der.count)
+        return count == 0
+            ? nil : try? NIOSSLPrivateKey(bytes: Array(der.prefix(count)), format: .der)
+    }
+
     /// Whether a certificate is for this key: the library looks when it is given both.
-    fileprivate func fits(_ certificate: NIOSSLCertificate) -> Bool {
+    fileprivate func fits(_ certificate: TLSCertificate) -> Bool {
+        guard let certificate = try? NIOSSLCertificate(certificate) else { return false }
         let both = TLSConfiguration.makeServerConfiguration(
             certificateChain: [.certificate(certificate)], privateKey: .privateKey(self))
         return (try? NIOSSLContext(configuration: both)) != nil
@@ -43,5 +45,9 @@ extension NIOSSLPrivateKey {
 }
 
 extension NIOSSLCertificate {
-    func parsed() throws -> Certificate { try Certificate(derEncoded: toDERBytes()) }
+    convenience init(_ certificate: TLSCertificate) throws {
+        try self.init(bytes: certificate.der, format: .der)
+    }
+
+    var parsed: TLSCertificate? { (try? toDERBytes()).flatMap(TLSCertificate.init) }
 }

@@ -1,6 +1,10 @@
-import FoundationEssentials
 import NIOSSL
-import X509
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
 
 /// The private keys of a file, in any format that servers and clients of ZooKeeper are given.
 struct KeyStore: Sendable {
@@ -10,16 +14,19 @@ struct KeyStore: Sendable {
     init(_ file: StoreFile) throws(TLSFileError) {
         path = file.path
         let secret = try file.secret()
-        let bytes = try file.bytes()
+        let bytes = try file.bytesWithKey()
         switch StoreFormat(bytes) {
         case .pem: entries = try Self.pem(bytes, secret, path)
         case .java: entries = try Self.java(bytes, secret ?? "", path)
         case .pkcs12: entries = try Self.pkcs12(bytes, secret ?? "", path)
+        case .certificates: entries = []
         case .other(let problem): throw TLSFileError(path, problem(path))
         }
         if entries.isEmpty {
             throw TLSFileError(
-                path, "has no private key; a key store needs one, with its certificate")
+                path,
+                "has no private key; a key store needs one, with its certificate. A key in a PEM file of "
+                    + "its own is named by keyStore.keyLocation, or by --key")
         }
     }
 
@@ -28,7 +35,7 @@ struct KeyStore: Sendable {
     func entry(for role: TLSRole) -> KeyEntry {
         let now = Date()
         let good = entries.first { entry in
-            entry.certificate.isInDate(at: now) && entry.certificate.allows(role)
+            entry.certificate.problem(at: now) == nil && entry.certificate.allows(role)
         }
         return good ?? entries[0]
     }
@@ -50,18 +57,13 @@ struct KeyStore: Sendable {
             if block.isEncrypted && secret == nil {
                 throw TLSFileError(path, "has a private key that is encrypted: set its password")
             }
-            let key: NIOSSLPrivateKey
-            do {
-                key = try .read(
-                    pem: block.text, isEncrypted: block.isEncrypted, password: secret ?? "")
-            } catch .legacyCipherNeedsASCII {
-                throw TLSFileError(path, NIOSSLPrivateKey.legacyCipherProblem)
-            } catch {
+            guard let key = NIOSSLPrivateKey.read(pem: block.text, password: secret ?? "") else {
                 throw TLSFileError(
                     path,
                     block.isEncrypted
                         ? "has a private key with another password, or a damaged one"
-                        : "has a private key that cannot be read; is it whole?")
+                        : "has a private key that cannot be read; is it whole, and RSA, ECDSA or Ed25519?"
+                )
             }
             entries.append(
                 try entry(key, certificates, path, apacheNote: block.apacheNote(secret, path)))
@@ -113,16 +115,10 @@ struct KeyStore: Sendable {
     }
 
     private static func entry(
-        _ key: NIOSSLPrivateKey, _ certificates: [NIOSSLCertificate], _ path: String,
+        _ key: NIOSSLPrivateKey, _ certificates: [TLSCertificate], _ path: String,
         apacheNote: String? = nil
     ) throws(TLSFileError) -> KeyEntry {
-        var entry: KeyEntry?
-        do {
-            entry = try KeyEntry(key, among: certificates)
-        } catch {
-            throw TLSFileError(path, "has a certificate that cannot be read: \(error)")
-        }
-        guard var entry else {
+        guard var entry = KeyEntry(key, among: certificates) else {
             throw TLSFileError(
                 path,
                 "has a private key that is not the one of its certificate; were they made at "
@@ -148,30 +144,15 @@ extension PEMBlock {
 }
 
 /// All certificates of some PEM blocks.
-func certificates(
-    of blocks: [PEMBlock], _ path: String
-) throws(TLSFileError) -> [NIOSSLCertificate] {
-    var certificates: [NIOSSLCertificate] = []
-    for block in blocks where block.isCertificate {
-        do {
-            certificates.append(try NIOSSLCertificate(bytes: block.bytes, format: .pem))
-        } catch {
-            throw TLSFileError(path, "has a certificate that cannot be read; is it whole?")
-        }
-    }
-    return certificates
+func certificates(of blocks: [PEMBlock], _ path: String) throws(TLSFileError) -> [TLSCertificate] {
+    let encoded = blocks.filter { $0.isCertificate || $0.label == "PKCS7" }.map(\.der)
+    return try certificates(encoded.flatMap { PKCS7.certificates(in: $0) ?? [$0] }, path)
 }
 
-func certificates(
-    _ encoded: [[UInt8]], _ path: String
-) throws(TLSFileError) -> [NIOSSLCertificate] {
-    var certificates: [NIOSSLCertificate] = []
-    for bytes in encoded {
-        do {
-            certificates.append(try NIOSSLCertificate(bytes: bytes, format: .der))
-        } catch {
-            throw TLSFileError(path, "has a certificate that cannot be read")
-        }
+func certificates(_ encoded: [[UInt8]], _ path: String) throws(TLSFileError) -> [TLSCertificate] {
+    let certificates = encoded.compactMap(TLSCertificate.init)
+    guard certificates.count == encoded.count else {
+        throw TLSFileError(path, "has a certificate that cannot be read; is it whole?")
     }
     return certificates
 }

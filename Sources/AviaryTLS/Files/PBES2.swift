@@ -11,7 +11,7 @@ struct PBES2 {
     private let initialVector: [UInt8]
 
     /// `keytool` takes 10,000 rounds, openssl 2,048, and who asks for much 1,300,000.
-    private static let mostRounds = 2_000_000
+    static let mostRounds = 2_000_000
 
     /// Nil for any other way.
     init?(_ algorithm: ASN1Node) {

@@ -1,3 +1,9 @@
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
 /// One block of a PEM file, from its `BEGIN` to its `END`.
 struct PEMBlock {
     /// `CERTIFICATE`, `PRIVATE KEY` and the like.
@@ -7,6 +13,12 @@ struct PEMBlock {
     let text: String
 
     var bytes: [UInt8] { Array(text.utf8) }
+
+    /// Empty if the content is not base64.
+    var der: [UInt8] {
+        let content = text.split(separator: "\n").dropFirst().dropLast().joined()
+        return Data(base64Encoded: content).map { Array($0) } ?? []
+    }
 
     var isCertificate: Bool { label == "CERTIFICATE" || label == "X509 CERTIFICATE" }
     var isPrivateKey: Bool { label.hasSuffix("PRIVATE KEY") }
@@ -34,27 +46,21 @@ struct PEMBlock {
     /// Whether there is a block in a file, after any text.
     static func begins(in bytes: [UInt8]) -> Bool { text(of: bytes).contains(begin) }
 
-    /// All blocks of a file, in order. Text around them is left out.
+    /// All blocks of a file, in order. Text around them is left out. A block without an end has no content, so
+    /// that a truncated file is not taken for a shorter one.
     static func all(in bytes: [UInt8]) -> [PEMBlock] {
-        var blocks: [PEMBlock] = []
-        var label: String?
-        var lines: [Substring] = []
-        for line in text(of: bytes).split(whereSeparator: \.isNewline) {
-            if let start = line.firstRange(of: begin) {
-                label = line[start.upperBound...].split(separator: "-").first.map(String.init)
-                lines = []
-            } else if let open = label, line.contains(end) {
-                blocks.append(PEMBlock(open, lines))
-                label = nil
-            } else if label != nil {
-                lines.append(line.trimmed)
-            }
+        text(of: bytes).split(separator: begin, omittingEmptySubsequences: false).dropFirst().map {
+            part in
+            let label = part.prefix { $0 != "-" }
+            let rest = part[label.endIndex...].drop { $0 == "-" }
+            let content = rest.firstRange(of: end).map { rest[..<$0.lowerBound] } ?? ""
+            let lines = content.split(whereSeparator: \.isNewline).map(\.trimmed)
+            return PEMBlock(String(label), lines.filter { !$0.isEmpty })
         }
-        return blocks
     }
 
     /// Some editors save UTF-16. What is no text at all has no block.
-    private static func text(of bytes: [UInt8]) -> String {
+    static func text(of bytes: [UInt8]) -> String {
         let marks: [[UInt8]] = [[0xFF, 0xFE], [0xFE, 0xFF]]
         guard let mark = marks.first(where: { bytes.starts(with: $0) }) else {
             return String(decoding: bytes, as: UTF8.self)

@@ -7,14 +7,13 @@ struct PKCS12File {
         /// The password is another one, or the file is damaged: both look alike.
         case mismatch
         case damaged
-        case legacyCipherNeedsASCII
+        case unknownCipher
     }
 
     struct TrustedCertificate {
-        let certificate: NIOSSLCertificate
-        /// Whether Java's mark says that it is trusted; nil: the cipher is one that only the TLS
-        /// library knows, and marks are lost on that way.
-        let isMarked: Bool?
+        let certificate: TLSCertificate
+        /// Whether Java's mark says that it is trusted.
+        let isMarked: Bool
     }
 
     private let safes: [ASN1Node]
@@ -65,12 +64,11 @@ struct PKCS12File {
             let document = PEMDocument(
                 type: isPlain ? "PRIVATE KEY" : "ENCRYPTED PRIVATE KEY",
                 derBytes: Array(value.encodedBytes))
-            do {
-                keys.append(
-                    try .read(pem: document.pemString, isEncrypted: !isPlain, password: password))
-            } catch {
-                throw error == .unreadable ? .mismatch : .legacyCipherNeedsASCII
+            guard let key = NIOSSLPrivateKey.read(pem: document.pemString, password: password)
+            else {
+                throw .mismatch
             }
+            keys.append(key)
         }
         return keys
     }
@@ -83,15 +81,12 @@ struct PKCS12File {
             if let content = Self.content(of: safe, type: .data) {
                 found += try Self.certificates(in: content.octets)
             } else if let parts = EncryptedSafe(safe) {
-                if let cipher = PBES2(parts.algorithm) {
-                    guard let plain = cipher.decrypt(parts.octets, password) else {
-                        throw .mismatch
-                    }
-                    found += try Self.certificates(in: plain)
-                } else {
-                    found += try PKCS12Bundle.certificates(of: safe, password)
-                        .map { TrustedCertificate(certificate: $0, isMarked: nil) }
-                }
+                guard
+                    let decrypt = PBES2(parts.algorithm)?.decrypt
+                        ?? LegacyPBE(parts.algorithm)?.decrypt
+                else { throw .unknownCipher }
+                guard let plain = decrypt(parts.octets, password) else { throw .mismatch }
+                found += try Self.certificates(in: plain)
             }
         }
         return found
@@ -106,7 +101,9 @@ struct PKCS12File {
                 guard parts.count >= 2, parts[0].objectIdentifier == .certificateBag,
                     let value = parts[1].children.first?.children.last?.children.first
                 else { return nil }
-                let certificate = try NIOSSLCertificate(bytes: value.octets, format: .der)
+                guard let certificate = TLSCertificate(der: value.octets) else {
+                    throw Failure.damaged
+                }
                 let attributes = parts.dropFirst(2).flatMap(\.children)
                 let isMarked = attributes.contains {
                     $0.children.first?.objectIdentifier == .trustedKeyUsage
@@ -147,7 +144,7 @@ extension ASN1ObjectIdentifier {
     static let keyBag: Self = [1, 2, 840, 113_549, 1, 12, 10, 1, 1]
     static let encryptedKeyBag: Self = [1, 2, 840, 113_549, 1, 12, 10, 1, 2]
     static let certificateBag: Self = [1, 2, 840, 113_549, 1, 12, 10, 1, 3]
-    static let x509Certificate: Self = [1, 2, 840, 113_549, 1, 9, 22, 1]
+    static let signedData: Self = [1, 2, 840, 113_549, 1, 7, 2]
     /// By which Java's `keytool` marks what a store trusts.
     static let trustedKeyUsage: Self = [2, 16, 840, 1, 113_894, 746_875, 1, 1]
 }

@@ -1,3 +1,5 @@
+package import AviaryDigests
+
 #if canImport(Darwin)
     import Darwin
 #elseif canImport(Musl)
@@ -9,36 +11,49 @@
 /// Where a key store or trust store is, and what opens it.
 package struct StoreFile: Sendable, Hashable {
     package var path: String
-    package var password: String?
+    package var password: Secret<String>?
     /// A file whose text is the password; it counts before `password`.
     ///
     /// Source: SecretUtils.readSecret, ZooKeeper 3.9.5, which cuts off one line end.
     package var passwordPath: String?
-    /// Another PEM file, with the private key; nil: everything is in one.
+    /// Another PEM file, with the private key; nil: it is in this one, or in `NAME.key` beside `NAME.crt`.
     package var keyPath: String?
     /// What stands in place of the file; `path` is then what messages call it.
-    package var content: [UInt8]?
+    package var content: Secret<[UInt8]>?
 
     package init(_ path: String, password: String? = nil, passwordPath: String? = nil) {
         self.path = path
-        self.password = password
+        self.password = password.map(Secret.init)
         self.passwordPath = passwordPath
     }
 
     func bytes() throws(TLSFileError) -> [UInt8] {
-        let own = if let content { content } else { try FileBytes.read(path) }
-        guard let keyPath else { return own }
-        return own + [UInt8(ascii: "\n")] + (try FileBytes.read(keyPath))
+        if let content { content.exposed } else { try FileBytes.read(path) }
+    }
+
+    func bytesWithKey() throws(TLSFileError) -> [UInt8] {
+        let own = try bytes()
+        guard let keyFile, keyPath != nil || !PEMBlock.all(in: own).contains(where: \.isPrivateKey)
+        else { return own }
+        return Array(
+            (PEMBlock.text(of: own) + "\n" + PEMBlock.text(of: try FileBytes.read(keyFile))).utf8)
+    }
+
+    /// A separate file with the private key.
+    var keyFile: String? {
+        let sibling = path.dropLast(4) + ".key"
+        let hasSibling = path.hasSuffix(".crt") && FileBytes.stamp(String(sibling)) != nil
+        return keyPath ?? (hasSibling ? String(sibling) : nil)
     }
 
     /// What may change while a process runs.
     var paths: [String] {
-        [content == nil ? path : nil, passwordPath, keyPath].compactMap { $0 }
+        [content == nil ? path : nil, passwordPath, keyFile].compactMap { $0 }
     }
 
     /// The password that counts; nil where none is set.
     func secret() throws(TLSFileError) -> String? {
-        guard let passwordPath else { return password }
+        guard let passwordPath else { return password?.exposed }
         let bytes = try FileBytes.read(passwordPath, limit: Self.longestSecret)
         guard var text = String(validating: bytes, as: UTF8.self) else {
             throw TLSFileError(passwordPath, "is not UTF-8 text; save the password as UTF-8")

@@ -1,11 +1,11 @@
-import NIOSSL
-
 /// What a store is, by its content: names and types in configurations are often wrong, and Java does not
 /// mind either.
 enum StoreFormat {
     case pem
     case java
     case pkcs12
+    /// One certificate in DER, or a PKCS #7 bundle.
+    case certificates([[UInt8]])
     /// With what to say of a file of this path.
     case other((String) -> String)
 
@@ -18,9 +18,13 @@ enum StoreFormat {
             self = .pkcs12
         } else if PEMBlock.begins(in: bytes) {
             self = .pem
+        } else if let bundle = PKCS7.certificates(in: bytes) {
+            self = .certificates(bundle)
+        } else if TLSCertificate(der: bytes) != nil {
+            self = .certificates([bytes])
         } else if bytes.first == 0x30 {
             self = .other {
-                "is a store of the type BCFKS, or a bare certificate; \(Self.conversion($0, from: "BCFKS"))"
+                "is truncated, or a store of the type BCFKS; if it is one, \(Self.conversion($0, from: "BCFKS"))"
             }
         } else if bytes.isEmpty {
             self = .other { _ in "is empty" }
@@ -52,7 +56,7 @@ extension PKCS12File.Failure {
         switch self {
         case .mismatch: "has another password, or is damaged"
         case .damaged: "is damaged, or its key and certificate do not belong together"
-        case .legacyCipherNeedsASCII: NIOSSLPrivateKey.legacyCipherProblem
+        case .unknownCipher: "is encrypted with an unsupported cipher; export it again with AES"
         }
     }
 }

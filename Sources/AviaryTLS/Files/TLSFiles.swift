@@ -15,7 +15,7 @@ package enum TLSFiles {
     @discardableResult
     package static func readRevocations(_ bytes: [UInt8]) -> TLSFileError? {
         do throws(TLSFileError) {
-            _ = try RevocationList(bytes, "input", issuers: nil)
+            _ = try RevocationList(bytes, "input", issuers: [])
             return nil
         } catch {
             return error

@@ -1,71 +1,109 @@
-import NIOSSL
-import X509
+import CCertificates
 
 /// The certificates that others may show, or whose issuers may have signed theirs.
 struct TrustStore: Sendable {
-    private(set) var certificates: [Certificate] = []
+    /// The one that expires last comes first.
+    let certificates: [TLSCertificate]
     /// What an administrator should know about the file.
-    private(set) var notices: [String] = []
+    let notices: [String]
     let path: String
-    private let exact: Set<Certificate>
+    private let bySubject: [UInt32: [TLSCertificate]]
+
+    static let none = TrustStore([], "")
+
+    /// The operating system's CAs.
+    static let system: TrustStore = {
+        let bundles = [
+            "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+            "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
+        ]
+        for path in bundles {
+            guard let bytes = try? FileBytes.read(path) else { continue }
+            return TrustStore(
+                PEMBlock.all(in: bytes).compactMap { TLSCertificate(der: $0.der) }, path)
+        }
+        return none
+    }()
+
+    private init(_ certificates: [TLSCertificate], _ path: String, notices: [String] = []) {
+        var seen: Set<TLSCertificate> = []
+        self.certificates = certificates.filter { seen.insert($0).inserted }
+            .sorted { $0.fields.not_after > $1.fields.not_after }
+        self.path = path
+        self.notices = notices
+        bySubject = Dictionary(grouping: self.certificates) { $0.fields.subject_hash }
+    }
 
     init(_ file: StoreFile) throws(TLSFileError) {
-        path = file.path
+        let path = file.path
         let secret = try file.secret()
         let bytes = try file.bytes()
-        let found: [NIOSSLCertificate]
         switch StoreFormat(bytes) {
-        case .pem: found = try AviaryTLS.certificates(of: PEMBlock.all(in: bytes), path)
-        case .java:
-            do throws(JavaKeyStore.Failure) {
-                let trusted = try JavaKeyStore(bytes, password: secret ?? "").trusted
-                found = trusted.compactMap { try? NIOSSLCertificate(bytes: $0, format: .der) }
-            } catch {
-                throw TLSFileError(path, error.problem(path))
-            }
-        case .pkcs12:
-            (found, notices) = try Self.pkcs12(bytes, secret ?? "", path)
+        case .pem: self.init(try AviaryTLS.certificates(of: PEMBlock.all(in: bytes), path), path)
+        case .certificates(let encoded): self.init(try AviaryTLS.certificates(encoded, path), path)
+        case .java: self = try Self.java(bytes, secret == "" ? nil : secret, path)
+        case .pkcs12: self = try Self.pkcs12(bytes, secret ?? "", path)
         case .other(let problem): throw TLSFileError(path, problem(path))
         }
-        // One that cannot be read must not shut out those whom the others vouch for.
-        certificates = found.compactMap { try? $0.parsed() }
-        if certificates.count < found.count {
-            notices.append(
-                "\(path): \(found.count - certificates.count) certificates cannot be read, and are ignored"
-            )
+        guard certificates.isEmpty else { return }
+        if case .pem = StoreFormat(bytes) { throw TLSFileError(path, "has no certificate") }
+        throw TLSFileError(
+            path,
+            "has no certificate that is trusted; add one with: keytool "
+                + "-importcert -keystore \(path) -file ca.pem -alias ca")
+    }
+
+    /// Whether this very certificate is in the store.
+    func contains(_ certificate: TLSCertificate) -> Bool {
+        bySubject[certificate.fields.subject_hash]?.contains(certificate) ?? false
+    }
+
+    /// By names and key identifiers.
+    func issuers(of certificate: TLSCertificate) -> [TLSCertificate] {
+        bySubject[certificate.fields.issuer_hash]?.filter(certificate.names) ?? []
+    }
+
+    /// Reads on from a certificate whose chain ends with this one.
+    func lacking(issuerOf last: TLSCertificate) -> String {
+        if certificates.isEmpty { return "cannot be verified: trustStore.location is not set" }
+        if bySubject[last.fields.issuer_hash] != nil {
+            return "was issued by \(last.shownIssuer) with another key than the one in \(path)"
         }
-        exact = Set(certificates)
-        if certificates.isEmpty {
-            throw TLSFileError(
-                path,
-                "has no certificate that is trusted; add one with: keytool "
-                    + "-importcert -keystore \(path) -file ca.pem -alias ca")
+        let known = certificates.prefix(3).map(\.shownName).joined(separator: "; ")
+        let more = certificates.count > 3 ? " and \(certificates.count - 3) more" : ""
+        return "was issued by \(last.shownIssuer), which is not in \(path) (it has \(known)\(more))"
+    }
+
+    private static func java(
+        _ bytes: [UInt8], _ secret: String?, _ path: String
+    ) throws(TLSFileError) -> TrustStore {
+        do throws(JavaKeyStore.Failure) {
+            let trusted = try JavaKeyStore(bytes, password: secret).trusted
+            // One that cannot be read must not shut out those whom the others vouch for.
+            let found = trusted.compactMap(TLSCertificate.init)
+            let notice =
+                "\(path): \(trusted.count - found.count) certificates cannot be read, and are ignored"
+            return TrustStore(found, path, notices: found.count < trusted.count ? [notice] : [])
+        } catch {
+            throw TLSFileError(path, error.problem(path))
         }
     }
 
-    /// Whether this very certificate is in the store, which vouches for it whatever it says.
-    func contains(_ certificate: Certificate) -> Bool { exact.contains(certificate) }
-
     private static func pkcs12(
         _ bytes: [UInt8], _ secret: String, _ path: String
-    ) throws(TLSFileError) -> ([NIOSSLCertificate], [String]) {
+    ) throws(TLSFileError) -> TrustStore {
         do throws(PKCS12File.Failure) {
             let file = try PKCS12File(bytes, password: secret)
             let found = try file.certificates()
-            let marked = found.filter { $0.isMarked == true }
-            if !marked.isEmpty { return (marked.map(\.certificate), []) }
+            let marked = found.filter(\.isMarked)
             // Of a key's own chain nobody has said that it is trusted.
-            if file.hasKeys { return ([], []) }
-            let all = found.map(\.certificate)
-            let hasMarks = found.contains { $0.isMarked == nil }
-            if hasMarks || all.isEmpty { return (all, []) }
-            return (
-                all,
-                [
-                    "\(path) marks no certificate as trusted; all \(all.count) are taken. Apache would "
-                        + "refuse: make it with keytool -importcert"
-                ]
-            )
+            if !marked.isEmpty || file.hasKeys {
+                return TrustStore(marked.map(\.certificate), path)
+            }
+            let notice =
+                "\(path) marks no certificate as trusted; all \(found.count) are taken. Apache would "
+                + "refuse: make it with keytool -importcert"
+            return TrustStore(found.map(\.certificate), path, notices: [notice])
         } catch {
             throw TLSFileError(path, error.problem)
         }

@@ -65,7 +65,7 @@ package struct CertificateAuthority: Sendable {
         }
         let keys = PEMBlock.all(in: try FileBytes.read(keyFile)).filter(\.isPrivateKey)
         do {
-            certificate = try found.parsed()
+            certificate = try Certificate(derEncoded: found.der)
         } catch {
             throw TLSFileError(certificateFile, "has a certificate that cannot be read")
         }
@@ -110,7 +110,9 @@ package struct CertificateAuthority: Sendable {
             IPText.bytes(of: host).map { .ipAddress(ASN1OctetString(contentBytes: $0[...])) }
                 ?? GeneralName.dnsName(host)
         }
-        return try issue(subject, hosts, try ExtendedKeyUsage(request.roles.map(\.usage)))
+        return try issue(
+            subject, hosts,
+            try ExtendedKeyUsage(request.roles.map { $0 == .client ? .clientAuth : .serverAuth }))
     }
 
     /// Makes a key and a certificate for it, which says the same as another and ends later.
@@ -118,12 +120,10 @@ package struct CertificateAuthority: Sendable {
     /// - Parameter path: a PEM file with the other certificate.
     /// - Returns: both, as one PEM file.
     package func renewal(of path: String) throws(TLSFileError) -> String {
-        guard let old = try KeyStore(StoreFile(path)).entries.first?.certificate else {
-            throw TLSFileError(path, "has no certificate")
-        }
-        guard hasIssued(old) else {
+        let der = try KeyStore(StoreFile(path)).entries[0].certificate.der
+        guard let old = try? Certificate(derEncoded: der), hasIssued(old) else {
             throw TLSFileError(
-                path, "was not issued by \(certificate.name), so this authority cannot renew it")
+                path, "was not issued by \(certificate.subject), so this authority cannot renew it")
         }
         do {
             let hosts = try old.extensions.subjectAlternativeNames.map { Array($0) } ?? []

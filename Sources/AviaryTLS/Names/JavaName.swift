@@ -1,14 +1,15 @@
 import SwiftASN1
-import X509
 
 /// The name of a certificate's subject as Java writes it, which is what access control lists hold.
 ///
 /// Source: X500Principal.getName, Java 17 and 25: RFC 2253 with differences of its own.
 enum JavaName {
-    static func text(of name: DistinguishedName) -> String {
-        var coder = DER.Serializer()
-        guard (try? coder.serialize(name)) != nil else { return "" }
-        return text(ofDER: coder.serializedBytes)
+    /// The most specific one.
+    static func commonName(ofDER bytes: [UInt8]) -> String? {
+        let attributes = ((try? DER.parse(bytes))?.children ?? []).flatMap(\.children).map(
+            \.children)
+        return attributes.last { $0.first?.objectIdentifier == .NameAttributes.commonName }?.last
+            .flatMap(string)
     }
 
     /// Of a name in DER; empty if the bytes are not one.

@@ -1,35 +1,108 @@
-import X509
+import CCertificates
+import SwiftASN1
 
-/// A host as a certificate names it: an address, a name, or `*.example.com` for all names with one more
-/// part (RFC 6125, section 6.4).
-struct HostPattern {
-    private let address: [UInt8]?
-    private let name: Substring
+/// A host as a certificate names it.
+enum HostPattern: CustomStringConvertible {
+    case address([UInt8])
+    /// The first label may have a wildcard, as in `*.example.com` or `zk*.example.com` (RFC 6125, 6.4.3).
+    case name(String)
 
-    init(_ text: String) {
-        address = IPText.bytes(of: text)
-        name = Self.normalized(text)
+    /// Nil for other kinds of GeneralName.
+    init?(generalName node: ASN1Node) {
+        if node.isTagged(2) {
+            self = .name(String(decoding: node.value, as: UTF8.self))
+        } else if node.isTagged(7) {
+            self = .address(Array(node.value))
+        } else {
+            return nil
+        }
+    }
+
+    var isName: Bool { if case .name = self { true } else { false } }
+
+    var description: String {
+        switch self {
+        case .address(let bytes): IPText.text(of: bytes) ?? "a malformed address"
+        case .name(let name): IPText.bytes(of: name) == nil ? name : "the DNS name \(name)"
+        }
     }
 
     func matches(_ host: String) -> Bool {
-        if let wanted = IPText.bytes(of: host) { return wanted == address }
-        let host = Self.normalized(host)
-        guard name.hasPrefix("*.") else { return address == nil && name == host }
-        guard let period = host.firstIndex(of: "."), period > host.startIndex else { return false }
-        return host[period...] == name.dropFirst()
+        switch self {
+        case .address(let bytes): return IPText.bytes(of: host) == bytes
+        case .name(let name):
+            let (pattern, labels) = (Self.labels(name), Self.labels(host))
+            guard IPText.bytes(of: host) == nil, pattern.dropFirst() == labels.dropFirst() else {
+                return false
+            }
+            let parts = pattern[0].split(separator: "*", omittingEmptySubsequences: false)
+            guard parts.count == 2, pattern.count > 1 else { return pattern[0] == labels[0] }
+            return !labels[0].isEmpty && labels[0].hasPrefix(parts[0])
+                && labels[0].dropFirst(parts[0].count).hasSuffix(parts[1])
+        }
     }
 
-    private static func normalized(_ name: String) -> Substring {
-        let name = name.lowercased()
-        return name.hasSuffix(".") ? name.dropLast() : name[...]
+    /// - Parameter subtree: of a name constraint: a domain, or an address followed by its mask.
+    func isWithin(_ subtree: HostPattern) -> Bool {
+        switch (self, subtree) {
+        case (.address(let bytes), .address(let range)):
+            return range.count == 2 * bytes.count
+                && bytes.indices.allSatisfy {
+                    (bytes[$0] ^ range[$0]) & range[bytes.count + $0] == 0
+                }
+        case (.name(let name), .name(let domain)):
+            let (own, wanted) = (Self.labels(name), Self.labels(domain))
+            // A leading period leaves out the domain itself.
+            return own.count >= wanted.count
+                && own.reversed().starts(with: wanted.drop(while: \.isEmpty).reversed())
+        case (.address, .name), (.name, .address): return false
+        }
+    }
+
+    /// Never none.
+    private static func labels(_ name: String) -> [Substring] {
+        name.lowercased().dropLast(name.hasSuffix(".") ? 1 : 0)
+            .split(separator: ".", omittingEmptySubsequences: false)
     }
 }
 
-extension Certificate {
-    /// Whether the certificate is for one of these hosts or addresses. Its common name counts where it has
-    /// no others, as in Java.
+extension TLSCertificate {
+    var alternativeHosts: [HostPattern] {
+        ((try? DER.parse(self[AVIARY_ALTERNATIVE_NAMES]))?.children ?? []).compactMap(
+            HostPattern.init)
+    }
+
+    /// The common name counts too where there is no DNS name, as in Java.
+    var hostPatterns: [HostPattern] {
+        let hosts = alternativeHosts
+        guard !hosts.contains(where: \.isName), let name = JavaName.commonName(ofDER: subject),
+            !name.contains(" ")
+        else { return hosts }
+        guard let address = IPText.bytes(of: name) else { return hosts + [.name(name)] }
+        return hosts.isEmpty ? [.address(address)] : hosts
+    }
+
+    /// For messages.
+    var hosts: [String] { hostPatterns.map(\.description) }
+
     func isFor(oneOf names: [String]) -> Bool {
-        let patterns = hosts.map(HostPattern.init)
-        return names.contains { name in patterns.contains { $0.matches(name) } }
+        hostPatterns.contains { names.contains(where: $0.matches) }
+    }
+
+    /// A host that this CA's name constraints rule out. BoringSSL checks neither addresses nor common names.
+    func forbiddenHost(among hosts: @autoclosure () -> [HostPattern]) -> HostPattern? {
+        let encoded = self[AVIARY_NAME_CONSTRAINTS]
+        if encoded.isEmpty { return nil }
+        guard let lists = try? DER.parse(encoded).children else { return hosts().first }
+        func subtrees(_ tag: UInt) -> [HostPattern] {
+            lists.filter { $0.isTagged(tag) }.flatMap(\.children)
+                .compactMap { $0.children.first.flatMap(HostPattern.init) }
+        }
+        let (permitted, excluded) = (subtrees(0), subtrees(1))
+        return hosts().first { host in
+            excluded.contains { host.isWithin($0) || host.matches($0.description) }
+                || permitted.contains { $0.isName == host.isName }
+                    && !permitted.contains(where: host.isWithin)
+        }
     }
 }

@@ -1,4 +1,4 @@
-import X509
+import CCertificates
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials
@@ -34,78 +34,133 @@ extension TLSContext {
 
     private var ownPath: String { settings.keyStore?.path ?? "" }
 
-    /// That the certificate which others are shown has ended, or will soon; nil: neither.
-    package var end: TLSFinding? {
-        guard let own = certificate, own.daysLeft < Self.warnedDays else { return nil }
-        let way = "put a new one in its place, no restart needed"
-        if own.daysLeft < 0 {
-            return TLSFinding(.wrong, "\(ownPath) ended on \(own.lastDay); \(way)")
+    /// What expires first of this side's chains, their anchors and the trust store as a whole, and its file.
+    private var firstToExpire: (certificate: TLSCertificate, path: String)? {
+        let verifier = verifier
+        let chains = TLSRole.allCases.compactMap { own($0)?.chain }
+        var all = chains.flatMap { (try? verifier.path(from: $0)) ?? $0 }
+        if settings.trustStore != nil { all += verifier.trust.certificates.prefix(1) }
+        return all.min { $0.notValidAfter < $1.notValidAfter }.map {
+            ($0, chains.joined().contains($0) ? ownPath : verifier.trust.path)
         }
-        return TLSFinding(
-            .note, "\(ownPath) ends on \(own.lastDay), in \(own.daysLeft) days; \(way)")
     }
 
-    /// Judges the certificate that others are shown as they would, its end excepted.
+    /// Until the first certificate expires that this side depends on; negative once it has.
+    package var daysLeft: Int? { firstToExpire.map { CertificateFacts($0.certificate).daysLeft } }
+
+    /// That such a certificate has expired, or will soon; nil: neither.
+    package var expiry: TLSFinding? {
+        guard let (certificate, path) = firstToExpire else { return nil }
+        let facts = CertificateFacts(certificate)
+        guard facts.daysLeft < Self.warnedDays else { return nil }
+        let isLeaf = roles.contains { own($0)?.certificate == certificate }
+        let subject = isLeaf ? path : "\(facts.name) in \(path)"
+        let way = "put a new one in its place, no restart needed"
+        if facts.daysLeft < 0 {
+            return TLSFinding(.wrong, "\(subject) expired on \(facts.lastDay); \(way)")
+        }
+        return TLSFinding(
+            .note, "\(subject) expires on \(facts.lastDay), in \(facts.daysLeft) days; \(way)")
+    }
+
+    /// Verifies the certificates that others are shown as they would, and their expiry.
     ///
     /// - Parameters:
     ///   - roles: the sides that this process takes with it.
     ///   - names: hosts and addresses by which others call this process.
     ///   - areEqual: the others are servers with the same settings, so that it is known whom they trust and
     ///     how they call this one.
-    package func judgeOwnCertificate(
+    package func checkOwnCertificates(
         as roles: [TLSRole], names: [String], areEqual: Bool
-    ) async -> [TLSFinding] {
-        guard let own else { return [] }
-        var findings: [TLSFinding] = []
-        for role in roles where !own.certificate.allows(role) {
-            let side = role == .client ? "clients" : "servers"
-            findings.append(
-                TLSFinding(
-                    .wrong,
-                    "\(ownPath) is not for \(side), by its extended key usage; have it issued again "
-                        + "for \(roles.count == 1 ? side : "clients and servers")"))
+    ) -> [TLSFinding] {
+        var findings = [expiry].compactMap { $0 }
+        for role in roles {
+            guard let own = own(role) else { continue }
+            findings += check(own, as: role, names: names, areEqual: areEqual).filter {
+                !findings.contains($0)
+            }
         }
-        for name in names where !own.certificate.isFor(oneOf: [name]) {
+        return findings
+    }
+
+    private func check(
+        _ own: KeyEntry, as role: TLSRole, names: [String], areEqual: Bool
+    ) -> [TLSFinding] {
+        let certificate = own.certificate
+        var problems = [certificate.defect].compactMap { $0 }
+        if !(areEqual && verifier.trust.contains(certificate)) {
+            if let problem = certificate.problem(as: role) {
+                let other =
+                    areEqual && role == .client
+                    ? ", or add a key with a client certificate to the store" : ""
+                problems.append("\(problem); have it issued again for that\(other)")
+            }
+            if certificate.notValidBefore > Date(), let problem = certificate.problem(at: Date()) {
+                problems.append(problem)
+            }
+        }
+        var findings = problems.map { TLSFinding(.wrong, "\(ownPath) \($0)") }
+        for name in names where !certificate.isFor(oneOf: [name]) {
             findings.append(
                 TLSFinding(
                     areEqual ? .wrong : .note,
-                    "\(ownPath) is for \(own.certificate.hosts.hostList), and others call this "
+                    "\(ownPath) is for \(certificate.hosts.hostList), and others call this "
                         + "server \(name); make one for both"))
         }
-        if judge.trust?.contains(own.certificate) != true,
-            let problem = await judge.issuerProblem(of: own.certificate, own.chain)
-        {
-            let others = roles == [.client] ? "servers" : "clients"
-            let way =
+        do throws(CertificateRefusal) {
+            if !verifier.trust.certificates.isEmpty { _ = try verifier.path(from: own.chain) }
+        } catch {
+            let others = role == .client ? "servers" : "clients"
+            let trusting =
                 areEqual
                 ? "add that authority to it" : "\(others) need that authority in their trust store"
+            let way = error.cause == .issuer ? trusting : "replace it"
             findings.append(
-                TLSFinding(areEqual ? .wrong : .note, "\(ownPath) \(problem); \(way)"))
+                TLSFinding(areEqual ? .wrong : .note, "\(ownPath) \(error.reason); \(way)"))
         }
         return findings
+    }
+
+    /// The CA of the certificate that is in use, if the files as they are now no longer trust it. Other members are
+    /// likely to still have certificates from it.
+    package func issuerDropped(by next: TLSContext) -> String? {
+        guard let chain = own(.server)?.chain, chain[0].problem(at: Date()) == nil,
+            let anchor = try? verifier.path(from: chain).dropFirst().last
+        else { return nil }
+        return next.verifier.trust.contains(anchor) || (try? next.verifier.path(from: chain)) != nil
+            ? nil : anchor.shownName
     }
 
     /// What else is to be said about the files.
     package var remarks: [TLSFinding] {
         var findings = notices.map { TLSFinding(.note, $0) }
-        if let note = own?.apacheNote { findings.append(TLSFinding(.apache, note)) }
-        if let own, roles.contains(.server), own.certificate.names.isEmpty {
+        if let note = (own(.server) ?? own(.client))?.apacheNote {
+            findings.append(TLSFinding(.apache, note))
+        }
+        if let keyFile = settings.keyStore?.keyFile {
+            findings.append(
+                TLSFinding(.apache, "Apache needs \(ownPath) and \(keyFile) joined in one file"))
+        }
+        if own(.server)?.certificate.alternativeHosts.isEmpty == true {
             findings.append(
                 TLSFinding(
                     .note,
                     "\(ownPath) names hosts by its common name only, which clients in Go and other new "
                         + "ones do not accept; have it issued with alternative names"))
         }
-        let now = Date()
-        for authority in judge.trust?.certificates ?? [] where authority.notValidAfter < now {
+        let soon = Date(timeIntervalSinceNow: Double(Self.warnedDays) * 86_400)
+        let (trust, reported) = (verifier.trust, firstToExpire?.certificate)
+        for trusted in trust.certificates where settings.trustStore != nil && trusted != reported {
+            let expiring =
+                trusted.notValidAfter < soon ? "expires on \(trusted.notValidAfter.day)" : nil
+            guard let problem = trusted.defect ?? trusted.problem(at: Date()) ?? expiring else {
+                continue
+            }
             findings.append(
-                TLSFinding(
-                    .note,
-                    "\(judge.trust?.path ?? "") has \(authority.name), which ended on "
-                        + "\(authority.notValidAfter.day): those whom it has issued are refused"))
+                TLSFinding(.note, "\(trust.path) has \(trusted.shownName), which \(problem)"))
         }
         let secrets = [
-            settings.keyStore?.path, settings.keyStore?.passwordPath,
+            settings.keyStore.map { $0.keyFile ?? $0.path }, settings.keyStore?.passwordPath,
             settings.trustStore?.passwordPath,
         ]
         for path in secrets.compactMap({ $0 }) where FileBytes.isReadableByAll(path) {
@@ -115,25 +170,21 @@ extension TLSContext {
         return findings
     }
 
-    /// Authorities that both trust.
-    package func authorities(sharedWith other: TLSContext) -> [String] {
-        let others = other.judge.trust?.certificates ?? []
-        return (judge.trust?.certificates ?? []).filter(others.contains).map(\.name)
+    /// A CA that both trust, directly or as the issuer of a trusted certificate: whoever has a certificate for the
+    /// other may then be able to use it here.
+    package func authority(sharedWith other: TLSContext) -> String? {
+        let (own, others) = (verifier.trust, other.verifier.trust)
+        func reached(from one: TrustStore, in another: TrustStore) -> TLSCertificate? {
+            one.certificates.first { another.contains($0) || !another.issuers(of: $0).isEmpty }
+        }
+        let below = reached(from: own, in: others).flatMap { $0.fields.is_ca ? $0 : nil }
+        return (reached(from: others, in: own) ?? below)?.shownName
     }
 
     /// Why a certificate in a file would be refused here; nil: it would not.
     package func refusal(
         ofCertificateIn file: StoreFile, as role: TLSRole
-    ) async throws(TLSFileError) -> String? {
-        let entry = try KeyStore(file).entry(for: role)
-        return await judge.refusal(of: entry.chain, as: [role])?.description
-    }
-}
-
-extension Certificate {
-    /// The alternative names: hosts, addresses and others.
-    fileprivate var names: [GeneralName] {
-        guard let names = try? extensions.subjectAlternativeNames else { return [] }
-        return Array(names)
+    ) throws(TLSFileError) -> String? {
+        verifier.refusal(of: try KeyStore(file).entry(for: role).chain, as: [role])?.description
     }
 }

@@ -21,6 +21,8 @@ package enum LearnerMessage: Hashable, Sendable {
     case digestMismatch
     /// The learner's time, which the leader returns: it shows how old the data on the link is.
     case echo(Int64)
+    /// The learner keeps an audit log, and has written the lines of its clients up to this transaction.
+    case audited(Zxid, writer: Int64)
     /// Of no meaning to a leader.
     case unknown(type: Int32)
 
@@ -60,6 +62,9 @@ package enum LearnerMessage: Hashable, Sendable {
         case .catchingUp: self = .catchingUp(progress: packet.zxid.rawValue)
         case .digestMismatch: self = .digestMismatch
         case .echo: self = .echo(packet.zxid.rawValue)
+        case .audited:
+            let writer = try packet.payload { reader throws(WireError) in try reader.readLong() }
+            self = .audited(packet.zxid, writer: writer)
         default: self = .unknown(type: packet.type)
         }
     }
@@ -106,6 +111,8 @@ package enum LearnerMessage: Hashable, Sendable {
         case .catchingUp(let progress): QuorumPacket(.catchingUp, Zxid(progress))
         case .digestMismatch: QuorumPacket(.digestMismatch, .none)
         case .echo(let time): QuorumPacket(.echo, Zxid(time))
+        case .audited(let zxid, let writer):
+            QuorumPacket(.audited, zxid, data: ByteBuffer(integer: writer))
         case .ack, .unknown: nil
         }
     }

@@ -47,6 +47,7 @@ package struct QuorumPacket: Hashable, Sendable {
         case catchingUp = 0x4156_0001
         case digestMismatch = 0x4156_0002
         case echo = 0x4156_0003
+        case audited = 0x4156_0004
     }
 
     package var kind: Kind? { Kind(rawValue: type) }

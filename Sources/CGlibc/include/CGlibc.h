@@ -20,6 +20,7 @@ int aviary_fallocate(int descriptor, long long offset, long long count);
 /// What stat(2) says of a file. Swift finds the members of `struct stat` in whichever library has included it
 /// first, and that changes with the libraries.
 struct aviary_file {
+    unsigned long long inode;
     long long size;
     /// When it was written last, in seconds since 1970.
     long long modified;

@@ -10,7 +10,7 @@ struct BenchProgress: Sendable {
     }
 
     func tell(_ text: String) {
-        if isTerminal { writeToStandardError("\r\(text)\u{1b}[K") }
+        if isTerminal { drawOnTerminal("\r\(text)\u{1b}[K", to: STDERR_FILENO) }
     }
 
     func show(_ interval: BenchInterval, errors: Int) {
@@ -25,7 +25,7 @@ struct BenchProgress: Sendable {
 
     /// Takes the line away again.
     func finish() {
-        if isTerminal { writeToStandardError("\r\u{1b}[K") }
+        if isTerminal { drawOnTerminal("\r\u{1b}[K", to: STDERR_FILENO) }
     }
 }
 

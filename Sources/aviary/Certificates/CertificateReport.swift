@@ -32,7 +32,7 @@ struct CertificateReport {
     ///   - client: a client's certificate, to see whether servers would accept it.
     mutating func add(_ path: String, client: String?) async throws {
         guard FileKind(path) == .directory else {
-            return try await addFile(path, clients: client.map { [$0] } ?? [])
+            return try addFile(path, clients: client.map { [$0] } ?? [])
         }
         guard SecuredEnsemble.exists(at: path) else {
             throw ConfigurationError(
@@ -48,16 +48,16 @@ struct CertificateReport {
             let file = "\(ensemble.path)/\(folder)/zoo.cfg"
             // Beside an existing configuration there is none.
             guard FileKind(file) == .file else { continue }
-            try await addFile(file, clients: certificates + (client.map { [$0] } ?? []))
+            try addFile(file, clients: certificates + (client.map { [$0] } ?? []))
         }
-        for folder in folders { try await addFile("\(folder)/client.properties", clients: []) }
+        for folder in folders { try addFile("\(folder)/client.properties", clients: []) }
         let administrator =
             "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: SecuredEnsemble.administrator))"
         asker.keyStore = StoreFile("\(administrator)/\(SecuredEnsemble.administrator).pem")
         asker.trustStore = StoreFile("\(administrator)/ca.pem")
     }
 
-    private mutating func addFile(_ file: String, clients: [String]) async throws {
+    private mutating func addFile(_ file: String, clients: [String]) throws {
         let text: String
         do throws(TextFileError) {
             text = try readTextFile(file, mayBeLatin1: true)
@@ -66,18 +66,19 @@ struct CertificateReport {
         }
         let values = try ZooCfg.values(of: text, file: file)
         if JavaClientSettings.describes(values) {
-            let settings = JavaClientSettings(values, file: file)
-            let findings = await settings.findings()
+            let settings = JavaClientSettings(
+                values: try ClientProperties(text, file: file), file: file)
+            let findings = settings.findings()
             sections.append(
                 Section(title: file, lines: findings.map { Line(side: "client", finding: $0) }))
             if let own = try? settings.settings() { asker = own }
             return
         }
         let (configuration, _) = try ForeignConfiguration.read(file)
-        let review = await EncryptionReview(configuration, keys: Set(values.keys))
+        let review = EncryptionReview(configuration, keys: Set(values.keys))
         var lines = review.findings.map { Line(side: "\($0.side)", finding: $0.finding) }
         for client in clients {
-            let finding = await judge(client, configuration)
+            let finding = judge(client, configuration)
             lines.append(Line(side: "clients", finding: finding))
         }
         // All about clients first.
@@ -87,11 +88,11 @@ struct CertificateReport {
     }
 
     /// Whether a server of this configuration would accept a client's certificate.
-    private func judge(_ client: String, _ configuration: ServerConfiguration) async -> TLSFinding {
+    private func judge(_ client: String, _ configuration: ServerConfiguration) -> TLSFinding {
         do {
             let settings = try configuration.tlsSettings(.clients) { FileKind($0) != .absent }
             let context = try TLSContext(settings, as: [.server])
-            let refusal = try await context.refusal(ofCertificateIn: StoreFile(client), as: .client)
+            let refusal = try context.refusal(ofCertificateIn: StoreFile(client), as: .client)
             return refusal.map { TLSFinding(.wrong, "\(client) is refused: \($0)") }
                 ?? TLSFinding(.right, "\(client) is accepted")
         } catch {

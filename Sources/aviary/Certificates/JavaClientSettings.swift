@@ -3,18 +3,8 @@ import AviaryTLS
 
 /// The `client.properties` of a client in Java, as far as they are about TLS.
 struct JavaClientSettings {
-    private let values: [String: String]
+    let values: ClientProperties
     let file: String
-
-    /// - Parameter values: with `zookeeper.` before the names, or without.
-    init(_ values: [String: String], file: String) {
-        self.values = Dictionary(
-            values.map { key, value in
-                let prefix = "zookeeper."
-                return (key.hasPrefix(prefix) ? String(key.dropFirst(prefix.count)) : key, value)
-            }, uniquingKeysWith: { first, _ in first })
-        self.file = file
-    }
 
     /// Whether a text is for a client and not for a server.
     static func describes(_ values: [String: String]) -> Bool {
@@ -28,28 +18,18 @@ struct JavaClientSettings {
     func settings() throws(ConfigurationError) -> TLSSettings {
         var configuration = ServerConfiguration(dataDir: "", clientPort: -1)
         configuration.file = file
-        var keys = TLSKeys()
-        keys.keyStoreLocation = values["ssl.keyStore.location"]
-        keys.keyStorePassword = values["ssl.keyStore.password"]
-        keys.keyStorePasswordPath = values["ssl.keyStore.passwordPath"]
-        keys.trustStoreLocation = values["ssl.trustStore.location"]
-        keys.trustStorePassword = values["ssl.trustStore.password"]
-        keys.trustStorePasswordPath = values["ssl.trustStore.passwordPath"]
-        keys.enabledProtocols = values["ssl.enabledProtocols"]
-        keys.protocolName = values["ssl.protocol"]
-        configuration.encryption.clients = keys
+        configuration.encryption.clients = values.keys
         return try configuration.tlsSettings(.clients) { FileKind($0) != .absent }
     }
 
-    func findings() async -> [TLSFinding] {
+    func findings() -> [TLSFinding] {
         var findings = keyFindings
         do {
             let context = try TLSContext(try settings(), as: [.client])
             if let own = context.certificate {
                 findings.append(TLSFinding(.right, "connects as \(own.name); ends \(own.lastDay)"))
             }
-            findings += [context.end].compactMap { $0 }
-            findings += await context.judgeOwnCertificate(
+            findings += context.checkOwnCertificates(
                 as: [.client], names: [], areEqual: false)
             findings += context.remarks
         } catch {
@@ -61,7 +41,7 @@ struct JavaClientSettings {
     private var keyFindings: [TLSFinding] {
         var findings: [TLSFinding] = []
         let netty = "org.apache.zookeeper.ClientCnxnSocketNetty"
-        if values["client.secure"]?.lowercased() != "true" {
+        if (values["client.secure"] ?? values["ssl.client.enable"])?.lowercased() != "true" {
             findings.append(
                 TLSFinding(
                     .wrong, "the client speaks without TLS; add zookeeper.client.secure=true"))

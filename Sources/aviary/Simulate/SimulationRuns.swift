@@ -84,11 +84,11 @@ final class SeedProgress {
         let now = ContinuousClock.now
         guard isShown, shownAt.map({ now - $0 > .milliseconds(200) }) ?? true else { return }
         shownAt = now
-        writeToStandardError("\r\u{1b}[K\(text()) ")
+        drawOnTerminal("\r\u{1b}[K\(text()) ", to: STDERR_FILENO)
     }
 
     func finish() {
-        if shownAt != nil { writeToStandardError("\r\u{1b}[K") }
+        if shownAt != nil { drawOnTerminal("\r\u{1b}[K", to: STDERR_FILENO) }
         shownAt = nil
     }
 }

@@ -113,6 +113,13 @@ struct BackupCommand: ParsableCommand {
         do throws(StorageError) {
             var copy = try PosixFiles(
                 directory: "\(target.temporaryPath)/\(Place.versionDirectory)")
+            // It has every node, whatever its ACL.
+            copy.creationMode = 0o600
+            for path in [target.temporaryPath, copy.directory] where unsafe chmod(path, 0o700) != 0
+            {
+                writeToStandardError(
+                    "aviary: \(NewDirectory.failed("make \(path) private").message)\n")
+            }
             let tree = try backup.make(of: files, logs: logs, to: &copy) { usleep(50_000) }
             try target.complete()
             return tree

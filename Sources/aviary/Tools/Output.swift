@@ -38,6 +38,7 @@ final class Output {
     }
 
     func flush() {
+        if !pending.isEmpty { pending = TerminalText.safe(pending, for: STDOUT_FILENO) }
         var written = 0
         while written < pending.count && failure == nil {
             let count = unsafe pending.withUnsafeBytes { bytes in
@@ -69,7 +70,7 @@ final class Output {
     func bad(_ text: String) -> String { colored(text, "31") }
 
     private func colored(_ text: String, _ code: String) -> String {
-        isColored ? "\u{1b}[\(code)m\(text)\u{1b}[0m" : text
+        isColored ? "\(TerminalText.styleMark)[\(code)m\(text)\(TerminalText.styleMark)[0m" : text
     }
 }
 
@@ -119,12 +120,12 @@ final class Progress {
         else { return }
         shown = now
         let seconds = (now - start).components.seconds
-        writeToStandardError("\r\(byteCount >> 20) MiB read, \(seconds) s ")
+        drawOnTerminal("\r\(byteCount >> 20) MiB read, \(seconds) s ", to: STDERR_FILENO)
     }
 
     /// Takes the line away again.
     func finish() {
-        if shown != nil { writeToStandardError("\r\u{1b}[K") }
+        if shown != nil { drawOnTerminal("\r\u{1b}[K", to: STDERR_FILENO) }
         shown = nil
     }
 }
@@ -142,11 +143,7 @@ extension Path {
     }
 
     private static func escaped(_ scalar: Unicode.Scalar) -> String {
-        switch scalar.value {
-        case 0..<0x20, 0x7f..<0xa0, 0x200e, 0x200f, 0x2028...0x202e, 0x2066...0x2069:
-            "\\u{\(String(scalar.value, radix: 16))}"
-        default: String(scalar)
-        }
+        scalar.isControl ? "\\u{\(String(scalar.value, radix: 16))}" : String(scalar)
     }
 }
 

@@ -38,7 +38,7 @@ final class TreeView {
         let signals = await UnixSignalsSequence(trapping: .sigwinch, .sigint, .sigterm, .sighup)
         terminal.enterRawMode()
         // A screen of its own, without a cursor.
-        writeToStandardOutput("\u{1b}[?1049h\u{1b}[?25l")
+        drawOnTerminal("\u{1b}[?1049h\u{1b}[?25l")
         await jobs.run { [self] in
             jobs.start { await self.obey(signals) }
             jobs.start { await self.follow(zk) }
@@ -50,7 +50,7 @@ final class TreeView {
 
     private func leave() {
         isOver = true
-        writeToStandardOutput("\u{1b}[?25h\u{1b}[?1049l")
+        drawOnTerminal("\u{1b}[?25h\u{1b}[?1049l")
         terminal.leaveRawMode()
     }
 
@@ -206,7 +206,9 @@ final class TreeView {
         for index in first..<min(first + room, lines.count) {
             text += shown(lines[index], isSelected: index == selected, columns) + "\u{1b}[K\n"
         }
-        writeToStandardOutput(text + "\u{1b}[J" + "\u{1b}[\(rows)H" + status(columns) + "\u{1b}[K")
+        drawOnTerminal(
+            text + "\u{1b}[J" + "\u{1b}[\(rows)H" + TerminalText.escaped(status(columns))
+                + "\u{1b}[K")
     }
 
     private func shown(_ line: OpenTree.Line, isSelected: Bool, _ columns: Int) -> String {
@@ -214,7 +216,9 @@ final class TreeView {
         let head = DisplayWidth.prefix(name, columns: columns)
         let left = columns - DisplayWidth.of(head)
         let tail = DisplayWidth.prefix(line.details.map { "  " + $0 }.joined(), columns: left)
-        return isSelected ? "\u{1b}[7m\(head)\(tail)\u{1b}[0m" : head + output.dim(String(tail))
+        let text = TerminalText.escaped(
+            head + (isSelected ? String(tail) : output.dim(String(tail))))
+        return isSelected ? "\u{1b}[7m\(text)\u{1b}[0m" : text
     }
 
     private func status(_ columns: Int) -> String {

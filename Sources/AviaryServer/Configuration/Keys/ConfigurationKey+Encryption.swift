@@ -3,7 +3,7 @@ import AviaryTLS
 /// What travels encrypted, and who members are to each other.
 extension ConfigurationKey {
     static let encryption =
-        ports + TLSSide.allCases.flatMap { stores(of: $0) + checks(of: $0) } + memberSASL
+        ports + TLSSide.allCases.flatMap { stores(of: $0) + checks(of: $0) } + oneSided + memberSASL
 
     @KeyList private static var ports: [ConfigurationKey] {
         ConfigurationKey(
@@ -25,6 +25,10 @@ extension ConfigurationKey {
             "portUnification", .boolean(\.encryption.portUnification),
             "Whether members are let in with TLS and without, on the way from the one to the other."
         )
+        ConfigurationKey(
+            "ssl.quorum.allowUnlistedServers", .boolean(\.encryption.allowsUnlistedServers),
+            "Whether a server on a host in no `server.N` line may connect although the members' CA also issues to "
+                + "clients, or is public. Needs `reconfigEnabled`.", note: "Aviary's own key.")
         ConfigurationKey(
             "plaintext", .optionalText(\.encryption.plaintext),
             "`accepted`: no warning that clients are not encrypted.", example: "accepted",
@@ -58,7 +62,11 @@ extension ConfigurationKey {
             "A file with this server's certificate and private key: PEM, JKS or PKCS #12.",
             example: "server.pem", note: "Relative to the working directory, or to `zoo.cfg`.")
         ConfigurationKey(
-            "\(prefix)keyStore.password", .optionalText(\.encryption[side].keyStorePassword),
+            "\(prefix)keyStore.keyLocation", .optionalText(\.encryption[side].keyLocation),
+            "A PEM file with the private key, if it is not with the certificate.",
+            default: "NAME.key beside NAME.crt", example: "privkey.pem", note: "Aviary's own key.")
+        ConfigurationKey(
+            "\(prefix)keyStore.password", .secret(\.encryption[side].keyStorePassword),
             "Its password.", example: "secret")
         ConfigurationKey(
             "\(prefix)keyStore.passwordPath",
@@ -69,10 +77,11 @@ extension ConfigurationKey {
             "\(prefix)keyStore.type", .silent, "Its format, which the content tells.")
         ConfigurationKey(
             "\(prefix)trustStore.location", .optionalText(\.encryption[side].trustStoreLocation),
-            "A file with the authorities, or the certificates themselves, that are trusted.",
-            default: "the system's authorities", example: "ca.pem")
+            "A file with the authorities, or the certificates themselves, that are trusted: PEM, DER, PKCS #7, "
+                + "JKS or PKCS #12.",
+            default: side == .clients ? "none" : "the system's authorities", example: "ca.pem")
         ConfigurationKey(
-            "\(prefix)trustStore.password", .optionalText(\.encryption[side].trustStorePassword),
+            "\(prefix)trustStore.password", .secret(\.encryption[side].trustStorePassword),
             "Its password.", example: "secret")
         ConfigurationKey(
             "\(prefix)trustStore.passwordPath",
@@ -103,20 +112,6 @@ extension ConfigurationKey {
             "Cipher suites by Java's names, with commas.", default: "all that are safe",
             example: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256")
         ConfigurationKey(
-            "\(prefix)hostnameVerification", .boolean(\.encryption[side].hostnameVerification),
-            side == .clients
-                ? "For Java's clients only."
-                : "Whether a member's certificate must be for its host.")
-        ConfigurationKey(
-            "\(prefix)clientHostnameVerification",
-            .boolean(\.encryption[side].clientHostnameVerification),
-            side == .clients
-                ? "Whether a client's certificate must be for the address that it comes from."
-                : "No effect of its own: `hostnameVerification` is for both directions.")
-        ConfigurationKey(
-            "\(prefix)allowReverseDnsLookup", .boolean(\.encryption[side].allowReverseDnsLookup),
-            "Whether a name that the address leads back to will do for that.")
-        ConfigurationKey(
             "\(prefix)crlFile", .optionalText(\.encryption[side].crlFile),
             "A file with lists of revoked certificates, in PEM or DER.", example: "ca.crl.pem",
             note: "Aviary's own key.")
@@ -126,13 +121,6 @@ extension ConfigurationKey {
         ConfigurationKey(
             "\(prefix)ocsp", .refused(withoutFetching(side), unless: "false"),
             "Whether the issuers of certificates are asked about them.", default: "false")
-        ConfigurationKey(
-            "\(prefix)handshakeDetectionTimeoutMillis",
-            .number(
-                \.encryption[side].detectionTimeoutMilliseconds,
-                in: Int(Int32.min)...Int(Int32.max), of: "milliseconds"),
-            "How long a connection may take to begin where it may come with TLS or without; below 1: 5000."
-        )
         ConfigurationKey(
             "\(prefix)context.supplier.class",
             .refused(
@@ -147,6 +135,42 @@ extension ConfigurationKey {
             "The authentication provider that looks at certificates.", default: "x509")
         ConfigurationKey(
             "\(prefix)sslProvider", .silent, "The Java library for TLS.")
+    }
+
+    /// Apache has these for both sides, and here each has an effect on one.
+    @KeyList private static var oneSided: [ConfigurationKey] {
+        ConfigurationKey(
+            "ssl.hostnameVerification", .none("it is a setting of clients", unless: "true"),
+            "Whether a server's certificate must be for its host.", default: "true")
+        ConfigurationKey(
+            "ssl.quorum.hostnameVerification", .boolean(\.encryption.members.hostnameVerification),
+            "Whether a member's certificate must be for its host.")
+        ConfigurationKey(
+            "ssl.clientHostnameVerification",
+            .boolean(\.encryption.clients.clientHostnameVerification),
+            "Whether a client's certificate must be for the address that it comes from.")
+        ConfigurationKey(
+            "ssl.quorum.clientHostnameVerification",
+            .none("ssl.quorum.hostnameVerification applies to both directions", unless: "true"),
+            "The same for members.", default: "true")
+        ConfigurationKey(
+            "ssl.allowReverseDnsLookup", .boolean(\.encryption.clients.allowReverseDnsLookup),
+            "Whether the name from a reverse DNS lookup will do for that.")
+        ConfigurationKey(
+            "ssl.quorum.allowReverseDnsLookup",
+            .none(
+                "a member's certificate must have the host of its server.N line", unless: "false"),
+            "The same for members.", default: "false")
+        ConfigurationKey(
+            "ssl.handshakeDetectionTimeoutMillis",
+            .none("clients have 10 s for their handshake", unless: "5000"),
+            "How long a client may take to begin.", default: "5000")
+        ConfigurationKey(
+            "ssl.quorum.handshakeDetectionTimeoutMillis",
+            .number(
+                \.encryption.members.detectionTimeoutMilliseconds,
+                in: Int(Int32.min)...Int(Int32.max), of: "milliseconds"),
+            "How long a member may take to begin; below 1: 5000.")
     }
 
     private static func withoutFetching(_ side: TLSSide) -> String {

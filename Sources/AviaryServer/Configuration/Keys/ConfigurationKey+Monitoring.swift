@@ -18,7 +18,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "admin.idleTimeout",
             .number(\.admin.idleMilliseconds, in: Setting.positive, of: "milliseconds"),
-            "How long a connection to it may be silent.")
+            "How long a connection may take to send a whole request, or to read the response.")
         ConfigurationKey(
             "admin.portUnification", .boolean(\.admin.portUnification),
             "Whether it also takes TLS, with the keys of `ssl.quorum.` or else `ssl.`.")
@@ -42,7 +42,12 @@ extension ConfigurationKey {
         ConfigurationKey(
             "console.readOnly", .boolean(\.admin.isConsoleReadOnly),
             "Whether nobody can change anything in the browser.", note: "Aviary's own key.")
-        ConfigurationKey("admin.*", .silent, "All else about it.")
+        ConfigurationKey(
+            "admin.exposePaths", .boolean(\.admin.exposesPaths),
+            "Whether metrics and the lists of watches and ephemeral nodes show everybody the paths that ACLs hide.",
+            note: "Aviary's own key. Apache always does.")
+        ConfigurationKey(
+            "admin.*", .none("the admin server has no such setting"), "All else about it.")
         ConfigurationKey(
             "metricsProvider.className", .optionalText(\.admin.metricsProvider),
             "`…PrometheusMetricsProvider` serves `/metrics` on a port of its own as well.",
@@ -54,7 +59,8 @@ extension ConfigurationKey {
             .number(\.admin.metricsPort, in: Setting.port, of: "a port"),
             "That port.")
         ConfigurationKey(
-            "metricsProvider.*", .silent, "Java's memory, threads and queues for metrics.")
+            "metricsProvider.*", .none("the metrics port has no TLS, and no settings of Java's"),
+            "All else about it.")
         ConfigurationKey(
             "audit.enable", .boolean(\.core.audits),
             "Whether changes are logged with the user who made them.")

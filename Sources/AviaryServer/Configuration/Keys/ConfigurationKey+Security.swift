@@ -10,10 +10,10 @@ extension ConfigurationKey {
             "Whether clients can log in with the scheme `digest`.")
         ConfigurationKey(
             "DigestAuthenticationProvider.digestAlg", .digestAlgorithm,
-            "The hash of that scheme: `MD5`, `SHA1`, `SHA-256`, `SHA-384` or `SHA-512`.",
+            "The hash of that scheme: `MD5`, `SHA1`, `SHA-256`, `SHA-384`, `SHA-512`, `SHA3-256`, `SHA3-384` or `SHA3-512`.",
             example: "SHA-256")
         ConfigurationKey(
-            "DigestAuthenticationProvider.superDigest", .optionalText(\.security.superDigest),
+            "DigestAuthenticationProvider.superDigest", .secret(\.security.superDigest),
             "The superuser's name and the hash of its password.",
             example: "super:<base64 of the SHA-1 of super:password>")
         ConfigurationKey(
@@ -28,7 +28,7 @@ extension ConfigurationKey {
             example: "/etc/aviary/users", note: "Aviary's own key.")
         ConfigurationKey(
             "SASLAuthenticationProvider.superPassword",
-            .optionalText(\.security.saslSuperPassword),
+            .secret(\.security.saslSuperPassword),
             "The password of the SASL user `super`.", example: "secret")
         ConfigurationKey(
             "authProvider.*", .family,

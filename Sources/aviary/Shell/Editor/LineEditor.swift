@@ -107,7 +107,7 @@ final class LineEditor: LineSource, ScreenLine {
         case .down: showHistory(historyIndex + 1)
         case .search: search = Search(original: buffer.text)
         case .clearScreen:
-            writeToStandardOutput("\u{1b}[H\u{1b}[2J")
+            drawOnTerminal("\u{1b}[H\u{1b}[2J")
             cursorRow = 0
         default: break
         }
@@ -170,7 +170,7 @@ final class LineEditor: LineSource, ScreenLine {
                 Self.columns(found.choices, width: terminal.columns).joined(separator: "\n") + "\n")
             cursorRow = 0
         } else {
-            writeToStandardOutput("\u{07}")
+            drawOnTerminal("\u{07}")
             lastKeyWasTab = true
         }
     }
@@ -197,7 +197,7 @@ final class LineEditor: LineSource, ScreenLine {
 
     func hide() {
         let up = cursorRow > 0 ? "\u{1b}[\(cursorRow)A" : ""
-        writeToStandardOutput("\r\(up)\u{1b}[J")
+        drawOnTerminal("\r\(up)\u{1b}[J")
         cursorRow = 0
     }
 
@@ -213,7 +213,7 @@ final class LineEditor: LineSource, ScreenLine {
         let columns = terminal.columns
         let all = DisplayWidth.of(prompt) + DisplayWidth.of(buffer.text)
         let before = DisplayWidth.of(prompt) + DisplayWidth.of(buffer.beforeCursor)
-        var text = clearing + prompt + buffer.text
+        var text = clearing + TerminalText.escaped(prompt + buffer.text)
         // A line that ends at the edge leaves the cursor there; this takes it to the next row.
         if all > 0 && all % columns == 0 { text += "\n" }
         let lastRow = all / columns
@@ -221,7 +221,7 @@ final class LineEditor: LineSource, ScreenLine {
         if lastRow > cursorRow { text += "\u{1b}[\(lastRow - cursorRow)A" }
         text += "\r"
         if before % columns > 0 { text += "\u{1b}[\(before % columns)C" }
-        writeToStandardOutput(text)
+        drawOnTerminal(text)
     }
 
     /// Leaves the line on the screen, below which the answer goes.

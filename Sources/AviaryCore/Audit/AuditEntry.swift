@@ -29,6 +29,10 @@ package struct AuditEntry: Hashable, Sendable {
     /// Empty if no client has asked for it.
     package let host: ByteString
     package let isSuccess: Bool
+    /// On the last entry of a transaction: the driver passes it to `ServerCore.auditWritten` once it is written.
+    package var completes: Zxid?
+    /// The transaction, if this server writes the entry for a member that may have failed to.
+    package var takenOver: Zxid?
 
     package init(
         operation: Operation, path: ByteString?, session: SessionID, identities: [Identity],
@@ -41,39 +45,4 @@ package struct AuditEntry: Hashable, Sendable {
         self.host = host
         self.isSuccess = isSuccess
     }
-}
-
-/// The writes of this server's clients that wait for their outcome, for the audit log.
-struct AuditBook: Sendable {
-    struct Request: Sendable {
-        let identities: [Identity]
-        let host: ByteString
-        let operations: [(operation: AuditEntry.Operation, path: ByteString?)]
-        let isMulti: Bool
-    }
-
-    private struct Key: Hashable {
-        let session: SessionID
-        let xid: Int32
-    }
-
-    /// Above what clients may have on their way; what comes then goes unrecorded in its request's form.
-    private static let mostRequests = 1_000_000
-
-    private var requests: [Key: [Request]] = [:]
-
-    mutating func add(_ request: Request, session: SessionID, xid: Int32) {
-        guard requests.count < Self.mostRequests else { return }
-        requests[Key(session: session, xid: xid), default: []].append(request)
-    }
-
-    mutating func take(session: SessionID, xid: Int32) -> Request? {
-        let key = Key(session: session, xid: xid)
-        guard var waiting = requests[key] else { return nil }
-        let first = waiting.removeFirst()
-        requests[key] = waiting.isEmpty ? nil : waiting
-        return first
-    }
-
-    mutating func removeAll() { requests = [:] }
 }

@@ -1,0 +1,114 @@
+package import AviaryWire
+
+/// An attempt to authenticate, on any port.
+package struct LoginAttempt: Hashable, Sendable {
+    package let scheme: ByteString
+    /// Empty unless the server knows the user, so that strangers cannot make up names.
+    package let user: ByteString
+    package let remote: RemoteAddress
+
+    package init(scheme: ByteString, user: ByteString = "", from remote: RemoteAddress) {
+        self.scheme = scheme
+        self.user = user
+        self.remote = remote
+    }
+}
+
+/// Limits how fast one address can guess one user's password. Only failures count.
+package struct LoginThrottle: Sendable {
+    private struct Key: Hashable {
+        let host: ByteString
+        let user: ByteString
+    }
+
+    /// Failures that are free.
+    package static let burst: Int64 = 20
+    /// One more attempt is allowed this often.
+    static let intervalMilliseconds: Int64 = 250
+    /// Further addresses share one allowance for each user.
+    private static let maximumKeys = 10_000
+
+    /// When each key has its whole allowance again.
+    private var paidAt: [Key: Int64] = [:]
+    private var sweptAt = Int64.min / 2
+
+    func isThrottled(_ attempt: LoginAttempt, at now: Int64) -> Bool {
+        (paidAt[key(attempt)] ?? now) - now > (Self.burst - 1) * Self.intervalMilliseconds
+    }
+
+    mutating func addFailure(_ attempt: LoginAttempt, at now: Int64) {
+        if now - sweptAt > Self.burst * Self.intervalMilliseconds {
+            paidAt = paidAt.filter { $0.value > now }
+            sweptAt = now
+        }
+        let key = key(attempt)
+        paidAt[key] = max(now, paidAt[key] ?? now) + Self.intervalMilliseconds
+    }
+
+    private func key(_ attempt: LoginAttempt) -> Key {
+        let own = Key(host: attempt.remote.host, user: attempt.user)
+        let fits = paidAt.count < Self.maximumKeys || paidAt[own] != nil
+        return fits ? own : Key(host: "", user: attempt.user)
+    }
+}
+
+extension ServerCore {
+    /// Every checked password passes through here.
+    ///
+    /// - Returns: false if the attempt is throttled. The caller then must not reveal whether it was correct.
+    package mutating func admit(
+        _ attempt: LoginAttempt, isCorrect: Bool, at now: Now, into effects: inout StepEffects
+    ) -> Bool {
+        let isThrottled = loginThrottle.isThrottled(attempt, at: now.monotonicMilliseconds)
+        if isCorrect && !isThrottled { return true }
+        if !isThrottled { loginThrottle.addFailure(attempt, at: now.monotonicMilliseconds) }
+        countFailure(attempt, isThrottled: isThrottled, into: &effects)
+        return !isThrottled
+    }
+
+    /// The same for the result of an auth packet; nil if that was refused.
+    package mutating func admit(
+        _ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress, at now: Now,
+        into effects: inout StepEffects
+    ) -> Bool {
+        guard let identities else {
+            let name = ByteString(repairing: Array(scheme.bytes.prefix(32)))
+            countFailure(LoginAttempt(scheme: name, from: remote), into: &effects)
+            return true
+        }
+        guard let identity = identities.last, let user = identity.digestUser,
+            let isCorrect = isCorrect(digest: identity)
+        else { return true }
+        return admit(
+            LoginAttempt(scheme: scheme, user: user, from: remote), isCorrect: isCorrect, at: now,
+            into: &effects)
+    }
+
+    mutating func countFailure(
+        _ attempt: LoginAttempt, isThrottled: Bool = false, into effects: inout StepEffects
+    ) {
+        statistics.authFailures += 1
+        effects.notices.append(.loginFailed(attempt, isThrottled: isThrottled))
+    }
+
+    /// There is nothing to guess about a certificate, so it is not throttled.
+    package mutating func countRefusedCertificate() { statistics.authFailures += 1 }
+
+    /// The server knows the digests of the superuser and of the users in the ACL of `/`. Nil for any other.
+    package func isCorrect(digest identity: Identity) -> Bool? {
+        let superuser = authentication.digest?.superDigest.map {
+            [Identity(scheme: "digest", id: $0)]
+        }
+        let known = (superuser ?? []) + tree.acl(of: .root).map(\.identity)
+        if known.contains(identity) { return true }
+        let user = identity.digestUser
+        return known.contains { $0.digestUser == user } ? false : nil
+    }
+}
+
+extension Identity {
+    /// The name without the hash; nil in another scheme.
+    package var digestUser: ByteString? {
+        scheme == "digest" ? ByteString(Array(id.bytes.prefix { $0 != UInt8(ascii: ":") })) : nil
+    }
+}

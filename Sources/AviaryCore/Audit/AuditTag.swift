@@ -1,0 +1,60 @@
+import AviaryWire
+import NIOCore
+
+/// Who asked for a change, and what its transaction does not record of the request.
+struct AuditAuthor: Sendable {
+    /// Without password hashes.
+    var identities: [Identity] = []
+    /// Empty for the server's own changes.
+    var host: ByteString = ""
+    /// One for each create, in order.
+    var createFlags: [UInt8] = []
+}
+
+/// Follows the digest of a transaction, so that every member can write its audit lines. Apache and earlier
+/// releases ignore bytes in that place.
+struct AuditTag: Sendable {
+    /// The process that is to write the lines.
+    var writer: Int64
+    var isLeaders: Bool
+    /// How far that process had written its lines.
+    var written: Zxid
+    /// Up to here every change had its lines on some member.
+    var covered: Zxid
+    var author: AuditAuthor
+
+    private static let magic: Int32 = 0x4156_4131
+    private static let maximumIdentities = 32
+    private static let maximumNameBytes = 1024
+
+    func write(to buffer: inout ByteBuffer) {
+        buffer.writeMultipleIntegers(Self.magic, writer, written.rawValue, covered.rawValue)
+        buffer.writeBool(isLeaders)
+        buffer.writeJute(author.host)
+        buffer.writeJute(author.createFlags)
+        let identities = author.identities.prefix(Self.maximumIdentities)
+        buffer.writeInteger(Int32(identities.count))
+        for identity in identities {
+            buffer.writeJute(identity.scheme)
+            buffer.writeJute(Array(identity.id.bytes.prefix(Self.maximumNameBytes)))
+        }
+    }
+
+    /// Nil if the transaction ends here, or continues with something else.
+    static func read(from reader: inout JuteReader) throws(WireError) -> AuditTag? {
+        guard reader.remaining >= 4, try reader.readInt() == magic else { return nil }
+        let (writer, written, covered) = try (
+            reader.readLong(), reader.readLong(), reader.readLong()
+        )
+        let isLeaders = try reader.readBool()
+        var author = try AuditAuthor(
+            host: reader.readString() ?? "", createFlags: reader.readBuffer() ?? [])
+        for _ in 0..<(try reader.readCount(elementSize: 8) ?? 0) {
+            author.identities.append(
+                try Identity(scheme: reader.readString() ?? "", id: reader.readString() ?? ""))
+        }
+        return AuditTag(
+            writer: writer, isLeaders: isLeaders, written: Zxid(written), covered: Zxid(covered),
+            author: author)
+    }
+}

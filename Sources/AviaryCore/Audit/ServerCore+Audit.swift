@@ -1,0 +1,90 @@
+package import AviaryWire
+import NIOCore
+import Zab
+
+/// The audit log: one line for each change, on the server whose client has asked for it.
+///
+/// Source: AuditHelper, ZooKeeper 3.9.5. Deviation: there every member has a line for an ephemeral node that goes
+/// with its session, and has it again after each restart.
+extension ServerCore {
+    /// See `AuditEntry.completes`.
+    package mutating func auditWritten(through zxid: Zxid) {
+        audits.written = max(audits.written, zxid)
+    }
+
+    /// Identities without password hashes. Any password makes a digest identity, so a known user's name with a wrong
+    /// one is marked.
+    package func auditIdentities(_ identities: [Identity]) -> [Identity] {
+        identities.map { identity in
+            guard let user = identity.digestUser else { return identity }
+            let isImpostor = isCorrect(digest: identity).map(!) ?? (user == "super")
+            return Identity(scheme: isImpostor ? "unverified" : identity.scheme, id: user)
+        }
+    }
+
+    /// To be called for exactly the requests of this server's clients that become transactions.
+    mutating func noteForAudit(
+        _ xid: Int32, _ code: OpCode, _ body: JuteReader, on slot: UInt32
+    ) {
+        let (author, change) = describe(code, body, by: connections[slot].identities)
+        audits.requests.append(
+            AuditTracker.Request(
+                session: connections[slot].session, xid: xid, author: author, change: change))
+    }
+
+    private func describe(
+        _ code: OpCode, _ body: JuteReader, by identities: [Identity]
+    ) -> (AuditAuthor, AuditedChange?) {
+        var author = AuditAuthor(
+            identities: auditIdentities(identities),
+            host: identities.first { $0.scheme == "ip" }?.id ?? "unknown")
+        var reader = body
+        // A malformed request changes nothing, and has no line.
+        let change = try? AuditedChange.requested(code, &reader, flags: &author.createFlags)
+        return (author, change)
+    }
+
+    /// Appends who asked for it to a transaction that is about to be proposed.
+    func tag(_ entry: inout ByteBuffer, of body: borrowing WriteBody, from origin: Origin) {
+        let (author, _) = describe(body.code, body.reader, by: origin.identities)
+        audits.tag(author, from: origin.link, applied: tree.lastProcessedZxid)?.write(to: &entry)
+    }
+
+    /// To be called before the transaction is applied.
+    mutating func audit(
+        _ bytes: RawSpan, at now: Now, into effects: inout StepEffects
+    ) throws(WireError) {
+        var reader = JuteReader(bytes)
+        var entry = try LogEntry(from: &reader)
+        let tag = try AuditTag.read(from: &reader)
+        let header = entry.header
+        let request = audits.requests.popFirst {
+            $0.session == header.session && $0.xid == header.cxid
+        }
+        guard tag != nil || request != nil || !isMember else { return }
+        var author = tag?.author ?? request?.author ?? AuditAuthor()
+        if let request, tag?.writer == audits.writer { author = request.author }
+        if header.type == .closeSession {
+            entry.txn = .closeSession(ephemerals: tree.ephemeralPaths(of: header.session))
+            author = AuditAuthor()
+        }
+        var flags = author.createFlags[...]
+        let changes = AuditedChange.all(in: entry.txn, type: header.type, flags: &flags)
+        let refused = header.type == .multi ? AuditedChange(.multi) : request?.change
+        let entries = (changes ?? refused.map { [$0] } ?? []).map {
+            AuditEntry(
+                operation: $0.operation, path: $0.path, session: header.session,
+                identities: author.identities, host: author.host, isSuccess: changes != nil)
+        }
+        audits.add(entries, of: header.zxid, tag, at: now.monotonicMilliseconds, into: &effects)
+        audits.settle(as: role, since: roleSince, at: now.monotonicMilliseconds, into: &effects)
+    }
+
+    /// Runs with each heartbeat, and when a role begins.
+    mutating func settleAudits(at now: Now, into effects: inout StepEffects) {
+        guard settings.audits else { return }
+        audits.settle(as: role, since: roleSince, at: now.monotonicMilliseconds, into: &effects)
+        guard isLearner, peer.followsAviary else { return }
+        drive(.forward(.audited(audits.written, writer: audits.writer)), at: now, into: &effects)
+    }
+}

@@ -1,0 +1,97 @@
+import NIOCore
+import NIOSSL
+
+/// The verification of one connection's peer, on its event loop.
+final class PeerVerification {
+    private let verifier: CertificateVerifier
+    private var expectation: TLSExpectation
+    private var leaf: TLSCertificate?
+    /// Whether the peer's certificates have arrived.
+    private(set) var hasBegun = false
+    private(set) var refusal: CertificateRefusal?
+
+    init(_ verifier: CertificateVerifier, _ expectation: TLSExpectation) {
+        self.verifier = verifier
+        self.expectation = expectation
+    }
+
+    /// NIOSSL's callback.
+    func verify(
+        _ certificates: [NIOSSLCertificate], _ promise: EventLoopPromise<NIOSSLVerificationResult>
+    ) {
+        hasBegun = true
+        let limit = CertificateVerifier.maximumChainLength
+        let chain = certificates.count > limit ? [] : certificates.compactMap(\.parsed)
+        guard chain.count == certificates.count else {
+            let reason =
+                certificates.count > limit ? "has more than \(limit) certificates" : "is malformed"
+            refusal = CertificateRefusal(nil, .certificate, reason)
+            return promise.succeed(.failed)
+        }
+        check(chain, isResumed: false)
+        guard refusal?.cause == .hosts, let lookUp = expectation.otherNames.take() else {
+            return promise.succeed(refusal == nil ? .certificateVerified : .failed)
+        }
+        lookUp().assumeIsolated().whenComplete { [self] names in
+            expectation.names? += (try? names.get()) ?? []
+            verify(certificates, promise)
+        }
+    }
+
+    /// The peer of a finished handshake. A resumed session skips the callback, so its certificate is verified here.
+    func peer(_ certificate: @autoclosure () -> NIOSSLCertificate?) -> TLSPeer? {
+        if !hasBegun, let resumed = certificate()?.parsed {
+            // The name of the address was looked up when the session began.
+            if expectation.otherNames != nil { expectation.names = nil }
+            check([resumed], isResumed: true)
+        }
+        hasBegun = true
+        return leaf.map { TLSPeer($0, isPinned: verifier.trust.contains($0)) }
+    }
+
+    private func check(_ chain: [TLSCertificate], isResumed: Bool) {
+        func verdict(of verifier: CertificateVerifier) -> CertificateRefusal? {
+            verifier.refusal(
+                of: chain + (isResumed ? verifier.knownIntermediates : []), as: expectation.roles,
+                names: expectation.names)
+        }
+        leaf = chain.first
+        refusal = verdict(of: verifier)
+        if refusal?.cause == .issuer, let (name, context) = expectation.guest,
+            leaf?.shownName == name
+        {
+            refusal = verdict(of: context.verifier)
+        }
+    }
+}
+
+/// Limits what a stranger can have the TLS library parse before its certificate is verified.
+final class HandshakeSizeLimit: ChannelInboundHandler, RemovableChannelHandler {
+    typealias InboundIn = ByteBuffer
+    typealias InboundOut = ByteBuffer
+
+    /// Ten certificates with RSA keys of 4096 bits take 14 KiB.
+    private static let maximumBytes = 20 << 10
+
+    private let verification: PeerVerification
+    private var room = maximumBytes
+
+    init(_ verification: PeerVerification) { self.verification = verification }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        var rest = unwrapInboundIn(data)
+        if room > 0, let allowed = rest.readSlice(length: min(room, rest.readableBytes)) {
+            room -= allowed.readableBytes
+            context.fireChannelRead(wrapInboundOut(allowed))
+        }
+        if verification.hasBegun {
+            if rest.readableBytes > 0 { context.fireChannelRead(wrapInboundOut(rest)) }
+            context.pipeline.syncOperations.removeHandler(self, promise: nil)
+        } else if rest.readableBytes > 0 {
+            context.fireErrorCaught(
+                TLSFailure(
+                    "sends a TLS handshake of more than \(Self.maximumBytes) bytes",
+                    cause: .certificate))
+        }
+    }
+}
