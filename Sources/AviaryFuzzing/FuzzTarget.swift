@@ -17,6 +17,19 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
     case snapshot
     /// A file with keys, certificates or revocations.
     case keyStore = "key-store"
+    /// Packets on the quorum port, in either direction.
+    case quorumPackets = "quorum-packets"
+    /// Frames on the election port.
+    case votes
+    /// A request to the admin server.
+    case httpRoutes = "http-routes"
+    /// The JSON parsers of the server and of the recipes.
+    case json
+
+    /// To be called once before the first input.
+    package func prepare() async throws {
+        if self == .httpRoutes { try await FuzzHTTP.start() }
+    }
 
     package func run(_ bytes: [UInt8]) {
         switch self {
@@ -28,6 +41,10 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
         case .transactionLog: fuzzTransactionLog(bytes)
         case .snapshot: fuzzSnapshot(bytes)
         case .keyStore: fuzzKeyStore(bytes)
+        case .quorumPackets: fuzzQuorumPackets(bytes)
+        case .votes: fuzzVotes(bytes)
+        case .httpRoutes: FuzzHTTP.run(bytes)
+        case .json: fuzzJSON(bytes)
         }
     }
 
@@ -35,7 +52,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
     package var maximumByteCount: Int {
         switch self {
         case .handshake, .frames, .multi: 8192
-        case .sasl, .saslUsers: 4096
+        case .sasl, .saslUsers, .quorumPackets, .votes, .httpRoutes, .json: 4096
         case .transactionLog, .snapshot: 20_000
         case .keyStore: 8192
         }
@@ -48,7 +65,10 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
             guard bytes.count > 2 else { return nil }
             let start = 2 + Int(bytes[1])
             return start < bytes.count ? start : nil
-        case .multi, .sasl, .saslUsers, .transactionLog, .snapshot, .keyStore: return nil
+        case .votes: return bytes.isEmpty ? nil : 0
+        case .multi, .sasl, .saslUsers, .transactionLog, .snapshot, .keyStore, .quorumPackets,
+            .httpRoutes, .json:
+            return nil
         }
     }
 }

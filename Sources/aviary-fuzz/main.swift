@@ -16,4 +16,5 @@ guard let chosen = argument ?? inherited else {
 }
 setenv(variable, chosen.rawValue, 1)
 unsafe FuzzerDriver.target = chosen
+try await chosen.prepare()
 exit(FuzzerDriver.run(isTargetAnArgument: argument != nil))

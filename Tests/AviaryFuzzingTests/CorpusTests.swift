@@ -7,7 +7,8 @@ import Testing
     private static let mutationsPerTarget = 2000
 
     @Test(arguments: FuzzTarget.allCases)
-    func `no input of the corpus breaks what must hold`(target: FuzzTarget) throws {
+    func `no input of the corpus breaks what must hold`(target: FuzzTarget) async throws {
+        try await target.prepare()
         let corpus = try Corpus(target)
         #expect(!corpus.inputs.isEmpty)
         for input in corpus.inputs { try corpus.run(input) }
@@ -15,7 +16,8 @@ import Testing
     }
 
     @Test(arguments: FuzzTarget.allCases)
-    func `no input near the corpus breaks what must hold`(target: FuzzTarget) throws {
+    func `no input near the corpus breaks what must hold`(target: FuzzTarget) async throws {
+        try await target.prepare()
         let corpus = try Corpus(target)
         for seed in 0..<Self.mutationsPerTarget {
             var mutator = SeededMutator(seed: UInt64(seed))
