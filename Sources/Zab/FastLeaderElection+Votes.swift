@@ -23,6 +23,13 @@ extension FastLeaderElection {
         judge(at: now, into: &effects)
     }
 
+    /// A voter has gone over to a candidate that this server does not back, so its earlier vote no longer counts.
+    mutating func withdrawVote(of sender: ServerID, for cast: CastVote) {
+        guard cast.electionEpoch >= round else { return }
+        tally.record(cast, of: sender)
+        if !membership.verifier.isQuorum(tally.servers(agreeingWith: ownCast)) { finalizeAt = nil }
+    }
+
     mutating func propose(_ vote: Vote, into effects: inout [Effect]) {
         self.vote = vote
         if membership.isVoter { tally.record(ownCast, of: settings.server) }

@@ -103,7 +103,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         if settings.joinsOnly, candidacy.stands, lastZxid <= .zero, currentEpoch == 0 {
             candidacy.required = Past(last: .zero, committed: .zero)
         }
-        if condition == .suspect || hasStalledDisk {
+        if condition == .suspect || hasStalledDisk && currentEpoch > 0 {
             candidacy.yieldsUntil = now.adding(milliseconds: settings.silenceLimit)
         }
         initialVote = ownVote
@@ -225,7 +225,9 @@ package struct FastLeaderElection: Hashable, Sendable {
         let cast = CastVote(
             vote: Vote(heard),
             electionEpoch: heard.electionEpoch, state: heard.state, version: heard.version)
-        if heard.state == .looking, ignores(cast.vote, at: now) { return }
+        if heard.state == .looking, ignores(cast.vote, at: now) {
+            return withdrawVote(of: sender, for: cast)
+        }
         if membership.isVoter, heard.state == .looking, heard.electionEpoch == round,
             vote.isBetter(than: cast.vote, in: membership.verifier)
         {

@@ -34,7 +34,10 @@ struct Patience: Hashable, Sendable {
 
     mutating func hear(_ vote: Notification, from sender: ServerID) {
         awaited.removeAll { $0 == sender }
-        if vote.state != .looking { awaited.append(sender) }
+        // A voter that lets others go first does not show its log in its vote.
+        let yields =
+            vote.leader == Vote.nobody.leader && Past(of: sender, in: vote)?.isBlank == false
+        if vote.state != .looking || yields { awaited.append(sender) }
         votes.removeAll { $0.sender == sender }
         votes.append(Held(sender: sender, vote: vote))
     }
