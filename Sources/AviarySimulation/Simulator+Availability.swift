@@ -8,6 +8,8 @@ struct AvailabilityChecker {
     /// When a fault last began or ended.
     var changedAt: Int64 = 0
     var faults: [Bool] = []
+    /// Of the latest configuration. A reconfiguration may begin and end between two probes.
+    var version: Zxid?
     /// Whether all was well before that.
     var hadOneFault = false
     /// The last transaction that a healthy majority was asked to commit, and when.
@@ -28,11 +30,13 @@ extension Simulator {
             + members.indices.flatMap { one in
                 members.indices.map { network.isCut(from: one, to: $0, at: now) }
             }
-        if faults != availability.faults {
+        let version = members.compactMap { $0.membership?.committed.version }.max()
+        if faults != availability.faults || version != availability.version {
             availability.changedAt = now
             availability.hadOneFault = !availability.faults.contains(true)
         }
         availability.faults = faults
+        availability.version = version
         checkLag()
         guard now - availability.changedAt > Self.progressLimit else {
             availability.awaited = nil

@@ -276,7 +276,15 @@ package struct FastLeaderElection: Hashable, Sendable {
         candidacy.floorUntil = patience.end ?? now
         for held in patience.votes where !acquaintances.areStrangers(held.sender, held.vote.leader)
         {
-            if candidacy.floor.isBehind(Vote(held.vote)) { candidacy.floor = Vote(held.vote) }
+            let vote = Vote(held.vote)
+            if vote.isBetter(than: candidacy.floor, in: membership.verifier) {
+                candidacy.floor = vote
+            }
+        }
+        // With votes of different weights this server could elect itself.
+        if membership.verifier.isQuorum([settings.server]), candidacy.own.isBehind(candidacy.floor)
+        {
+            candidacy.yieldsUntil = candidacy.floorUntil
         }
         if !patience.awaited.isEmpty {
             effects.append(.report(.awaitedInVain(patience.awaited)))

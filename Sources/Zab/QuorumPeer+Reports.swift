@@ -54,6 +54,8 @@ extension QuorumPeer {
         case slow(Zxid)
         /// Enough observers are brought up to date already.
         case tooMany
+        /// An observer has forwarded a request of a session that was resumed elsewhere.
+        case sessionMoved(SessionID)
     }
 
     /// Two servers whose committed transactions are not of one history.

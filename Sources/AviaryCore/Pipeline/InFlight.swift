@@ -69,6 +69,8 @@ struct ForwardedRequests: Sendable {
     private var revalidations: Deque<Revalidation> = []
     /// Sessions that observers have heard, for the next answer to the leader's ping.
     var touched: [SessionID: SessionTouch] = [:]
+    /// Where sessions were last resumed through this server. The leader cannot tell it from its observers.
+    var owners: [SessionID: Asker<ConnectionID>] = [:]
 
     var count: Int { writes.count + syncs.count }
 

@@ -90,7 +90,9 @@ extension ServerCore {
             case nil: break
             }
         case .revalidated(let session, let isValid):
-            switch forwarded.takeRevalidation(of: session) {
+            let asker = forwarded.takeRevalidation(of: session)
+            if isValid { forwarded.owners[session] = asker }
+            switch asker {
             case .client(let id): revalidated(session, isValid, for: id, at: now, into: &effects)
             case .observer(let link):
                 if isValid { cutOff(session, .movedOn, into: &effects) }
@@ -109,6 +111,13 @@ extension ServerCore {
     ) {
         switch message {
         case .request(let request):
+            if hasMoved(request.session, from: link) {
+                // Only the leader could refuse this one request, and the observer would wait for that.
+                effects.notices.append(
+                    .quorum(.dismissed(nil, link, .sessionMoved(request.session))))
+                effects.peers.append(.disconnectLearner(link))
+                return drive(.learnerLost(link), at: now, into: &effects)
+            }
             if request.type == OpCode.sync.rawValue { forwarded.syncs.append(.observer(link)) }
         case .revalidate(let session, _):
             forwarded.add(
@@ -119,6 +128,14 @@ extension ServerCore {
         default: return
         }
         drive(.forward(message), at: now, into: &effects)
+    }
+
+    private func hasMoved(_ session: SessionID, from link: LinkID) -> Bool {
+        switch forwarded.owners[session] {
+        case .client: true
+        case .observer(let owner): owner != link
+        case nil: false
+        }
     }
 
     /// Tells a client that waits for it whether its session goes on.

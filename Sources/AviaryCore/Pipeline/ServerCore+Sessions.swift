@@ -291,5 +291,6 @@ extension ServerCore {
     mutating func sessionEnded(_ id: SessionID, into effects: inout StepEffects) {
         cutOff(id, .sessionOver, into: &effects)
         sessions.remove(id)
+        forwarded.owners[id] = nil
     }
 }

@@ -113,6 +113,8 @@ extension QuorumPeer.Dismissal {
         case .unexpected(let what): "it sent what makes no sense here: \(what)"
         case .newerConfiguration(let version):
             "its configuration of the ensemble has the later version \(version.hexadecimal)"
+        case .sessionMoved(let session):
+            "it forwarded a stale request of session \(session), and will reconnect"
         case .sameNumber: "it has this server's number; give each server its own myid"
         case .replaced: "it has connected again"
         case .epochAhead(let epoch): "it has accepted the later epoch \(epoch)"
