@@ -163,3 +163,20 @@ groups:
           summary: "The certificate of {{ $labels.instance }} ends in {{ $value }} days."
           description: >-
             Put a new one in its place. Aviary needs no restart.
+
+      - alert: AviaryCertificateReloadFailed
+        expr: aviary_tls_reload_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused its changed certificates, and uses the old ones."
+          description: >-
+            The server's log says why. Fix the files before a restart, which would load them.
+
+      - alert: AviaryAuditLinesDropped
+        expr: increase(aviary_audit_lines_dropped[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops audit lines."
+          description: >-
+            Check the directory and the disk of audit.file.

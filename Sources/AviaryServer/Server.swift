@@ -70,7 +70,10 @@ package struct Server: Sendable {
         lookAfter(host, disk, on: loop)
         tls?.context.lookAfter(CertificateChecks(configuration, .clients), on: loop, logger)
         memberTLS?.context.lookAfter(
-            CertificateChecks(configuration, .members, clients: tls?.context), on: loop, logger)
+            CertificateChecks(configuration, .members, clients: tls?.context),
+            trial: memberTLS?.isSpoken == true
+                ? HandshakeTrial(host: host, own: configuration.core.server, loop: loop) : nil,
+            on: loop, logger)
         do throws(LaunchError) {
             let socket = try await clients.open()
             let admin = try await AdminServer.start(

@@ -190,9 +190,11 @@ def response(route, status, headers, body):
 
 
 def routes(http):
+    superuser = {"Authorization": f"digest {harness.SUPER_USER}"}
     commands = re.findall(r'href="([^"]+)"', http.ask("/commands")[2])
     for path in (*GET_ROUTES, *commands, *(f"/commands/{name}" for name in COMMAND_ALIASES)):
-        yield from response(f"GET {path}", *http.ask(path))
+        is_past_data = path.startswith(("/api/history", "/api/compare"))
+        yield from response(f"GET {path}", *http.ask(path, headers=superuser if is_past_data else None))
     with contextlib.closing(http.connect()) as stream:
         stream.request("GET", "/api/events")
         events = stream.getresponse()
@@ -202,7 +204,6 @@ def routes(http):
         status, answer, given = http.send(call, body, cookie)
         cookie = cookie or given
         yield from (f"POST /api/{call}: {fact}" for fact in (status, *fields(answer)))
-    superuser = {"Authorization": f"digest {harness.SUPER_USER}"}
     status, headers, snapshot = http.exchange("/commands/snapshot", "GET", superuser)
     yield from response("GET /commands/snapshot as superuser", status, headers, "")
     for path in ("/api/compare", "/commands/restore"):

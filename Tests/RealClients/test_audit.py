@@ -95,6 +95,14 @@ class Failover(unittest.TestCase):
         self.assertEqual(1, follower.monitored("audit_lines_dropped"))
         self.assertIn("the audit log cannot be written", follower.log_text())
 
+    def test_lines_for_a_deleted_file_count_as_dropped(self):
+        self.start()
+        leader = self.ensemble.leader()
+        (leader.directory / "audit.log").unlink()
+        (leader.directory / "audit.log").mkdir()
+        leader.client().create("/app")
+        harness.wait_until(lambda: leader.monitored("audit_lines_dropped") == 1)
+
 
 class Lines(harness.ServerCase):
     settings = (*AUDIT, harness.SUPER_DIGEST)

@@ -172,7 +172,7 @@ class Members(certificates.CertificateCase):
         folder.issue("2", folder.issue("next", ext=CA), HOST)
         folder.join("2.trust", "next.crt")
         folder.issue("3", "ca", LEAF + "subjectAltName=DNS:elsewhere")
-        for number, reason in {1: "is not for clients", 2: "no longer has CN=ca", 3: "is for elsewhere"}.items():
+        for number, reason in {1: "is not for clients", 2: "would break the next election", 3: "is for elsewhere"}.items():
             harness.wait_until(lambda n=number, r=reason: r in ensemble[n].log_text(), 60, reason)
             self.assertEqual(1, ensemble[number].monitored("tls_reload_failed"))
         self.assertIn("were refused", aviary("doctor", ensemble[1].hosts).stdout)
@@ -181,6 +181,33 @@ class Members(certificates.CertificateCase):
         folder.issue("1", "ca", HOST)
         harness.wait_until(lambda: "changed certificates are in use" in ensemble[1].log_text(), 60)
         self.assertEqual(0, ensemble[1].monitored("tls_reload_failed"))
+
+    def test_a_certificate_of_a_new_ca_is_used_once_the_others_trust_it(self):
+        folder = self.folder
+        folder.issue("next", ext=CA)
+        for number in (1, 2, 3):
+            folder.join(f"{number}.pem", "server.pem")
+            folder.join(f"{number}.trust", "ca.crt", *(["next.crt"] if number < 3 else []))
+        ensemble = self.ensemble(
+            own=lambda member: folder.stores(f"{member.identity}.pem", f"{member.identity}.trust", "ssl.quorum."))
+        folder.issue("1", "next", HOST)
+        harness.wait_until(lambda: "would break the next election: server 3" in ensemble[1].log_text(), 60)
+        folder.join("3.trust", "ca.crt", "next.crt")
+        harness.wait_until(lambda: "changed certificates are in use" in ensemble[1].log_text(), 60)
+        folder.join("1.trust", "next.crt")
+        harness.wait_until(lambda: "would break the next election: server 2" in ensemble[1].log_text(), 60)
+
+    def test_der_files_may_be_concatenated(self):
+        folder = self.folder
+        folder.issue("other", ext=CA)
+        for name, revoked in {"other": [], "ca": ["client"]}.items():
+            folder.openssl(f"x509 -in {name}.crt -outform DER -out {name}.cer")
+            folder.openssl(f"crl -in {folder.revoke(name, *revoked)} -outform DER -out {name}.list")
+        for kind in ("cer", "list"):
+            (folder / kind).write_bytes(b"".join((folder / f"{name}.{kind}").read_bytes() for name in ("other", "ca")))
+        server = self.secure_server(*folder.stores(trust="cer"), f"ssl.crlFile={folder.path}/list").start()
+        self.assertTrue(gets_session(server.secure_port, folder.context("server")))
+        self.assertFalse(gets_session(server.secure_port, folder.context("client")))
 
 
 if __name__ == "__main__":

@@ -89,7 +89,6 @@ class Table:
         yield Row(leaf("client-only", "extendedKeyUsage=clientAuth"), for_servers=False)
         yield Row(leaf("server-only", "extendedKeyUsage=serverAuth"), "extended key usage", for_servers=True)
         yield Row(leaf("code-signing", "extendedKeyUsage=codeSigning"), "extended key usage")
-        yield Row(leaf("malformed-purpose", "2.5.29.37=critical,DER:0500"), "malformed extension")
         yield Row(leaf("enciphers-only", "keyUsage=critical,keyEncipherment", key_of="rsa"), "digitalSignature")
         yield Row(leaf("netscape-client", "nsCertType=client"), for_servers=False)
         yield Row(leaf("netscape-server", "nsCertType=server"), "nsCertType", for_servers=True)
@@ -166,8 +165,8 @@ class Table:
         issue("cross", "ca", CA, key_of="other", subject="/CN=other")
         yield Row(issue("cross-signed", "other", chain=["other", "cross"]))
         for name in ("one", "two"):
-            yield Row(issue(f"rotated-{name}", self.trust(f"twin-{name}", subject="/CN=twin")))
-        yield Row(issue("rotated-without-ids", "twin-one", LEAF + NO_IDS), documented="key identifier")
+            yield Row(issue(f"rotated-{name}", self.trust(f"twin-{name}", subject="/CN=twin")), documented="one name")
+        yield Row(issue("rotated-without-ids", "twin-one", LEAF + NO_IDS), documented="one name")
         maze = [issue(f"maze-{n}", ext=f"{CA}subjectAltName=DNS:n{n}", key_of="other", subject="/CN=maze")
                 for n in range(9)]
         yield Row(issue("lost-in-a-maze", maze[0], chain=maze), "which is not in")
@@ -210,11 +209,21 @@ class Chains(certificates.CertificateCase):
                 self.assertEqual(for_clients, b" 200 " in certificates.answer(https, context, request), "admin port")
                 is_member = certificates.answer(quorum, context, OBSERVER_INFO).startswith(LEADER_INFO)
                 self.assertEqual(for_clients and for_servers, is_member, "quorum port")
-                # The client has no setting for revocation lists, and OpenSSL does not serve a malformed certificate.
-                if row.refusal != "malformed extension":
-                    expected = for_servers or row.refusal == "is revoked"
-                    self.assertEqual(expected, self.client_accepts(row.name), "client")
+                # The client has no setting for revocation lists.
+                self.assertEqual(for_servers or row.refusal == "is revoked", self.client_accepts(row.name), "client")
                 self.compare(row, certificates.gets_session(apache.secure_port, context))
+
+    def test_a_malformed_extension_is_refused(self):
+        """OpenSSL does not load such a certificate, so the Swift client presents it."""
+        self.folder.issue("odd", "ca", LEAF + "2.5.29.37=critical,DER:0500")
+        server = self.secure_server(*self.folder.stores()).start()
+        shell = subprocess.Popen(
+            [harness.BIN / "aviary", "shell", "--ca", "ca.crt", "--cert", "odd.pem", "-server",
+             f"localhost:{server.secure_port}", "ls", "/"],
+            cwd=self.folder.path, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(shell.wait)
+        self.addCleanup(shell.kill)
+        harness.wait_until(lambda: "malformed extension" in server.log_text(), 60)
 
     def check_client_port(self, server, row, context):
         start = len(server.log_text())

@@ -36,7 +36,7 @@ class Console(browser.Browser):
         self.wait_for('other', '.label', absent=True)
 
     def test_a_node_shows_its_data_owner_and_watchers(self):
-        server = self.start()
+        server = self.start_as_superuser()
         owner, watcher = (server.client(timeout_milliseconds=KEPT_MILLISECONDS) for _ in range(2))
         owner.create('/worker', b'{"host": "w1"}', EPHEMERAL)
         watcher.call(GET_DATA, rawclient.watch_record('/worker', watch=True))
@@ -83,7 +83,7 @@ class Console(browser.Browser):
             self.assertNotIn('\u202e', self.browser.execute_script('return document.body.innerText'))
 
     def test_no_page_scrolls_sideways(self):
-        client = self.start().client(timeout_milliseconds=KEPT_MILLISECONDS)
+        client = self.start_as_superuser().client(timeout_milliseconds=KEPT_MILLISECONDS)
         path = '/' + 'a-long-name-without-an-end' * 5
         for node in (path, f'{path}/{"x" * 200}'):
             client.create(node, b'x' * 500)

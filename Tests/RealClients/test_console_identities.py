@@ -1,4 +1,5 @@
 """The console for those whom the server knows by itself: by a certificate, or as users of SASL."""
+import concurrent.futures
 import json
 import pathlib
 import select
@@ -182,25 +183,19 @@ class Passwords(Case):
         self.assertEqual(200, self.admin.send('create', NODE, cookie)[0])
         self.assertEqual(['sasl'], self.schemes(self.admin, '/new', cookie))
 
-    def test_guessing_takes_its_time_on_many_connections_too(self):
+    def test_guessing_is_throttled_on_many_connections_too(self):
         self.start(*with_bob(self))
-        began = time.monotonic()
-        guesses = [threading.Thread(target=self.admin.send, args=('login', {**BOB, 'password': f'{number}'}))
-                   for number in range(9)]
-        for guess in guesses:
-            guess.start()
-        for guess in guesses:
-            guess.join()
-        self.assertGreater(time.monotonic() - began, 1.9)
+        with concurrent.futures.ThreadPoolExecutor(9) as pool:
+            answers = pool.map(lambda number: self.admin.send('login', {**BOB, 'password': f'{number}'}), range(200))
+            self.assertIn(429, [status for status, _, _ in answers])
 
 
 @unittest.skipIf(harness.is_apache(), 'Apache has no console')
 class Demanded(Case):
     """Where clients have to log in before they ask, so have visitors."""
 
-    def reads(self, cookie=None):
-        return {self.admin.ask(f'/api/{call}?path=/&from=0x1', headers=cookie)[0]
-                for call in ('children', 'node', 'history', 'below', 'compare')}
+    def reads(self, cookie=None, calls=('children', 'node', 'below')):
+        return {self.admin.ask(f'/api/{call}?path=/&from=0x1', headers=cookie)[0] for call in calls}
 
     def hears(self, client, cookie=None):
         """The kinds of events that a visitor is sent while a node is written."""
@@ -230,6 +225,8 @@ class Demanded(Case):
         _, account, bob = self.admin.send('login', BOB)
         self.assertIsNone(account['hidden'])
         self.assertEqual({200}, self.reads(bob))
+        for cookie, status in ((None, 401), (stranger, 403), (bob, 403)):
+            self.assertEqual({status}, self.reads(cookie, ('history', 'compare')))
 
     def test_changes_are_told_to_those_who_may_see_nodes(self):
         client = self.start(*DEMANDING, 'enforce.auth.schemes=digest').client()

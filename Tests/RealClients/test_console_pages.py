@@ -89,7 +89,7 @@ class ConsolePages(browser.Browser):
         self.wait_for('jute.maxbuffer', 'td')
 
     def test_two_moments_are_compared(self):
-        client = self.client()
+        client = self.start_as_superuser().client(timeout_milliseconds=KEPT_MILLISECONDS)
         client.create('/changed', b'{"a": 1, "b": 2}')
         client.create('/removed', b'old')
         client.create('/same')
@@ -103,11 +103,11 @@ class ConsolePages(browser.Browser):
         client.create('/too-late')
         for end in (after, ''):
             self.open('compare', **{'from': before, 'to': end})
-            self.wait_for(f'{2 if end else 3} nodes added, 1 removed, 1 changed', 'h1')
+            self.wait_for(f'{3 if end else 4} nodes added, 1 removed, 1 changed', 'h1')
         self.assertIn('−   "b": 2', self.texts('.gone'))
         self.assertIn('+   "b": 3', self.texts('.come'))
         self.assertIn(f'+ {DATA}', self.texts('.come'))
-        self.assertNotIn('/closed', self.texts('main a'))
+        self.assertIn('/closed', self.texts('main a'))
         self.assertIn('/' + MARKUP[0], self.texts('main a'))
         self.assert_nothing_taken()
         self.open('compare', **{'from': 'yesterday'})
@@ -120,7 +120,7 @@ class ConsolePages(browser.Browser):
         self.wait_for('Nobody can change the ACL of / any more.', '.finding')
 
     def test_names_of_strangers_stay_text_and_in_their_place(self):
-        client = self.client()
+        client = self.start_as_superuser().client(timeout_milliseconds=KEPT_MILLISECONDS)
         self.open('activity')
         before = self.zxid()
         path = '/' + 'a-long-name-without-an-end' * 5

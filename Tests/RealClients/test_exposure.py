@@ -50,6 +50,7 @@ class Secrets(certificates.CertificateCase):
         flags = " ".join(f"-Dzookeeper.{key}={MARKER}" for key in keys)
         forms = ("{}={}\n", "{}={}\r\n", "{}: {}\n", "  {} {}\n", "{}=\\\n  {}\n", "#{0}={1}\n{0}=x{1}\n{0}={1}\n")
         ways = [("".join(form.format(key, MARKER) for key in keys), {}) for form in forms]
+        ways += [(f"ssl.keyStore.password={MARKER}\nssl.keystore.pasword={MARKER}\n", {})]
         ways += [("", {name: flags}) for name in ("JVMFLAGS", "SERVER_JVMFLAGS", "KAFKA_OPTS")]
         ways += [("".join(f"{key}Path={folder.path}/password\n" for key in stores), {})]
         for text, environment in ways:

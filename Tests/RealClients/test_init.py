@@ -340,9 +340,9 @@ class Mistakes(InitCase):
     @needs_openssl
     def test_6_a_certificate_that_ends_or_has_ended(self):
         self.issue(self.server / 'server.pem', '/O=orders/CN=127.0.0.1', 'subjectAltName=IP:127.0.0.1', days='10')
-        self.assert_found('server.pem ends on .* in (9|10) days', self.file, weight='note', code=0)
+        self.assert_found('server.pem expires on .* in (9|10) days', self.file, weight='note', code=0)
         self.issue(self.server / 'server.pem', '/O=orders/CN=127.0.0.1', 'subjectAltName=IP:127.0.0.1', days='0')
-        self.assert_found('server.pem ended on ', self.file)
+        self.assert_found('server.pem expired on ', self.file)
 
     def test_7_versions_that_some_clients_do_not_speak(self):
         self.change('=TLSv1.3,TLSv1.2', '=TLSv1.3')

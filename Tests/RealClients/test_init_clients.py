@@ -159,14 +159,14 @@ class Mistakes(ServerCase):
         self.issue(self.app / 'old.pem', '/O=orders/CN=app', 'keyUsage=digitalSignature', days='0')
         self.start()
         self.refused(self.context(certificate=self.app / 'old.pem'))
-        self.wait_for_log('127.0.0.1 .*CN=app,O=orders ended on ')
+        self.wait_for_log('127.0.0.1 .*CN=app,O=orders expired on ')
 
     @needs_openssl
     def test_6_a_server_s_certificate_that_has_ended(self):
         server = self.configuration.parent
         self.issue(server / 'server.pem', '/O=orders/CN=localhost', 'subjectAltName=IP:127.0.0.1', days='0')
         self.start()
-        self.wait_for_log(r'warning .*server\.pem ended on ')
+        self.wait_for_log(r'warning .*server\.pem expired on ')
         self.refused(self.context())
         self.wait_for_log(r'127.0.0.1 refuses our certificate; .* and ends \d')
 

@@ -94,7 +94,7 @@ class Prometheus(unittest.TestCase):
     def test_every_metric_asked_for_is_served(self):
         # Only a server that speaks TLS to clients says when its certificate ends.
         secure, own = admin.standalone(f'secureClientPort={harness.free_port()}', 'secureClientPortAddress=127.0.0.1',
-                                       f'ssl.keyStore.location={KEYS}/server.pem')
+                                       f'ssl.keyStore.location={KEYS}/server.pem', 'audit.enable=true')
         self.addCleanup(secure.stop)
         secure.start()
         served = {name for server in (own, *self.admins) for name in server.metrics().samples}

@@ -246,7 +246,7 @@ class Shells(TLSCase):
 
 
 # A key store, and what the server says when it ends the start; nil: it serves.
-CONVERT = r' is a store of the type BCFKS, .*convert it: keytool -importkeystore '
+CONVERT = r' is truncated, or a store of the type BCFKS; .*convert it: keytool -importkeystore '
 NO_KEY = ' has no private key; a key store needs one, with its certificate'
 KEY_STORES = {
     'non-ascii.p12': r' .*another password',

@@ -48,7 +48,7 @@ struct AuditTracker: Sendable {
     /// Nil for a request from a learner that keeps no audit log, or is Apache's and keeps its own.
     func tag(_ author: AuditAuthor, from link: LinkID?, applied: Zxid) -> AuditTag? {
         guard let origin = link.map({ learners[$0] }) ?? (writer, written) else { return nil }
-        let others = standby.first.map { Zxid($0.zxid.rawValue - 1) } ?? applied
+        let others = standby.first.map { Zxid($0.zxid.rawValue &- 1) } ?? applied
         return AuditTag(
             writer: origin.writer, isLeaders: link == nil, written: origin.written,
             covered: min(others, written < emitted ? written : applied), author: author)

@@ -9,8 +9,11 @@ extension ConfigurationText {
         guard let file = configuration.file, let text = try? readTextFile(file, mayBeLatin1: true)
         else { return "" }
         return PropertiesText.rewriting(text) { key, lines in
-            // A password that is commented out is still a password.
-            guard SecretSetting.matches(key ?? lines) else { return lines }
+            // A password is still one if it is commented out, or its key is misspelled.
+            let isKnown = key.map {
+                ConfigurationKey.named(ConfigurationKey.canonicalName(of: $0)) != nil
+            }
+            guard SecretSetting.matches(key ?? lines) || isKnown == false else { return lines }
             let end = lines.last?.isNewline == true ? lines.suffix(1) : ""
             return (key.map { "\($0)=" } ?? "# ") + SecretSetting.placeholder + end
         }

@@ -25,10 +25,10 @@ struct RotatedFile: Sendable {
     mutating func append(_ text: String) -> String? {
         let size = Int(lseek(descriptor, 0, SEEK_END))
         if Self.inode(of: path) != inode {
-            // Another program, such as logrotate, has moved it.
-            reopen()
+            // Another program, such as logrotate, has moved or deleted it.
+            if let error = reopen() { return error }
         } else if size > 0, size + text.utf8.count > Self.longest {
-            rotate()
+            if let error = rotate() { return error }
         }
         var rest = Array(((isTorn ? "\n" : "") + text).utf8)[...]
         while !rest.isEmpty {
@@ -43,22 +43,23 @@ struct RotatedFile: Sendable {
         return nil
     }
 
-    private mutating func rotate() {
+    private mutating func rotate() -> String? {
         let path = PosixFiles.resolved(path)
         for number in stride(from: Self.oldFiles - 1, to: 0, by: -1) {
             _ = unsafe rename("\(path).\(number)", "\(path).\(number + 1)")
         }
         _ = unsafe rename(path, "\(path).1")
-        reopen()
+        return reopen()
     }
 
-    private mutating func reopen() {
+    private mutating func reopen() -> String? {
         let next = Self.open(path)
-        // Without a new one the old goes on.
-        guard next >= 0 else { return }
+        // The old file may have been deleted, so lines written to it would not count.
+        guard next >= 0 else { return Self.lastError }
         close(descriptor)
         descriptor = next
         inode = Self.inode(of: path)
+        return nil
     }
 
     private static func inode(of path: String) -> UInt64? {

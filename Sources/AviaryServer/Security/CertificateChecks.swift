@@ -61,11 +61,6 @@ struct CertificateChecks: Sendable {
         if after.count > before.count, let problem = after.first(where: { !before.contains($0) }) {
             throw TLSFileError("the new", "files are refused: \(problem.text)")
         }
-        guard isQuorum, let issuer = old.issuerDropped(by: new) else { return }
-        throw TLSFileError(
-            new.settings.trustStore?.path ?? "the trust store",
-            "no longer has \(issuer), so members that are not renewed yet could not join the next election; "
-                + "keep both CAs in it until every member uses its new certificate")
     }
 
     /// What lets others than members into the quorum port.

@@ -41,7 +41,10 @@ extension TLSContext {
     private static let refreshInterval = TimeAmount.seconds(10)
 
     /// Reads files that change again, and warns before a certificate expires.
-    func lookAfter(_ checks: CertificateChecks, on loop: any EventLoop, _ logger: Logger) {
+    func lookAfter(
+        _ checks: CertificateChecks, trial: HandshakeTrial? = nil, on loop: any EventLoop,
+        _ logger: Logger
+    ) {
         for finding in checks.findings(of: self) where finding.weight == .wrong && finding != expiry
         {
             logger.warning("\(finding.text)")
@@ -54,6 +57,7 @@ extension TLSContext {
                 do throws(TLSFileError) {
                     let isNew = try self.refresh { next throws(TLSFileError) in
                         try checks.checkReload(from: self, to: next)
+                        try trial?.checkReload(from: self, to: next)
                     }
                     guard isNew else { return }
                     logger.notice("changed certificates are in use", metadata: self.metadata)
@@ -67,7 +71,7 @@ extension TLSContext {
         }
         loop.scheduleRepeatedTask(initialDelay: .zero, delay: .hours(24)) { _ in
             guard let expiry = self.expiry else { return }
-            logger.warning("\(expiry.text)", metadata: self.metadata)
+            logger.warning("\(expiry.text)")
         }
     }
 

@@ -16,7 +16,8 @@ struct KeyStore: Sendable {
         let secret = try file.secret()
         let bytes = try file.bytesWithKey()
         switch StoreFormat(bytes) {
-        case .pem: entries = try Self.pem(bytes, secret, path)
+        case .pem:
+            entries = try Self.pem(bytes, secret, path + (file.keyPath.map { " with \($0)" } ?? ""))
         case .java: entries = try Self.java(bytes, secret ?? "", path)
         case .pkcs12: entries = try Self.pkcs12(bytes, secret ?? "", path)
         case .certificates: entries = []
@@ -50,7 +51,7 @@ struct KeyStore: Sendable {
             throw TLSFileError(
                 path,
                 "has a private key and no certificate; put both into it, as in: "
-                    + "cat certificate.pem key.pem > \(path)")
+                    + "cat certificate.pem key.pem > both.pem")
         }
         var entries: [KeyEntry] = []
         for block in keys {
@@ -61,8 +62,8 @@ struct KeyStore: Sendable {
                 throw TLSFileError(
                     path,
                     block.isEncrypted
-                        ? "has a private key with another password, or a damaged one"
-                        : "has a private key that cannot be read; is it whole, and RSA, ECDSA or Ed25519?"
+                        ? "has a private key with another password, or a damaged one, or it uses scrypt"
+                        : "has a private key that cannot be read; is it whole, and RSA, Ed25519, P-256, P-384 or P-521?"
                 )
             }
             entries.append(

@@ -35,8 +35,12 @@ package struct StoreFile: Sendable, Hashable {
         let own = try bytes()
         guard let keyFile, keyPath != nil || !PEMBlock.all(in: own).contains(where: \.isPrivateKey)
         else { return own }
-        return Array(
-            (PEMBlock.text(of: own) + "\n" + PEMBlock.text(of: try FileBytes.read(keyFile))).utf8)
+        let key = try FileBytes.read(keyFile)
+        guard PEMBlock.all(in: key).contains(where: \.isPrivateKey) else {
+            throw TLSFileError(
+                keyFile, "has no private key in PEM; openssl pkey converts one from DER")
+        }
+        return Array((PEMBlock.text(of: own) + "\n" + PEMBlock.text(of: key)).utf8)
     }
 
     /// A separate file with the private key.

@@ -1,10 +1,12 @@
+import SwiftASN1
+
 /// What a store is, by its content: names and types in configurations are often wrong, and Java does not
 /// mind either.
 enum StoreFormat {
     case pem
     case java
     case pkcs12
-    /// One certificate in DER, or a PKCS #7 bundle.
+    /// Certificates in DER, or a PKCS #7 bundle.
     case certificates([[UInt8]])
     /// With what to say of a file of this path.
     case other((String) -> String)
@@ -21,7 +23,7 @@ enum StoreFormat {
         } else if let bundle = PKCS7.certificates(in: bytes) {
             self = .certificates(bundle)
         } else if TLSCertificate(der: bytes) != nil {
-            self = .certificates([bytes])
+            self = .certificates(DER.split(bytes))
         } else if bytes.first == 0x30 {
             self = .other {
                 "is truncated, or a store of the type BCFKS; if it is one, \(Self.conversion($0, from: "BCFKS"))"
@@ -39,10 +41,13 @@ enum StoreFormat {
     }
 }
 
+private let wrongPassword =
+    "has another password, or is damaged; set the password, or passwordPath if it has a backslash or outer spaces"
+
 extension JavaKeyStore.Failure {
     func problem(_ path: String) -> String {
         switch self {
-        case .mismatch: "has another password, or is damaged"
+        case .mismatch: wrongPassword
         case .keyPassword:
             "has a key with a password of its own, with which Apache refuses every client too; give it the "
                 + "store's: keytool -keypasswd -keystore \(path) -alias NAME"
@@ -54,7 +59,7 @@ extension JavaKeyStore.Failure {
 extension PKCS12File.Failure {
     var problem: String {
         switch self {
-        case .mismatch: "has another password, or is damaged"
+        case .mismatch: wrongPassword
         case .damaged: "is damaged, or its key and certificate do not belong together"
         case .unknownCipher: "is encrypted with an unsupported cipher; export it again with AES"
         }

@@ -46,7 +46,10 @@ struct TrustStore: Sendable {
         case .other(let problem): throw TLSFileError(path, problem(path))
         }
         guard certificates.isEmpty else { return }
-        if case .pem = StoreFormat(bytes) { throw TLSFileError(path, "has no certificate") }
+        if case .pem = StoreFormat(bytes) {
+            throw TLSFileError(
+                path, "has no certificate; it needs a block that starts with BEGIN CERTIFICATE")
+        }
         throw TLSFileError(
             path,
             "has no certificate that is trusted; add one with: keytool "

@@ -123,7 +123,9 @@ package struct CertificateAuthority: Sendable {
         let der = try KeyStore(StoreFile(path)).entries[0].certificate.der
         guard let old = try? Certificate(derEncoded: der), hasIssued(old) else {
             throw TLSFileError(
-                path, "was not issued by \(certificate.subject), so this authority cannot renew it")
+                path,
+                "was not issued by \(certificate.subject) with this key, so this authority cannot renew it"
+            )
         }
         do {
             let hosts = try old.extensions.subjectAlternativeNames.map { Array($0) } ?? []

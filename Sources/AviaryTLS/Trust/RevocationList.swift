@@ -1,4 +1,5 @@
 import CCertificates
+import SwiftASN1
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials
@@ -36,7 +37,7 @@ struct RevocationList: Sendable {
     /// is taken on the operator's word.
     init(_ bytes: [UInt8], _ path: String, issuers: [TLSCertificate]) throws(TLSFileError) {
         let blocks = PEMBlock.all(in: bytes).filter { $0.label == "X509 CRL" }
-        for der in blocks.isEmpty ? [bytes] : blocks.map(\.der) {
+        for der in blocks.isEmpty ? DER.split(bytes) : blocks.map(\.der) {
             guard let list = List(der) else {
                 throw TLSFileError(
                     path, "is not a whole certificate revocation list, in PEM or DER")

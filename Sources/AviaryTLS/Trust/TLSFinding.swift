@@ -121,16 +121,6 @@ extension TLSContext {
         return findings
     }
 
-    /// The CA of the certificate that is in use, if the files as they are now no longer trust it. Other members are
-    /// likely to still have certificates from it.
-    package func issuerDropped(by next: TLSContext) -> String? {
-        guard let chain = own(.server)?.chain, chain[0].problem(at: Date()) == nil,
-            let anchor = try? verifier.path(from: chain).dropFirst().last
-        else { return nil }
-        return next.verifier.trust.contains(anchor) || (try? next.verifier.path(from: chain)) != nil
-            ? nil : anchor.shownName
-    }
-
     /// What else is to be said about the files.
     package var remarks: [TLSFinding] {
         var findings = notices.map { TLSFinding(.note, $0) }

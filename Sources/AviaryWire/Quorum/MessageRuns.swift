@@ -52,5 +52,5 @@ extension Zxid {
     }
 
     /// The last of so many in a row.
-    package func last(of count: Int) -> Zxid { Zxid(rawValue + Int64(count) - 1) }
+    package func last(of count: Int) -> Zxid { Zxid(rawValue + Int64(count - 1)) }
 }

@@ -48,7 +48,12 @@ struct CertificateReport {
             let file = "\(ensemble.path)/\(folder)/zoo.cfg"
             // Beside an existing configuration there is none.
             guard FileKind(file) == .file else { continue }
-            try addFile(file, clients: certificates + (client.map { [$0] } ?? []))
+            let others = ensemble.serverFolders.filter { $0 != folder }.map {
+                "\(ensemble.path)/\($0)/member.pem"
+            }
+            try addFile(
+                file, clients: certificates + (client.map { [$0] } ?? []),
+                members: others.filter { FileKind($0) == .file })
         }
         for folder in folders { try addFile("\(folder)/client.properties", clients: []) }
         let administrator =
@@ -57,7 +62,8 @@ struct CertificateReport {
         asker.trustStore = StoreFile("\(administrator)/ca.pem")
     }
 
-    private mutating func addFile(_ file: String, clients: [String]) throws {
+    private mutating func addFile(_ file: String, clients: [String], members: [String] = []) throws
+    {
         let text: String
         do throws(TextFileError) {
             text = try readTextFile(file, mayBeLatin1: true)
@@ -78,8 +84,12 @@ struct CertificateReport {
         let review = EncryptionReview(configuration, keys: Set(values.keys))
         var lines = review.findings.map { Line(side: "\($0.side)", finding: $0.finding) }
         for client in clients {
-            let finding = judge(client, configuration)
+            let finding = verify(client, .clients, configuration)
             lines.append(Line(side: "clients", finding: finding))
+        }
+        for member in members where values["ssl.quorum.keyStore.location"] != nil {
+            let finding = verify(member, .members, configuration)
+            if finding.weight == .wrong { lines.append(Line(side: "members", finding: finding)) }
         }
         // All about clients first.
         let sorted =
@@ -87,10 +97,12 @@ struct CertificateReport {
         sections.append(Section(title: file, lines: sorted))
     }
 
-    /// Whether a server of this configuration would accept a client's certificate.
-    private func judge(_ client: String, _ configuration: ServerConfiguration) -> TLSFinding {
+    /// Whether a server of this configuration would accept a caller's certificate.
+    private func verify(_ client: String, _ side: TLSSide, _ configuration: ServerConfiguration)
+        -> TLSFinding
+    {
         do {
-            let settings = try configuration.tlsSettings(.clients) { FileKind($0) != .absent }
+            let settings = try configuration.tlsSettings(side) { FileKind($0) != .absent }
             let context = try TLSContext(settings, as: [.server])
             let refusal = try context.refusal(ofCertificateIn: StoreFile(client), as: .client)
             return refusal.map { TLSFinding(.wrong, "\(client) is refused: \($0)") }

@@ -16,7 +16,7 @@ struct RenewCommand: ParsableCommand {
               aviary certificates renew orders
                   What ends within 90 days.
               aviary certificates renew orders --all
-                  Everything, for example when a key may be in wrong hands.
+                  Everything. The old ones stay valid: after a leak, change the CA.
               aviary certificates renew orders --json
                   For a job that copies the files: the paths of those that changed.
 
