@@ -7,8 +7,10 @@ import Synchronization
 
 /// The routes of a real server with an empty tree, for a visitor who does not know the superuser's password.
 enum FuzzHTTP {
-    private typealias Responder =
-        @Sendable (HTTPRequestHead, [UInt8]) -> (status: UInt, body: String)
+    /// A bare closure in a `Mutex` is wrapped again by each access, until the stack overflows.
+    private struct Responder {
+        let respond: @Sendable (HTTPRequestHead, [UInt8]) -> (status: UInt, body: String)
+    }
 
     private static let responder = Mutex<Responder?>(nil)
     private static let directory =
@@ -35,7 +37,7 @@ enum FuzzHTTP {
         let server = try await Server.start(configuration, logger: silent) {
             must(false, $0.message)
         }
-        responder.withLock { $0 = server.makeHTTPResponder() }
+        responder.withLock { $0 = Responder(respond: server.makeHTTPResponder()) }
         atexit { try? FileManager.default.removeItem(atPath: FuzzHTTP.directory) }
     }
 
@@ -43,7 +45,7 @@ enum FuzzHTTP {
     static func run(_ bytes: [UInt8]) {
         let raw = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         let lines = raw.map { String(decoding: $0, as: UTF8.self) }
-        guard let respond = responder.withLock({ $0 }) else {
+        guard let respond = responder.withLock({ $0 })?.respond else {
             return must(false, "the target was prepared")
         }
         guard lines.count >= 3 else { return }
