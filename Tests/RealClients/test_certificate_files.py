@@ -172,7 +172,8 @@ class Members(certificates.CertificateCase):
         folder.issue("2", folder.issue("next", ext=CA), HOST)
         folder.join("2.trust", "next.crt")
         folder.issue("3", "ca", LEAF + "subjectAltName=DNS:elsewhere")
-        for number, reason in {1: "is not for clients", 2: "would break the next election", 3: "is for elsewhere"}.items():
+        reasons = {1: "is not for clients", 2: "would break the next election", 3: "is for elsewhere"}
+        for number, reason in reasons.items():
             harness.wait_until(lambda n=number, r=reason: r in ensemble[n].log_text(), 60, reason)
             self.assertEqual(1, ensemble[number].monitored("tls_reload_failed"))
         self.assertIn("were refused", aviary("doctor", ensemble[1].hosts).stdout)
