@@ -63,7 +63,7 @@ package struct StepEffects: ~Copyable, Sendable {
         case treeChanged(WatchEventType, ByteString, Zxid, isPublic: Bool)
         case loginFailed(LoginAttempt, isThrottled: Bool)
         /// A change for the audit log.
-        case audited(AuditEntry)
+        indirect case audited(AuditEntry)
         /// The leader has sent a transaction of which this server can make nothing. It must not go on.
         case unreadableTransaction(Zxid, WireError)
     }
