@@ -199,7 +199,7 @@ class Demanded(Case):
 
     def hears(self, client, cookie=None):
         """The kinds of events that a visitor is sent while a node is written."""
-        connection = self.admin.connect()
+        connection = harness.wait_until(self.admin.connect)
         self.addCleanup(connection.close)
         connection.request('GET', '/api/events', headers=cookie or {})
         lines = iter(connection.getresponse().readline, b'')

@@ -114,7 +114,7 @@ class Restored(Uploads):
 
     def test_nothing_is_left_of_one_that_a_crash_has_cut_off(self):
         server = self.start()
-        connection = self.admin.connect()
+        connection = harness.wait_until(self.admin.connect)
         self.addCleanup(connection.close)
         connection.putrequest('POST', '/commands/restore')
         for name, value in {**OCTETS, **SUPER, 'Content-Length': '1000000'}.items():
