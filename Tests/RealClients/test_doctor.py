@@ -165,16 +165,12 @@ class Faults(Doctored):
         self.ensemble.wait_until_in_step()
         member.terminate()
         text = member.configuration.read_text()
-        member.configuration.write_text(re.sub('^server.*\n', '', text, flags=re.MULTILINE))
-        member.start()
-        for server, value in ((leader, b'ours'), (member, b'theirs')):
-            client = server.client()
-            client.call(rawclient.SET_DATA, rawclient.set_record('/differs', value))
-            client.close_session()
-        self.assertEqual(leader.zxid(), member.zxid())
-        member.terminate()
-        member.configuration.write_text(text)
         try:
+            member.configuration.write_text(re.sub('^server.*\n', '', text, flags=re.MULTILINE))
+            member.start()
+            self.diverge(leader, member)
+            member.terminate()
+            member.configuration.write_text(text)
             member.spawn()
             self.ensemble.wait_until_in_step()
             self.assert_finds(self.ensemble.hosts, 'trees-differ',
@@ -185,9 +181,26 @@ class Faults(Doctored):
                               f"{member.hosts}'s tree differs from {leader.hosts}'s since .*")
         finally:
             member.kill()
+            member.configuration.write_text(text)
             member.lose_data()
             member.spawn()
             self.ensemble.wait_until_in_step()
+
+    @staticmethod
+    def diverge(*servers):
+        """Writes different values at the same zxid. Abandoned sessions use up zxids too, so the server that is
+        behind writes until it has caught up."""
+        clients = [server.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS) for server in servers]
+
+        def write(client):
+            value = str(clients.index(client)).encode()
+            return client.call(rawclient.SET_DATA, rawclient.set_record('/differs', value)).zxid
+        zxids = {client: write(client) for client in clients}
+        while len(set(zxids.values())) > 1:
+            behind = min(zxids, key=zxids.get)
+            zxids[behind] = write(behind)
+        for client in clients:
+            client.close_session()
 
     # Machines
 
