@@ -123,6 +123,7 @@ extension Simulator {
             return !faults(of: members[index]).contains(true)
                 && !checker.lostDisks.contains { $0.member == index }
                 && (checker.historiesGivenUp == 0 || replica.isServing)
+                && !holdsTailInDoubt(index)
         }
         return healthy.lazy.map { center in healthy.filter { self.areConnected(center, $0) } }.first
         { group in
@@ -134,6 +135,14 @@ extension Simulator {
                             .isQuorum(ids)
                 }
         }
+    }
+
+    /// The others went on without the end of this voter's log, with the help of a voter that had lost its data.
+    /// Nobody can tell whether that end was committed, so the voter must stay out until an operator decides.
+    private func holdsTailInDoubt(_ index: Int) -> Bool {
+        (checker.hasLosses || checker.hadBlankVoter)
+            && members[index].server?.strangers.isEmpty == false
+            && !checker.ledger.holds(checker.history.end, checker.replicas[index].log)
     }
 
     /// No member serves a tree that lacks what was committed `syncLimit` and two leader timeouts ago.

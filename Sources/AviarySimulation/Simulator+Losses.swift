@@ -212,10 +212,14 @@ extension Simulator {
 
     /// Voters who are enough to serve, and of whom none takes another for a stranger.
     private var quorumOfOne: [ServerID]? {
-        for voter in checker.voters {
-            let group = checker.voters.filter { areAtOne(voter, $0) }
-            let isOne = group.allSatisfy { one in group.allSatisfy { areAtOne(one, $0) } }
-            if isOne && checker.isQuorum(group) { return group.map { Knobs.id(of: $0) } }
+        let groups = checker.voters.map { voter in checker.voters.filter { areAtOne(voter, $0) } }
+            .filter { group in group.allSatisfy { one in group.allSatisfy { areAtOne(one, $0) } } }
+        for var group in groups {
+            // Voters without data side with the largest group, whatever its weight.
+            if groups.contains(where: { $0.count > group.count }) {
+                group.removeAll { checker.replicas[$0].log == .start }
+            }
+            if checker.isQuorum(group) { return group.map { Knobs.id(of: $0) } }
         }
         return nil
     }

@@ -12,7 +12,7 @@ package import AviaryWire
 ///
 /// An epoch's line has its number, its mark, and the last transaction before it. The first line is
 /// written over in place now and then, and not synced: it is there twice, and the lesser number holds
-/// wherever such a write may have stopped. The checksum covers the epochs; earlier releases wrote none.
+/// wherever such a write may have stopped, unless the two differ in their epoch. The checksum covers the epochs; earlier releases wrote none.
 package enum LineageFile {
     package static let name = "lineage"
     /// Far more than `Lineage.maximumCount` lines need.
@@ -32,7 +32,9 @@ package enum LineageFile {
         guard let first = lines.first, first.count == 3, first[0] == "committed",
             let one = number(first[1]), let other = number(first[2])
         else { return nil }
-        var past = Past(last: last, committed: Zxid(Int64(bitPattern: min(one, other))))
+        // A write that is torn between two epochs can leave a zxid that never existed.
+        let committed = one >> 32 == other >> 32 ? min(one, other) : 0
+        var past = Past(last: last, committed: Zxid(Int64(bitPattern: committed)))
         let stored = lines.dropFirst().first.flatMap { $0.first == "checksum" ? $0.last : nil }
         for line in lines.dropFirst(stored == nil ? 1 : 2) {
             guard line.count == 4, line[0] == "epoch", let epoch = Int64(line[1]),

@@ -73,6 +73,8 @@ struct Acquaintances: Hashable, Sendable {
 
     func past(of server: ServerID) -> Past? { pasts[server] }
 
+    func isAhead(of server: ServerID) -> Bool { pasts[server].map(own.isAhead) ?? true }
+
     /// Whether a candidate is known to lack what this server knows to be committed.
     func lacksCommitted(_ vote: Vote) -> Bool {
         pasts[vote.leader].map { $0.last == vote.zxid && !$0.covers(own) } ?? false

@@ -60,7 +60,7 @@ extension FastLeaderElection {
             membership.verifier.voters.filter { !absent.contains($0) })
     }
 
-    /// A voter that is only proposed may have a longer log than all current voters, so that it can follow none of
+    /// A voter that is only proposed may be ahead of all current voters, so that it can follow none of
     /// them. It stands if a quorum of them has the proposal, and so knows of it.
     var mustLeadAsProposedVoter: Bool {
         guard let version = membership.proposed?.version else { return false }
@@ -70,7 +70,7 @@ extension FastLeaderElection {
         }
         return hasFailedToFollow && current.isQuorum(informed)
             && informed.allSatisfy {
-                acquaintances.past(of: $0)?.last ?? .zero < candidacy.own.zxid
+                acquaintances.isAhead(of: $0)
             }
     }
 

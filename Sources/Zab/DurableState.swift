@@ -77,7 +77,9 @@ struct DurableState: Sendable {
         var known = lineage
         // The log can have a part of an epoch whose leader was lost before this member had entered it.
         known.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
-        var past = Past(lineage: known, last: appended, committed: committed)
+        // An entry proves that its epoch was established, even if the synchronization that brought it failed.
+        let established = appended.counter > 0 ? Zxid(epoch: Self.epoch(of: appended)) : .zero
+        var past = Past(lineage: known, last: appended, committed: max(committed, established))
         past.leaderTimeout = leaderTimeout
         return past
     }

@@ -49,7 +49,7 @@ extension FastLeaderElection {
         }
         if isUnanimous {
             decide(vote, into: &effects)
-        } else {
+        } else if finalizeAt == nil {
             finalizeAt = now.adding(milliseconds: settings.finalizeWait)
         }
     }

@@ -237,7 +237,6 @@ package struct FastLeaderElection: Hashable, Sendable {
         if finalizeAt != nil {
             // Only a better vote makes a decision wait that is as good as made.
             let isBetter = cast.vote.isBetter(than: vote, in: membership.verifier)
-            finalizeAt = now.adding(milliseconds: settings.finalizeWait)
             guard isBetter || cast.agrees(with: ownCast) else { return }
         }
         switch heard.state {
