@@ -91,11 +91,14 @@ extension FastLeaderElection {
 
     /// A voter that cannot hear a leader's quorum joins it anyway after a while: that quorum may depend on a
     /// member that is slow to catch up. Discovery keeps this safe, and a leader without a quorum steps down.
+    /// It does not wait if it has just spent that time on a rival that never answered.
     private func takesLeadersWord(_ cast: CastVote, of sender: ServerID, at now: Instant) -> Bool {
         cast.state == .leading && cast.vote.leader == sender && membership.isVoter
             && candidacy.stands && candidacy.own.peerEpoch > 0
             && !acquaintances.legacy.contains(sender) && !passesOver(sender, at: now)
-            && startedAt.adding(milliseconds: settings.silenceLimit) <= now
+            && (startedAt.adding(milliseconds: settings.silenceLimit) <= now
+                || hasFailedToFollow && failed.passedOverUntil > now
+                    && !failed.servers.contains(sender))
     }
 
     mutating func decide(_ vote: Vote, into effects: inout [Effect]) {
