@@ -23,8 +23,11 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         defer { heard(at: now) }
-        if stage == .synchronized, awaitsLeaderSince == nil, durable.appended > Zxid(epoch: epoch) {
-            awaitsLeaderSince = now
+        if stage == .synchronized, awaitsLeaderSince == nil {
+            // An Apache leader may propose just before it lets its learners serve.
+            if synchronizedAt == nil || leaderTimeout == nil { synchronizedAt = now }
+            let proposed = if case .ping(let zxid) = message { zxid } else { durable.appended }
+            if proposed > Zxid(epoch: epoch) { awaitsLeaderSince = synchronizedAt }
         }
         if !isActive, case .ping = message { return }
         switch stage {

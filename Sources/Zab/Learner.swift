@@ -81,12 +81,15 @@ struct Learner: Sendable {
     /// loses its quorum, so it must not be replaced any sooner.
     var leaderTimeout: Int64?
     private let startupLimit: Int64
+    /// When connecting would time out without the backoff.
+    private let promptDeadline: Instant
     var catchUp: CatchUp
     /// When the leader is next told of the catch-up.
     var nextHeartbeat: Instant?
     var timeline = ZxidTimeline()
     /// The times in the last echo that was sent, and in the last that came back.
     var echoes: (sent: Instant, returned: Instant)?
+    var synchronizedAt: Instant?
     /// Since when this learner is synchronized with a leader that proposes, and may not serve yet.
     var awaitsLeaderSince: Instant?
     private var hasMismatch = false
@@ -116,12 +119,13 @@ struct Learner: Sendable {
         vote = election.vote
         catchUp = CatchUp(since: now)
         startupLimit = settings.startupLimit(afterFailures: failures)
+        let delay = settings.retryDelay(afterFailures: failures)
+        promptDeadline = now.adding(milliseconds: delay + settings.silenceLimit)
         silenceDeadline = connectDeadline
         if masters == [leader], !election.acquaintances.legacy.contains(leader) {
             leaderTimeout = election.acquaintances.past(of: leader)?.leaderTimeout
             silenceDeadline = min(connectDeadline, now.adding(milliseconds: startupLimit))
         }
-        let delay = settings.retryDelay(afterFailures: failures)
         if delay > 0 { retryAt = now.adding(milliseconds: delay) } else { connect(into: &effects) }
     }
 
@@ -191,7 +195,14 @@ struct Learner: Sendable {
 
     /// A leader that looks for another, or for none any more, will not listen.
     mutating func heard(_ vote: Notification, from server: ServerID) {
-        guard server == leader, stage == .connecting, vote.state == .looking else { return }
+        guard stage == .connecting, vote.state == .looking else { return }
+        guard server == leader else {
+            // Another voter is ready for a new election, so waiting longer may hold up a quorum.
+            if leaderTimeout != nil, vote.leader == server {
+                silenceDeadline = min(silenceDeadline, promptDeadline)
+            }
+            return
+        }
         if vote.leader != leader || vote.electionEpoch > round { resign(.leaderLost) }
     }
 
