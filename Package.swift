@@ -141,7 +141,9 @@ let package = Package(
                 .target(name: "AviaryTLS", condition: .when(traits: ["TLS"])), nioCore, nioPosix,
                 deque, logging, optionalLifecycle, metrics, tracing,
             ], swiftSettings: strict),
-        .target(name: "AviaryRecipes", dependencies: ["AviaryClient"], swiftSettings: strict),
+        .target(
+            name: "AviaryRecipes", dependencies: ["AviaryClient", deque, logging],
+            swiftSettings: strict),
         .executableTarget(
             name: "aviary",
             dependencies: [

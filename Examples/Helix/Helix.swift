@@ -57,17 +57,11 @@ struct Helix: AsyncParsableCommand {
         }
         var configuration = ClientConfiguration()
         configuration.sessionTimeout = .seconds(2)
-        while true {
-            try await ZooKeeper.withSession(servers, configuration: configuration) { zk in
-                try await zk.waitUntilConnected(timeout: .seconds(10))
-                let cluster = Cluster(zk: zk, root: Path(cluster))
-                do {
-                    // Who has no server does not know whether others lead by now.
-                    try await SessionGuard(zk).run { try await body(cluster) }
-                } catch is SessionGuard.Loss {
-                } catch RecipeError.lockLost {
-                } catch let error as ClientError where error.code == .sessionExpired {}
-            }
+        try await ZooKeeper.withSessionRenewal(servers, configuration: configuration) {
+            [root = Path(cluster)] zk in
+            try await zk.waitUntilConnected()
+            // Who has no server does not know whether others lead by now.
+            try await SessionGuard(zk).run { try await body(Cluster(zk: zk, root: root)) }
         }
     }
 

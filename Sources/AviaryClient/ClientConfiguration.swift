@@ -25,6 +25,8 @@ public struct ClientConfiguration: Sendable {
     public var credentials: [AuthCredential] = []
     /// Authenticates with SASL DIGEST-MD5 on every connection, before any request.
     public var sasl: SASLCredential?
+    /// The ACL of every node that is created without one, by requests and by recipes, including their parents.
+    public var defaultACL = ACL.openToAll
     #if TLS
         /// Encrypts every connection; nil: none is. The package's trait `TLS`, which is on by default, has to be.
         public var tls: ClientTLS?
@@ -48,6 +50,8 @@ public struct ClientConfiguration: Sendable {
     public var watchBuffer = 1024
     /// Whose threads do input and output; nil is NIO's singleton.
     public var eventLoopGroup: (any EventLoopGroup)?
+    /// Replaces TCP and TLS, in simulations.
+    package var transport: Transport?
 
     public init() {}
 }

@@ -11,7 +11,7 @@ extension ZooKeeper {
     /// - Returns: its path, with the number if the mode is sequential.
     @discardableResult
     public func create(
-        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.openToAll,
+        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault,
         mode: CreateMode = .persistent, ttl: Duration? = nil
     ) async throws(ClientError) -> CreatedNode {
         try await ask(.create(path, data, acl: acl, mode: mode, ttl: ttl))
@@ -85,7 +85,7 @@ extension ZooKeeper {
     ///   ``ClientError/failedOperation``.
     @discardableResult
     public func multi(_ multi: Multi) async throws(ClientError) -> MultiResults {
-        try await ask(.multi(multi))
+        try await ask(.multi(multi.fences.isEmpty ? multi : verifyingFences(of: multi)))
     }
 
     /// Several reads in one request, each with a result of its own.

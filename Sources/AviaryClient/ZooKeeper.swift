@@ -20,6 +20,7 @@ import Synchronization
 public final class ZooKeeper: Sendable {
     let driver: Driver
     let confirmations: Confirmations
+    let pathLocks = PathLocks()
 
     /// - Parameters:
     ///   - connectString: `host:port,[::1]:2181/chroot`: servers that belong together, and a path
@@ -37,7 +38,8 @@ public final class ZooKeeper: Sendable {
             if let tls = configuration.tls { transport = try .tls(tls) }
         #endif
         try self.init(
-            connectString, configuration: configuration, logger: logger, transport: transport)
+            connectString, configuration: configuration, logger: logger,
+            transport: configuration.transport ?? transport)
     }
 
     package init(
@@ -154,6 +156,10 @@ public final class ZooKeeper: Sendable {
     /// How long the ensemble keeps the session without a word from here.
     public var negotiatedTimeout: Duration {
         .nanoseconds(driver.state.withLock { $0.session.negotiatedTimeout.nanoseconds })
+    }
+
+    package var requestTimeout: Duration? {
+        driver.state.withLock { $0.session.settings.configuration.requestTimeout }
     }
 
     /// The newest transaction that a reply has told of.

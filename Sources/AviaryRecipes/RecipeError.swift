@@ -2,7 +2,7 @@ public import AviaryClient
 
 /// The reason why a recipe failed, other than an error of the client.
 public enum RecipeError: Error, Hashable, Sendable {
-    /// The time limit was reached. The recipe has left nothing on the server.
+    /// The time limit was reached. The recipe's nodes are deleted, at the latest when a server answers again.
     case timedOut
     /// The lock, lead or lease was lost, or could not be confirmed in time. The body was cancelled,
     /// and has ended.

@@ -23,6 +23,10 @@ extension Knobs {
         settings.reconfigEnabled = reconfigures
         settings.skipACL = reconfigures
         settings.minimumVoters = 1
+        if hasExternalClients {
+            settings.maximumSessionTimeoutMilliseconds = .max
+            settings.extendedTypes = true
+        }
         return settings
     }
 

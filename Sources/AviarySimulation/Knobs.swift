@@ -70,6 +70,8 @@ package struct Knobs: Sendable {
     var damagesFiles = false
     /// Whether every second client mostly syncs: behind a write, a sync would never reach a deposed leader.
     var syncsOften = false
+    /// Whether real clients connect, in place of `SimulatedClient`s.
+    var hasExternalClients = false
     /// Who observes is only known where that does not change.
     var hasObserverMasters: Bool { observerMasters && !reconfigures }
     /// The longest transaction that a server reads. Only a scenario makes it short.
@@ -153,6 +155,17 @@ package struct Knobs: Sendable {
         useRealTimeouts(tick: [500_000, 2_000_000, 3_000_000][random.below(3)])
         initLimit = [5, 10][random.below(2)]
         syncLimit = tick > 500_000 && random.below(3) == 0 ? 2 : 5
+    }
+
+    /// Three voters that accept whatever a real client may send.
+    mutating func useDefaults(externalClients: Int) {
+        useRealTimeouts(tick: 500_000)
+        (voters, observers, grouping) = (SimulatedEnsemble.size, 0, .majority)
+        (clients, hasExternalClients) = (externalClients, true)
+        (leaderServes, localSessions, hasForeignRequests) = (true, false, false)
+        (maximumFrameLength, globalOutstandingLimit) = (0xf_ffff, 1000)
+        (snapCount, snapshotPieceBytes) = (max(snapCount, 40), 4096)
+        (faultTicks, faultLength) = (0, 3_000_000)
     }
 
     mutating func useRealTimeouts(tick: Int64) {

@@ -38,7 +38,7 @@ extension Simulator {
     }
 }
 
-extension SimulatedClient {
+extension SimulatedClient: WireClient {
     private func node(_ simulator: Simulator) -> Int { simulator.members.count + index }
 
     var name: String { "client \(index + 1)" }
@@ -53,6 +53,7 @@ extension SimulatedClient {
         let member = random.below(simulator.members.count)
         simulator.note("\(name) connects to \(simulator.members[member].id)")
         wire = simulator.connect(.client, from: node(simulator), life: 0, to: member)
+        wire?.client = self
     }
 
     func connected(_ simulator: Simulator) {

@@ -64,8 +64,9 @@ extension Simulator {
 
     /// A session's client was heard by the server that it is connected to.
     private func heardClient(of wire: Wire, at server: LiveServer) {
-        let client = clients[wire[.initiator].node - members.count]
-        guard client.wire === wire, let session = client.establishedSession else { return }
+        guard let client = wire.client as? SimulatedClient, client.wire === wire,
+            let session = client.establishedSession
+        else { return }
         server.hear(session, at: now)
     }
 
@@ -93,6 +94,8 @@ extension Simulator {
     /// A leader ends a session that nobody has closed.
     func checkExpiry(of session: SessionID, by server: LiveServer) {
         statistics[.sessionsExpired] += 1
+        // Their timeouts are unknown here.
+        if knobs.hasExternalClients { return }
         let member = members[server.member]
         let timeout = Int64(knobs.sessionTimeoutMilliseconds) * 1000
         let heard = max(server.heard[session] ?? server.leadsSince, server.leadsSince)

@@ -133,6 +133,7 @@ extension Simulator {
         do throws(StorageError) {
             try server.log.truncate(after: zxid, in: &server.store)
             var settings = Recovery.Settings(hashSeed: 1)
+            settings.extendedTypes = knobs.hasExternalClients
             settings.keepsOrphans = true
             var recovery = Recovery(settings)
             let tree = try server.store.recover(with: &recovery)

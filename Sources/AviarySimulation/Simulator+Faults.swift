@@ -233,7 +233,7 @@ extension Simulator {
         }.joined(separator: ", ")
     }
 
-    private var isServing: Bool {
+    var isServing: Bool {
         let leading = members.filter { $0.role == .leading }
         return leading.count == 1 && members.allSatisfy { $0.role.map { $0 != .looking } ?? false }
     }

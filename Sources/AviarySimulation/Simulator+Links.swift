@@ -235,7 +235,9 @@ extension Simulator {
         }
         members[server.member].heardLeaderAt = now
         if case .snap(let zxid) = messages.last {
-            wire.snapshot = (zxid, TreeReader(hashSeed: random.next()))
+            wire.snapshot = (
+                zxid, TreeReader(hashSeed: random.next(), extendedTypes: knobs.hasExternalClients)
+            )
         }
         step(server) { core, now, effects in
             core.step(.quorum(.receivedFromLeader(messages, link)), at: now, into: &effects)

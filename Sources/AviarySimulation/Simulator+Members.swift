@@ -44,6 +44,7 @@ extension Simulator {
         var settings = Recovery.Settings(hashSeed: random.next())
         settings.historyLimit = knobs.historyLimit
         settings.keepsOrphans = true
+        settings.extendedTypes = member.settings.extendedTypes
         var start = MemberRecovery(settings, hasPeers: !isAlone)
         start.checksLineage = sabotage != .ignoresGaps && sabotage != .ignoresLostTails
         member.logDisk.ignoresSyncs = sabotage == .countsUnsynced

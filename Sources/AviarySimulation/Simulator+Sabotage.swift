@@ -147,8 +147,8 @@ extension Simulator {
     ///
     /// - Returns: whether the leader has refused it though nobody has agreed to that.
     func refusesEarly(_ wire: Wire, _ server: LiveServer) -> Bool {
-        let client = clients[wire[.initiator].node - members.count]
-        guard sabotage == .refusesEarly, server.core.role == .leading, client.wire === wire,
+        guard sabotage == .refusesEarly, let client = wire.client as? SimulatedClient,
+            server.core.role == .leading, client.wire === wire,
             client.phase == .greeting, server.expired.contains(client.session)
         else { return false }
         var frame = ByteBuffer()

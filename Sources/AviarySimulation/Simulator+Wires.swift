@@ -44,7 +44,7 @@ extension Simulator {
 
     private func opened(_ wire: Wire) {
         switch wire.purpose {
-        case .client: clients[wire[.initiator].node - members.count].connected(self)
+        case .client: wire.client?.connected(self)
         case .quorum(let link):
             guard let server = live(wire[.initiator].node, wire[.initiator].life) else { return }
             step(server) { core, now, effects in
@@ -155,7 +155,7 @@ extension Simulator {
         switch wire.purpose {
         case .client:
             if side == .initiator {
-                clients[wire[.initiator].node - members.count].read(self)
+                wire.client?.read(self)
             } else if let server = live(wire[side].node, wire[side].life) {
                 readFromClient(wire, server)
             }
@@ -174,7 +174,7 @@ extension Simulator {
         switch wire.purpose {
         case .client:
             if side == .initiator {
-                clients[wire[.initiator].node - members.count].disconnected(self)
+                wire.client?.disconnected(self)
             } else if let server = live(wire[side].node, wire[side].life) {
                 clientLost(wire, server)
             }

@@ -51,9 +51,10 @@ package final class Simulator {
     ///   - journalLines: how many of the last events are kept in words.
     ///   - sink: gets each event in words, at once.
     ///   - uptime: of the machines at least, in microseconds: session ids begin with it.
+    ///   - externalClients: the number of hosts with real clients, for a `SimulatedEnsemble`.
     package init(
         seed: UInt64, scenario: Scenario? = nil, sabotage: Sabotage? = nil, journalLines: Int = 0,
-        uptime: Int64 = 3_600_000_000, sink: ((String) -> Void)? = nil
+        uptime: Int64 = 3_600_000_000, externalClients: Int? = nil, sink: ((String) -> Void)? = nil
     ) {
         self.seed = seed
         self.sabotage = sabotage
@@ -61,8 +62,12 @@ package final class Simulator {
         for _ in 0..<8 { _ = random.next() }
         var knobs = Knobs(&random)
         var rare = SeededRandom(seed: ~seed)
-        knobs.drawRare(&rare)
-        if scenario == nil { knobs.drawDeployment(&rare) }
+        if let externalClients {
+            knobs.useDefaults(externalClients: externalClients)
+        } else {
+            knobs.drawRare(&rare)
+            if scenario == nil { knobs.drawDeployment(&rare) }
+        }
         for setting in scenario?.settings ?? [] { knobs.set(setting.name, to: setting.value) }
         script = scenario?.faults ?? []
         self.knobs = knobs
@@ -82,6 +87,7 @@ package final class Simulator {
         network = Network(nodes: knobs.members + knobs.clients, members: knobs.members)
         checker = ProtocolChecker(knobs)
         self.random = random
+        if knobs.hasExternalClients { return }
         clients = (0..<knobs.clients).map { SimulatedClient($0, knobs, seed: self.random.next()) }
     }
 
@@ -98,18 +104,22 @@ package final class Simulator {
         schedule(.mischief, at: script.isEmpty ? 5 * knobs.tick : faultsEnd)
         schedule(.inspect, in: knobs.tick)
         if knobs.realTimeouts { schedule(.probe, in: 0) }
-        while violation == nil, ending != .done, let (time, next) = agenda.next() {
-            now = max(now, time)
-            checker.now = now
-            happenings += 1
-            journal.mix(now)
-            journal.mix(next.code)
-            happen(next)
-            if happenings > Self.maximumHappenings {
-                fail(.liveness, "it goes on for ever without getting anywhere")
-            }
-        }
+        while violation == nil, ending != .done, agenda.firstTime != nil { advance() }
         return outcome
+    }
+
+    /// Performs the next event on the agenda.
+    func advance() {
+        guard let (time, next) = agenda.next() else { return }
+        now = max(now, time)
+        checker.now = now
+        happenings += 1
+        journal.mix(now)
+        journal.mix(next.code)
+        happen(next)
+        if happenings > Self.maximumHappenings {
+            fail(.liveness, "it goes on for ever without getting anywhere")
+        }
     }
 
     package var violation: Violation? { checker.violation ?? contract.violation }

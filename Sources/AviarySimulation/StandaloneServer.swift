@@ -1,5 +1,5 @@
 package import AviaryCore
-package import AviaryWire
+import AviaryWire
 package import NIOCore
 import Zab
 
@@ -20,18 +20,12 @@ package final class StandaloneServer {
     private var persistedAt: Int64 = 0
     /// The longest way through the network, in microseconds.
     private let delay: Int64
-    private let isKind: Bool
-    /// Makes a mistake of what the server sends.
-    package var changeOutbox: ((inout ByteBuffer) -> Void)?
 
-    /// - Parameter isKind: whether clients are always told of what breaks. Else some have to find out from
-    ///   the silence, and lose their sessions over it.
     package init(
-        _ timeline: Timeline, addresses: Int, settings: ServerSettings, isKind: Bool = false
+        _ timeline: Timeline, addresses: Int, settings: ServerSettings
     ) {
         self.timeline = timeline
         sleeper = Sleeper(timeline)
-        self.isKind = isKind
         downUntil = Array(repeating: 0, count: addresses)
         delay = [300, 3000, 20_000][timeline.random.below(3)]
         let seed = timeline.random.next()
@@ -56,7 +50,7 @@ package final class StandaloneServer {
     package func connect(to address: Int, _ answer: @escaping (ClientLink?) -> Void) {
         timeline.schedule(in: timeline.below(delay)) { [self] in
             if downUntil[address] > timeline.now {
-                if isKind || timeline.oneIn(2) { answer(nil) }
+                if timeline.oneIn(2) { answer(nil) }
                 return
             }
             var id: ConnectionID?
@@ -117,16 +111,11 @@ package final class StandaloneServer {
         timeline.schedule(in: timeline.below(300_000)) { [self] in
             sleeper.whenAwake { self.lose(link) }
         }
-        if !isKind && timeline.oneIn(4) { return }
+        if timeline.oneIn(4) { return }
         timeline.schedule(in: timeline.below(300_000)) { link.lost() }
     }
 
     package func pause(until end: Int64) { sleeper.sleep(until: end) }
-
-    /// Ends a session before its time, as an operator does.
-    package func expire(_ session: SessionID) {
-        step { core, now, effects in core.expire(session, at: now, into: &effects) }
-    }
 
     // MARK: Steps
 
@@ -174,8 +163,7 @@ package final class StandaloneServer {
     private func empty(_ link: ClientLink) {
         while links[link.id] != nil {
             let outbox = core.takeOutbox(of: link.id, at: now)
-            var bytes = outbox.bytes
-            changeOutbox?(&bytes)
+            let bytes = outbox.bytes
             if bytes.readableBytes > 0, link.isOpen { sendDown(bytes, on: link) }
             switch outbox.next {
             case .takeMore:

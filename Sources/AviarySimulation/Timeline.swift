@@ -36,6 +36,9 @@ package final class Timeline {
         body()
     }
 
+    /// Drops all scheduled events, and whatever they keep alive.
+    package func clear() { agenda = Agenda() }
+
     /// Time passes without anything happening.
     package func pass(_ microseconds: Int64) { now += microseconds }
 }

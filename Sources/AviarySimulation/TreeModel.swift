@@ -88,6 +88,7 @@ struct TreeModel {
     mutating func apply(_ entry: LogEntry) -> Objection? {
         let header = entry.header
         if case .error = entry.txn { return nil }
+        if header.type == .deleteContainer { return apply(entry.txn, header) }
         if case .createSession = entry.txn {
             if sessions[header.session] != nil {
                 return (.writtenOnce, "session \(header.session) is made twice")

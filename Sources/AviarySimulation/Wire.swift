@@ -87,6 +87,8 @@ final class Wire {
     /// For sabotage: what is delivered with the next message.
     var held: LeaderMessage?
 
+    weak var client: (any WireClient)?
+
     // At a server's end of a client's connection.
     var connection: ConnectionID?
 
@@ -109,12 +111,19 @@ final class Wire {
     var isOver: Bool { ends[0].isGone && ends[1].isGone }
 }
 
+/// The client's end of a `Wire`.
+protocol WireClient: AnyObject {
+    func connected(_ simulator: Simulator)
+    func read(_ simulator: Simulator)
+    func disconnected(_ simulator: Simulator)
+}
+
 /// A box for what cannot be copied.
 final class TreeReader {
     private var reader: SnapshotStreamReader?
 
-    init(hashSeed: UInt64) {
-        reader = SnapshotStreamReader(hashSeed: hashSeed, extendedTypes: false)
+    init(hashSeed: UInt64, extendedTypes: Bool) {
+        reader = SnapshotStreamReader(hashSeed: hashSeed, extendedTypes: extendedTypes)
     }
 
     /// The tree, once it is whole.

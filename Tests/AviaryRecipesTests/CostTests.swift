@@ -46,7 +46,8 @@ struct CostTests {
         let cost = try await Self.cost { zk in
             try await MemberGroup(zk, at: "/a").withMembership("me") { _ in try await zk.sync() }
         }
-        #expect(cost.writes == 2 && cost.reads <= 3 && cost.events <= 1)
+        // The body's sync, the watch and its removal, and the check of the owner before the delete.
+        #expect(cost.writes == 2 && cost.reads <= 1 + 2 + 2 && cost.events <= 1)
     }
 
     @Test func `a change of a map is one event and no request`() async throws {
@@ -79,6 +80,32 @@ struct CostTests {
             for _ in 0..<1000 { _ = try await ids.next() }
         }
         #expect(cost.writes == 10 && cost.reads == 10 && cost.events == 0)
+    }
+
+    @Test func `tasks that wait for an id share one block`() async throws {
+        let cost = try await Self.cost { zk in
+            let ids = IDBlocks(SharedCounter(zk, at: "/a/ids"))
+            try await withThrowingDiscardingTaskGroup { group in
+                for _ in 0..<300 { group.addTask { _ = try await ids.next() } }
+            }
+        }
+        #expect(cost == Cost(writes: 1, reads: 1, events: 0))
+    }
+
+    @Test func `a consumer lists a backlog once, and still sees an urgent item`() async throws {
+        let cost = try await Self.cost { zk in
+            let queue = DistributedQueue(zk, at: "/a")
+            for number in 0..<50 { try await queue.put("\(number)") }
+            for number in 0..<50 { #expect(try await queue.takeIfAny() == "\(number)") }
+        }
+        #expect(cost == Cost(writes: 100, reads: 51, events: 0))
+        try await withSession { _, zk in
+            let queue = DistributedQueue(zk, at: "/a", layout: .curator)
+            for item in ["first", "second"] { try await queue.put(item, priority: 5) }
+            #expect(try await queue.take() == "first")
+            try await queue.put("urgent", priority: 1)
+            #expect(try await queue.take() == "urgent")
+        }
     }
 
     @Test func `an item is put by one write and taken by another`() async throws {

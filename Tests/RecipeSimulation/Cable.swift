@@ -3,108 +3,90 @@ import AviarySimulation
 import NIOCore
 import NIOEmbedded
 
-/// What a client writes into its channel, put on a link.
-private final class Cable: ChannelOutboundHandler {
+/// Joins a client's channel to a connection of the simulated ensemble. Everything here is on one thread.
+final class Cable: ChannelOutboundHandler, @unchecked Sendable {
     typealias OutboundIn = ByteBuffer
 
-    private let link: ClientLink
+    let connection: SimulatedEnsemble.Connection
+    /// Called for each request. Returns true to lose all further replies.
+    var losesReply: (OpCode) -> Bool = { _ in false }
+    var losesEvents = false
+    private var isMuted = false
     private let loop: SimulatedLoop
-    private let embedded: EmbeddedEventLoop
+    private let embedded = EmbeddedEventLoop()
+    private var channel: EmbeddedChannel?
+    private var opening: EventLoopPromise<any Channel>?
+    private var input = ByteBuffer()
+    private var hasSentHandshake = false
 
-    init(_ link: ClientLink, _ loop: SimulatedLoop, _ embedded: EmbeddedEventLoop) {
-        self.link = link
+    init(_ connection: SimulatedEnsemble.Connection, _ loop: SimulatedLoop) {
+        self.connection = connection
         self.loop = loop
-        self.embedded = embedded
+    }
+
+    func open(within limit: TimeAmount) -> EventLoopFuture<any Channel> {
+        let promise = loop.makePromise(of: (any Channel).self)
+        opening = promise
+        connection.handler = { event in self.loop.add { self.handle(event) } }
+        _ = loop.scheduleTask(in: limit) { if self.opening != nil { self.handle(.closed) } }
+        return promise.futureResult
+    }
+
+    private func handle(_ event: SimulatedEnsemble.Connection.Event) {
+        switch event {
+        case .opened:
+            guard let promise = opening.take() else { return }
+            let channel = EmbeddedChannel(handler: self, loop: embedded)
+            self.channel = channel
+            promise.succeed(channel)
+        case .received(let bytes):
+            if isMuted { return }
+            if losesEvents { input.writeImmutableBuffer(bytes) }
+            channel?.pipeline.fireChannelRead(losesEvents ? takeReplies() : bytes)
+            embedded.run()
+        case .closed:
+            connection.close()
+            opening.take()?.fail(ChannelError.eof)
+            channel?.close(promise: nil)
+        }
+    }
+
+    private func takeReplies() -> ByteBuffer {
+        var replies = ByteBuffer()
+        while let frame = input.readFrame() {
+            if frame.getInteger(at: 4, as: Int32.self) != -1 { replies.writeImmutableBuffer(frame) }
+        }
+        return replies
     }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-        link.send(unwrapOutboundIn(data))
+        var bytes = unwrapOutboundIn(data)
+        connection.send(bytes)
+        while hasSentHandshake, !isMuted, let frame = bytes.readFrame() {
+            guard let code = frame.getInteger(at: 8).flatMap(OpCode.init), losesReply(code) else {
+                continue
+            }
+            isMuted = true
+            _ = loop.scheduleTask(in: .milliseconds(.random(in: 0..<400))) {
+                self.connection.reset()
+            }
+        }
+        hasSentHandshake = true
         promise?.succeed(())
     }
 
     func flush(context: ChannelHandlerContext) {}
 
-    func close(
-        context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?
-    ) {
-        link.close()
+    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+        connection.close()
+        channel = nil
         context.close(mode: mode, promise: promise)
         loop.add { self.embedded.run() }
     }
 }
 
-extension Transport {
-    /// Connections to a simulated server. An address is the number that a host's name is.
-    ///
-    /// `reaches`: whether anything gets out of here now.
-    static func simulated(
-        _ server: StandaloneServer, _ loop: SimulatedLoop, reaches: @escaping () -> Bool,
-        connected: @escaping (ClientLink) -> Void
-    ) -> Transport {
-        let ends = Ends(server: server, loop: loop, reaches: reaches, connected: connected)
-        var transport = Transport { host, _, limit in
-            ends.connect(to: Int(host.name) ?? 0, limit)
-        }
-        transport.lookUp = { _, loop in loop.makeSucceededFuture([]) }
-        return transport
-    }
-}
-
-/// Everything here is on one thread.
-private final class Ends: @unchecked Sendable {
-    private let server: StandaloneServer
-    private let loop: SimulatedLoop
-    private let reaches: () -> Bool
-    private let connected: (ClientLink) -> Void
-
-    init(
-        server: StandaloneServer, loop: SimulatedLoop, reaches: @escaping () -> Bool,
-        connected: @escaping (ClientLink) -> Void
-    ) {
-        self.server = server
-        self.loop = loop
-        self.reaches = reaches
-        self.connected = connected
-    }
-
-    func connect(to address: Int, _ limit: TimeAmount) -> EventLoopFuture<any Channel> {
-        let promise = loop.makePromise(of: (any Channel).self)
-        var isOver = false
-        server.timeline.schedule(in: limit.nanoseconds / 1000) { [loop] in
-            loop.add {
-                if !isOver { promise.fail(ChannelError.connectTimeout(limit)) }
-                isOver = true
-            }
-        }
-        if !reaches() { return promise.futureResult }
-        server.connect(to: address) { [self] link in
-            loop.add { [self] in
-                if isOver {
-                    link?.close()
-                } else if let link {
-                    promise.succeed(channel(link))
-                } else {
-                    promise.fail(ChannelError.connectTimeout(limit))
-                }
-                isOver = true
-            }
-        }
-        return promise.futureResult
-    }
-
-    private func channel(_ link: ClientLink) -> any Channel {
-        let embedded = EmbeddedEventLoop()
-        let channel = EmbeddedChannel(handler: Cable(link, loop, embedded), loop: embedded)
-        link.received = { [loop] bytes in
-            loop.add {
-                channel.pipeline.fireChannelRead(bytes)
-                embedded.run()
-            }
-        }
-        link.lost = { [loop] in
-            loop.add { channel.close(promise: nil) }
-        }
-        connected(link)
-        return channel
+extension ByteBuffer {
+    fileprivate mutating func readFrame() -> ByteBuffer? {
+        getInteger(at: readerIndex, as: Int32.self).flatMap { readSlice(length: 4 + Int($0)) }
     }
 }

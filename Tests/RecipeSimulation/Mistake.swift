@@ -1,5 +1,3 @@
-import NIOCore
-
 /// What is done wrong on purpose, to see that it is found.
 enum Mistake: String, CaseIterable {
     /// The server tells nobody of what they watch.
@@ -18,17 +16,4 @@ enum Mistake: String, CaseIterable {
     case leavesEarly = "leaves-early"
     /// A transaction changes what was read before it.
     case readsBefore = "reads-before"
-
-    /// Takes the frames of events, whose xid is -1, out of what a server sends.
-    static func loseEvents(_ bytes: inout ByteBuffer) {
-        var kept = ByteBuffer()
-        while let length = bytes.getInteger(at: bytes.readerIndex, as: Int32.self),
-            let frame = bytes.readSlice(length: 4 + Int(length))
-        {
-            if frame.getInteger(at: frame.readerIndex + 4, as: Int32.self) != -1 {
-                kept.writeImmutableBuffer(frame)
-            }
-        }
-        bytes = kept
-    }
 }

@@ -3,86 +3,76 @@ import AviaryCore
 import AviaryRecipes
 import AviarySimulation
 
-/// Members that work below one node, while their connections break and their sessions end.
+/// One run of a recipe: members work below one node, while the ensemble and the network fail.
 ///
 /// One thread runs everything that has it.
 final class Trial: @unchecked Sendable {
-    /// What is below it is the members'.
     static let path: Path = "/trial"
-    private static let addresses = 3
-    /// Simulated microseconds that everything may take when no fault is left.
-    private static let patience: Int64 = 600_000_000
+    static let servers = (0..<SimulatedEnsemble.size).map { "\($0):1" }.joined(separator: ",")
+    /// Simulated microseconds that everything may take after the last fault.
+    private static let timeLimit: Int64 = 600_000_000
 
-    let seed: UInt64
+    let recipe: Recipe
     let mistake: Mistake?
     let memberCount: Int
     let world: World
-    private let server: StandaloneServer
-    private let losesSessions: Bool
-    private let isTold: Bool
+    let ensemble: SimulatedEnsemble
+    private let isTraced: Bool
     private(set) var violation: String?
-    /// How often what has happened.
     private(set) var counts: [String: Int] = [:]
-    private var links: [ClientLink?]
-    private var sessions: [SessionID?]
-    /// Until when a member reaches nobody.
-    private var cutOffUntil: [Int64]
-    /// Members whose session was ended before its time, and who cannot know yet.
-    private var deceived: Set<Int> = []
-    private var faultsLeft: Int
-    private var isOver = false
+    private(set) var isOver = false
+    /// The latest connection and session of each member.
+    private(set) var cables: [Int: Cable] = [:]
+    private(set) var sessions: [Int: ZooKeeper] = [:]
+    /// Members whose session or node an operator has taken away, and who cannot know yet.
+    var deceived: Set<Int> = []
+    var faultsLeft = 0
+    var repliesToLose = 0
 
-    init(_ recipe: Recipe, seed: UInt64, mistake: Mistake?, isTold: Bool) {
-        self.seed = seed
+    init(_ recipe: Recipe, seed: UInt64, mistake: Mistake?, isTraced: Bool) {
+        self.recipe = recipe
         self.mistake = mistake
-        self.isTold = isTold
-        losesSessions = recipe.losesSessions && (mistake == nil || mistake == .trustsSession)
+        self.isTraced = isTraced
         world = World(seed: seed)
         memberCount = 2 + world.timeline.random.below(4)
-        links = Array(repeating: nil, count: memberCount)
-        sessions = Array(repeating: nil, count: memberCount)
-        cutOffUntil = Array(repeating: 0, count: memberCount)
-        faultsLeft = world.timeline.random.below(10)
-        var settings = ServerSettings()
-        settings.tickTimeMilliseconds = 500
-        settings.minimumSessionTimeoutMilliseconds = 1000
-        settings.maximumSessionTimeoutMilliseconds = 600_000
-        settings.maxClientCnxns = 0
-        settings.extendedTypes = true
-        server = StandaloneServer(
-            world.timeline, addresses: Self.addresses, settings: settings, isKind: !losesSessions)
-        if mistake == .losesEvents { server.changeOutbox = Mistake.loseEvents }
+        ensemble = SimulatedEnsemble(world.timeline, clientHosts: memberCount + 1)
+    }
+
+    var losesSessions: Bool {
+        recipe.faults == .expiry && (mistake == nil || mistake == .trustsSession)
     }
 
     /// Runs until all members are done, and nothing of theirs is left.
-    func run(_ recipe: Recipe) {
+    func run() {
+        turn { !ensemble.isServing }
         Task.detached {
             do {
-                try await recipe.body(self)
+                try await self.recipe.body(self)
             } catch {
                 self.fail("a member ends with \(error)")
             }
             self.isOver = true
         }
-        turn(for: Self.patience, while: { !self.isOver })
-        if violation == nil, !isOver { fail("somebody waits for ever") }
-        // Who leaves without a connection leaves a session that has to time out.
-        turn(for: 2 * Self.patience, while: { !self.server.core.tree.sessions.isEmpty })
-        if violation == nil { checkWhatIsLeft(recipe) }
+        turn { !isOver }
+        if !isOver { fail("somebody waits for ever") }
+        // A session that was closed without a connection has to time out.
+        var left = ensemble.descendants(of: Self.path)
+        let ephemerals = left.filter { ensemble.node($0)?.owner != SessionID.none }
+        turn { ephemerals.contains { ensemble.node($0) != nil } }
+        left.removeAll { ensemble.node($0) == nil }
+        if left.count > recipe.nodesLeft { fail("\(left) are left behind") }
+        counts["leader changes"] = ensemble.epochs - 1
+        for cable in cables.values { cable.connection.close() }
+        (cables, sessions) = ([:], [:])
+        world.timeline.clear()
     }
 
-    private func turn(for time: Int64, while goesOn: () -> Bool) {
-        var end = world.timeline.now + time
-        while violation == nil, goesOn(), world.timeline.now < end, world.turn() {
-            if faultsLeft > 0 { end = world.timeline.now + time }
+    private func turn(while continues: () -> Bool) {
+        var end = world.timeline.now + Self.timeLimit
+        while violation == nil, continues(), world.timeline.now < end, world.turn() {
+            if faultsLeft > 0 { end = world.timeline.now + Self.timeLimit }
+            if let violation = ensemble.violation { fail("the ensemble: \(violation.detail)") }
         }
-    }
-
-    private func checkWhatIsLeft(_ recipe: Recipe) {
-        if !server.core.tree.sessions.isEmpty { fail("a session that was closed lives") }
-        guard let id = server.core.tree.find(Self.path) else { return }
-        let count = server.core.tree.descendantCount(of: id)
-        if count > recipe.nodesLeft { fail("\(count) nodes are left behind") }
     }
 
     func fail(_ what: String) {
@@ -90,13 +80,17 @@ final class Trial: @unchecked Sendable {
         if violation == nil { violation = what }
     }
 
+    func expect(_ holds: Bool, _ otherwise: @autoclosure () -> String) {
+        if !holds { fail(otherwise()) }
+    }
+
     func note(_ what: @autoclosure () -> String) {
-        if isTold { print("\(world.timeline.now / 1000) ms: \(what())") }
+        if isTraced { print("\(world.timeline.now / 1000) ms: \(what())") }
     }
 
     func count(_ what: String) { counts[what, default: 0] += 1 }
 
-    // MARK: Chance
+    // MARK: Chance and time
 
     func below(_ limit: Int) -> Int { world.timeline.random.below(limit) }
 
@@ -104,134 +98,103 @@ final class Trial: @unchecked Sendable {
         try await Task.sleep(for: .microseconds(below(milliseconds * 1000)))
     }
 
+    /// The trial fails if the condition never holds.
+    func eventually(_ holds: () -> Bool) async throws {
+        while !holds() { try await Task.sleep(for: .milliseconds(50)) }
+    }
+
+    /// Cancels `body` at a random moment in one of four calls.
+    func sometimesCancelling(_ body: @escaping @Sendable () async throws -> Void) async throws {
+        guard below(4) == 0 else { return try await body() }
+        let task = Task { try await body() }
+        try await pause(upTo: below(2) == 0 ? 20 : 1000)
+        task.cancel()
+        do {
+            try await task.value
+        } catch let error
+            where error is CancellationError || (error as? ClientError)?.code == .cancelled
+        {
+            count("cancellations")
+        }
+    }
+
     // MARK: Members
 
-    /// Runs all members until each has returned. One whose session ended begins again with another.
-    ///
-    /// Only now faults begin.
+    /// Starts the faults, and runs all members until each has returned. One that loses its session or its lock
+    /// starts again with a new session.
     func withMembers(_ body: @escaping @Sendable (Int, ZooKeeper) async throws -> Void) async throws
     {
-        scheduleFault()
-        try await withThrowingTaskGroup(of: Void.self) { group in
+        beginFaults()
+        try await withThrowingDiscardingTaskGroup { group in
             for number in 0..<memberCount {
                 group.addTask {
-                    while try await !self.withSession(of: number, { try await body(number, $0) }) {
-                        self.deceived.remove(number)
-                    }
+                    try await ZooKeeper.withSessionRenewal(
+                        Self.servers, configuration: self.configuration(of: number)
+                    ) { try await self.run(number, $0, body) }
                     self.note("member \(number) is done")
                 }
             }
-            try await group.waitForAll()
         }
     }
 
-    /// - Returns: false if the member lost what it held, or its session.
-    func withSession(
-        of number: Int, _ body: @escaping @Sendable (ZooKeeper) async throws -> Void
-    ) async throws -> Bool {
-        var configuration = ClientConfiguration()
-        // Servers may be away for longer, and members have nothing else to do.
-        configuration.firstConnectionTimeout = nil
-        configuration.sessionTimeout =
-            losesSessions ? .milliseconds(2000 + below(6000)) : .seconds(600)
+    private func run(
+        _ number: Int, _ zk: ZooKeeper, _ body: (Int, ZooKeeper) async throws -> Void
+    ) async throws {
+        if sessions.updateValue(zk, forKey: number) != nil { count("losses") }
+        deceived.remove(number)
+        Task {
+            for await state in zk.states {
+                note("member \(number) is \(state)")
+                if state == .suspended { count("breaks") }
+            }
+        }
+        try await zk.waitUntilConnected()
+        try await body(number, zk)
+    }
+
+    /// A session on a host of its own, which suffers only from the servers' faults.
+    func asOperator(_ body: (ZooKeeper) async throws -> Void) async throws {
+        try await ZooKeeper.withSession(
+            Self.servers, configuration: configuration(of: memberCount), body)
+    }
+
+    private func configuration(of number: Int) -> ClientConfiguration {
+        let isMember = number < memberCount
         let loop = SimulatedLoop(world)
+        var configuration = ClientConfiguration()
+        configuration.firstConnectionTimeout = nil
         configuration.eventLoopGroup = loop
-        let zk = try ZooKeeper(
-            (0..<Self.addresses).map { "\($0):1" }.joined(separator: ","),
-            configuration: configuration, logger: nil,
-            transport: .simulated(
-                server, loop, reaches: { self.cutOffUntil[number] <= self.world.timeline.now },
-                connected: { self.links[number] = $0 }))
-        return try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask {
-                // Its end is told to whoever uses it.
-                do { try await zk.run() } catch {}
-            }
-            group.addTask {
-                for await state in zk.states {
-                    self.note("member \(number) is \(state)")
-                    if state == .suspended { self.count("breaks") }
-                }
-            }
-            do {
-                try await zk.waitUntilConnected()
-                sessions[number] = zk.sessionID
-                try await body(zk)
-                await zk.close()
-                return true
-            } catch {
-                await zk.close()
-                guard error.isLoss else { throw error }
-                note("member \(number) has lost its session or hold: \(error)")
-                count("losses")
-                return false
-            }
+        let isShort = isMember && (losesSessions || recipe.faults == .scripted)
+        configuration.sessionTimeout = isShort ? .milliseconds(2000 + below(8000)) : .seconds(120)
+        if isMember, recipe.hasTightLimits {
+            if below(2) == 0 { configuration.requestTimeout = .milliseconds(200) }
+            if below(3) == 0 { configuration.maximumOutstanding = 3 }
+            if below(3) == 0 { configuration.watchBuffer = 4 }
         }
+        configuration.transport = Transport { _, loop in
+            loop.makeSucceededFuture([])
+        } connect: { [weak self] host, _, limit in
+            self?.connect(number, to: Int(host.name) ?? 0, loop).open(within: limit)
+                ?? loop.makeFailedFuture(CancellationError())
+        }
+        return configuration
     }
 
-    /// A session that has just left something has nothing there, unless it is about to end.
+    private func connect(_ number: Int, to server: Int, _ loop: SimulatedLoop) -> Cable {
+        let cable = Cable(ensemble.connect(client: number, to: server), loop)
+        cable.losesEvents = mistake == .losesEvents
+        cable.losesReply = { [weak self] code in self?.losesReply(to: code, of: number) ?? false }
+        cables[number] = cable
+        return cable
+    }
+
+    /// After a recipe has returned, its session owns nothing. Cleanup after a timeout may wait for a connection.
     func checkThatNothingIsHeld(by zk: ZooKeeper) async throws {
-        let left = server.core.tree.ephemeralPaths(of: zk.sessionID)
-        if left.isEmpty { return }
-        try await Task.sleep(for: .seconds(2))
-        for path in left where server.core.tree.find(path) != nil {
-            fail("\(path) is left by a session that lives")
+        for _ in 0..<100 {
+            if ensemble.ephemerals(of: zk.sessionID).isEmpty { return }
+            try await Recipe.again { try await zk.sync() }
+            try await Task.sleep(for: .milliseconds(20))
         }
-    }
-
-    func isDeceived(_ member: Int) -> Bool { deceived.contains(member) }
-
-    // MARK: Faults
-
-    private func scheduleFault() {
-        guard faultsLeft > 0 else { return }
-        world.timeline.schedule(
-            in: world.timeline.below(world.timeline.oneIn(3) ? 3_000_000 : 100_000)
-        ) { [self] in
-            if !isOver { beginFault() }
-            faultsLeft -= 1
-            scheduleFault()
-        }
-    }
-
-    private func beginFault() {
-        let member = below(memberCount)
-        let length = Int64(below(losesSessions ? 12_000_000 : 1_000_000))
-        let end = world.timeline.now + length
-        switch below(losesSessions ? 8 : 6) {
-        case 0, 1:
-            note("the connection of member \(member) breaks")
-            if let link = links[member] { server.cut(link) }
-        case 2:
-            let address = below(Self.addresses)
-            note("address \(address) is down for \(length / 1000) ms")
-            server.takeDown(address, until: end)
-        case 3:
-            note("nothing comes from member \(member) for \(length / 1000) ms")
-            links[member]?.up.heldUntil = end
-        case 4:
-            note("nothing comes to member \(member) for \(length / 1000) ms")
-            links[member]?.down.heldUntil = end
-        case 5:
-            note("the server stands still for \(length / 10_000) ms")
-            server.pause(until: world.timeline.now + length / 10)
-        case 6:
-            note("member \(member) reaches nobody for \(length / 1000) ms")
-            cutOffUntil[member] = end
-            if let link = links[member] { server.cut(link) }
-        default:
-            guard let session = sessions[member], server.core.tree.sessions[session] != nil
-            else { return }
-            note("the session of member \(member) is ended")
-            deceived.insert(member)
-            server.expire(session)
-        }
-    }
-}
-
-extension Error {
-    fileprivate var isLoss: Bool {
-        if case .lockLost? = self as? RecipeError { return true }
-        return (self as? ClientError)?.code == .sessionExpired
+        fail("\(ensemble.ephemerals(of: zk.sessionID)) is left by a session that lives")
     }
 }

@@ -26,11 +26,11 @@ var recipes = Recipe.all
 var first: UInt64 = 1
 var count: UInt64 = 1
 var mistake: Mistake?
-var isTold = false
+var isTraced = false
 var words = CommandLine.arguments.dropFirst()
 while let word = words.popFirst() {
     switch word {
-    case "--trace": isTold = true
+    case "--trace": isTraced = true
     case "--seed", "--count":
         guard let number = words.popFirst().flatMap(UInt64.init) else { leave(usage) }
         if word == "--seed" { first = number } else { count = number }
@@ -50,8 +50,8 @@ for recipe in recipes {
     var seeds: UInt64 = 0
     var counts: [String: Int] = [:]
     for seed in first..<first + count {
-        let trial = Trial(recipe, seed: seed, mistake: mistake, isTold: isTold)
-        trial.run(recipe)
+        let trial = Trial(recipe, seed: seed, mistake: mistake, isTraced: isTraced)
+        trial.run()
         seeds += 1
         simulated += trial.world.timeline.now
         counts.merge(trial.counts) { $0 + $1 }

@@ -47,14 +47,8 @@ public struct Daemon: ParsableArguments {
 public func withSession<Result: Sendable>(
     _ servers: String, _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
 ) async throws -> Result {
-    var configuration = ClientConfiguration()
-    configuration.sessionTimeout = .seconds(3)
-    return try await ZooKeeper.withSession(servers, configuration: configuration) { zk in
-        try await withTaskCancellationHandler {
-            try await body(zk)
-        } onCancel: {
-            Task { await zk.close() }
-        }
+    try await ZooKeeper.withSession(servers, configuration: shortSessions) {
+        try await closingOnCancellation($0, body)
     }
 }
 
@@ -62,16 +56,24 @@ public func withSession<Result: Sendable>(
 public func inSessions(
     _ servers: String, _ body: @escaping @Sendable (ZooKeeper) async throws -> Void
 ) async throws {
-    while true {
-        do {
-            return try await withSession(servers, body)
-        } catch let error as ClientError
-            where error.code == .sessionExpired || error.code == .connectionLost
-        {
-            continue
-        } catch RecipeError.lockLost {
-            continue
-        }
+    try await ZooKeeper.withSessionRenewal(servers, configuration: shortSessions) {
+        try await closingOnCancellation($0, body)
+    }
+}
+
+private var shortSessions: ClientConfiguration {
+    var configuration = ClientConfiguration()
+    configuration.sessionTimeout = .seconds(3)
+    return configuration
+}
+
+private func closingOnCancellation<Result>(
+    _ zk: ZooKeeper, _ body: (ZooKeeper) async throws -> Result
+) async throws -> Result {
+    try await withTaskCancellationHandler {
+        try await body(zk)
+    } onCancel: {
+        Task { await zk.close() }
     }
 }
 

@@ -92,7 +92,7 @@ final class Driver: Sendable {
     func submit<Reply>(_ request: Request<Reply>, timeout: Duration?) -> Pending<Reply> {
         var queue: WatchQueue?
         if let registration = request.watch {
-            queue = makeQueue(registration, request.operation.path ?? .root)
+            queue = makeQueue(registration, for: request)
         }
         let cell = ReplyCell(request, watch: queue)
         let watch = queue.flatMap { queue in
@@ -109,7 +109,8 @@ final class Driver: Sendable {
 
     /// Submits requests that belong together: they go out on one connection, one after the other.
     func submit<First, Other>(
-        _ first: Request<First>, followedBy others: [Request<Other>], timeout: Duration? = nil
+        _ first: Request<First>, followedBy others: [Request<Other>], timeout: Duration? = nil,
+        isUrgent: Bool = false
     ) -> (Pending<First>, [Pending<Other>]) {
         let firstCell = ReplyCell(first, watch: nil)
         let cells = others.map { ReplyCell($0, watch: nil) }
@@ -118,6 +119,7 @@ final class Driver: Sendable {
             let now = NIODeadline.now()
             let number = session.submit(
                 first.operation, ticket: firstCell, timeout: timeout, at: now)
+            if isUrgent { session.markUrgent(number, at: now) }
             for (other, cell) in zip(others, cells) {
                 _ = session.submit(other.operation, ticket: cell, timeout: timeout, at: now)
             }
@@ -139,10 +141,13 @@ final class Driver: Sendable {
         await waiter.value
     }
 
-    private func makeQueue(_ registration: WatchRegistration, _ path: Path) -> WatchQueue {
+    private func makeQueue<Reply>(_ registration: WatchRegistration, for request: Request<Reply>)
+        -> WatchQueue
+    {
         let number = nextWatch.wrappingAdd(1, ordering: .relaxed).oldValue
         return WatchQueue(
-            id: WatchID(number), registration: registration, path: path, limit: watchLimit)
+            id: WatchID(number), registration: registration, path: request.operation.path ?? .root,
+            limit: watchLimit, keepsFirstZxid: request.keepsFirstZxid)
     }
 
     /// Steps the session; the loop sees to what it orders, once for all that gathers until then.

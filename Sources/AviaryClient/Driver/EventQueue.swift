@@ -48,6 +48,13 @@ final class EventQueue<Element: Sendable>: Sendable {
     /// Whether who asks for the next value need not wait.
     var hasNext: Bool { state.withLock { !$0.buffer.isEmpty || $0.ending != nil } }
 
+    func drain() -> Deque<Element> {
+        state.withLock { state in
+            defer { state.buffer = [] }
+            return state.buffer
+        }
+    }
+
     /// Waits for the next value. A task that is cancelled gets the end.
     ///
     /// The closure stays on the isolation only because it captures it. Off it and back, tasks may

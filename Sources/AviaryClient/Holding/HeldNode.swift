@@ -25,7 +25,8 @@ public final class HeldNode: Sendable {
     /// Asks through the leader whether the node is still there.
     ///
     /// One question serves everything that the session holds: whoever asks while it is under way gets
-    /// its answer.
+    /// its answer. If the server is silent for an eighth of the session timeout meanwhile, and there is another, the
+    /// client changes servers.
     ///
     /// - Parameter after: an answer will do that is there already, if it was asked for after this
     ///   moment. Who holds several nodes gives the newest confirmation of each, and asks once for all.
@@ -116,7 +117,7 @@ final class Confirmations: Sendable {
             }
             let held = Array(state.held)
             let (sync, nodes) = driver.submit(
-                .syncTime(), followedBy: held.map { .exists($0.value) })
+                .syncTime(), followedBy: held.map { .exists($0.value) }, isUrgent: true)
             let answers = Dictionary(uniqueKeysWithValues: zip(held.map(\.key), nodes))
             state.question = Question(sync: sync, nodes: answers)
             guard let node = answers[number] else {

@@ -19,7 +19,7 @@ extension ZooKeeper {
     ///   children may not be read.
     @discardableResult
     public func createProtected(
-        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.openToAll, mode: CreateMode,
+        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault, mode: CreateMode,
         ttl: Duration? = nil, id: ProtectionID = ProtectionID()
     ) async throws(ClientError) -> CreatedNode {
         guard mode.isSequential || mode.isEphemeral else {
@@ -30,19 +30,23 @@ extension ZooKeeper {
         }
         let path = mode.isSequential ? id.protect(path) : path
         let request = Request.create(path, data, acl: acl, mode: mode, ttl: ttl)
-        while true {
+        if mode.isSequential { return try await createOnce(request, path, id) }
+        return try await serialized(on: path) { () throws(ClientError) in
+            try await createOnce(request, path, nil)
+        }
+    }
+
+    private func createOnce(
+        _ request: Request<CreatedNode>, _ path: Path, _ id: ProtectionID?
+    ) async throws(ClientError) -> CreatedNode {
+        try await retrying { () throws(ClientError) in
             let newest = lastZxid
             do throws(ClientError) {
                 return try await ask(request)
             } catch {
-                if error.outcome == .unknown {
-                    let found = try await find(path, mode.isSequential ? id : nil, after: newest)
-                    if let found { return found }
-                }
-                if error.code != .connectionLost {
-                    throw error.outcome == .notDone
-                        ? error : ClientError(error.code, operation: "create", path: path)
-                }
+                guard error.outcome == .unknown else { throw error }
+                if let found = try await find(path, id, after: newest) { return found }
+                throw ClientError(error.code, operation: "create", path: path)
             }
         }
     }
@@ -50,7 +54,7 @@ extension ZooKeeper {
     /// The same with text, which is sent as UTF-8.
     @discardableResult
     public func createProtected(
-        _ path: Path, _ text: String, acl: [ACL] = ACL.openToAll, mode: CreateMode,
+        _ path: Path, _ text: String, acl: [ACL] = ACL.clientDefault, mode: CreateMode,
         ttl: Duration? = nil, id: ProtectionID = ProtectionID()
     ) async throws(ClientError) -> CreatedNode {
         try await createProtected(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl, id: id)
@@ -97,15 +101,14 @@ extension ZooKeeper {
     /// Deletes a node, and does not give up before a server has answered: over broken connections, and
     /// in a task that is cancelled. A node that is not there is fine.
     ///
+    /// Use it for unique names only: after a lost reply it also deletes a new node with the same path.
+    ///
     /// - Throws: the server's refusal, or that the session is over, and its ephemeral nodes with it.
     public func deleteGuaranteed(_ path: Path) async throws(ClientError) {
-        while true {
+        try await retrying(.cleanup) { () throws(ClientError) in
             let pending = submit(.delete(path), timeout: .unlimited)
-            switch await pending.result(isolation: #isolation, whenCancelled: .goOn) {
-            case .success: return
-            case .failure(let error) where error.refusal == .noNode: return
-            case .failure(let error): try await waitToRepeat(after: error)
-            }
+            let result = await pending.result(isolation: #isolation, whenCancelled: .goOn)
+            if case .failure(let error) = result, error.refusal != .noNode { throw error }
         }
     }
 
@@ -114,33 +117,16 @@ extension ZooKeeper {
     package func readSurely<Reply>(
         _ reads: [Request<Reply>]
     ) async throws(ClientError) -> (replies: [Reply], sentAt: ContinuousClock.Instant) {
-        while true {
-            let (sync, pending) = driver.submit(
-                .syncTime(), followedBy: reads, timeout: .unlimited)
-            do throws(ClientError) {
-                let sentAt = try await sync.result(isolation: #isolation, whenCancelled: .goOn)
-                    .get()
-                var replies: [Reply] = []
-                for read in pending {
-                    replies.append(
-                        try await read.result(isolation: #isolation, whenCancelled: .goOn).get())
-                }
-                return (replies, sentAt)
-            } catch {
-                try await waitToRepeat(after: error)
+        try await retrying(.cleanup) { () throws(ClientError) in
+            let (sync, pending) = driver.submit(.syncTime(), followedBy: reads, timeout: .unlimited)
+            let sentAt = try await sync.result(isolation: #isolation, whenCancelled: .goOn).get()
+            var replies: [Reply] = []
+            for read in pending {
+                replies.append(
+                    try await read.result(isolation: #isolation, whenCancelled: .goOn).get())
             }
+            return (replies, sentAt)
         }
-    }
-
-    /// Returns when the same request may succeed: what is asked without a connection waits for the
-    /// next one anyway.
-    package func waitToRepeat(after error: ClientError) async throws(ClientError) {
-        if error.code == .connectionLost { return }
-        guard
-            error.code == .queueFull || error.refusal == .throttledOp
-                || error.refusal == .notReadOnly
-        else { throw error }
-        await driver.pause(.milliseconds(100))
     }
 }
 

@@ -15,7 +15,8 @@ public struct Multi: Sendable {
         let index: Int
     }
 
-    package private(set) var operations: [MultiRequest.Operation] = []
+    package internal(set) var operations: [MultiRequest.Operation] = []
+    var fences: [Fence] = []
 
     public init() {}
 
@@ -24,7 +25,7 @@ public struct Multi: Sendable {
 
     @discardableResult
     public mutating func create(
-        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.openToAll,
+        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault,
         mode: CreateMode = .persistent, ttl: Duration? = nil
     ) -> Result<CreatedNode> {
         let (code, request) = createRequest(path, data, acl, mode, ttl)

@@ -6,7 +6,7 @@ extension Request where Reply == CreatedNode {
     /// `ttl`: for the modes with a time to live: how long the node outlives its last
     ///   change while it has no children.
     public static func create(
-        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.openToAll,
+        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault,
         mode: CreateMode = .persistent, ttl: Duration? = nil
     ) -> Request {
         let (code, request) = createRequest(path, data, acl, mode, ttl)
@@ -87,7 +87,7 @@ extension Request where Reply == Stat {
 extension Request where Reply == MultiResults {
     /// All of the operations, or none.
     public static func multi(_ operations: Multi) -> Request {
-        let request = MultiRequest(operations: operations.operations)
+        let request = MultiRequest(operations: operations.fencedOperations)
         var multi = Request(.multi(request)) { (reader, context) throws(WireError) in
             MultiResults(replies: try MultiReply.readList(from: &reader), context)
         }

@@ -12,6 +12,8 @@ public struct Request<Reply: Sendable>: Sendable {
     let decode: @Sendable (inout JuteReader, ReplyContext) throws(WireError) -> Reply
     /// What is wrong with a reply that could be read.
     var complaint: (@Sendable (Reply) -> ReplyComplaint?)?
+    /// Whether the watch keeps the first of a node's consecutive changes, besides the last.
+    package var keepsFirstZxid = false
 
     init(
         _ operation: Operation, isAbsolute: Bool = false, expectedError: ZooKeeperError? = nil,

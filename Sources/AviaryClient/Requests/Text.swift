@@ -8,7 +8,8 @@ extension ZooKeeper {
     @discardableResult
     @_disfavoredOverload
     public func create(
-        _ path: Path, _ text: String, acl: [ACL] = ACL.openToAll, mode: CreateMode = .persistent,
+        _ path: Path, _ text: String, acl: [ACL] = ACL.clientDefault,
+        mode: CreateMode = .persistent,
         ttl: Duration? = nil
     ) async throws(ClientError) -> CreatedNode {
         try await create(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl)
@@ -37,7 +38,8 @@ extension Request where Reply == CreatedNode {
     /// A new node that holds a text.
     @_disfavoredOverload
     public static func create(
-        _ path: Path, _ text: String, acl: [ACL] = ACL.openToAll, mode: CreateMode = .persistent,
+        _ path: Path, _ text: String, acl: [ACL] = ACL.clientDefault,
+        mode: CreateMode = .persistent,
         ttl: Duration? = nil
     ) -> Request {
         create(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl)
@@ -65,7 +67,8 @@ extension Multi {
     @discardableResult
     @_disfavoredOverload
     public mutating func create(
-        _ path: Path, _ text: String, acl: [ACL] = ACL.openToAll, mode: CreateMode = .persistent,
+        _ path: Path, _ text: String, acl: [ACL] = ACL.clientDefault,
+        mode: CreateMode = .persistent,
         ttl: Duration? = nil
     ) -> Result<CreatedNode> {
         create(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl)

@@ -5,6 +5,7 @@
     /// How a ``ZooKeeper`` encrypts its connections, and who it is to the servers.
     ///
     /// ```swift
+    /// var configuration = ClientConfiguration()
     /// configuration.tls = ClientTLS(authorities: "ca.pem", identity: "app.pem")
     /// ```
     ///

@@ -68,6 +68,7 @@ extension ClientSession {
         }
         if wasConnected {
             if isKnownToQuorum { cutOffSince = now }
+            urgent = nil
             enter(.suspended)
             // What is sent after this is not to overtake what was asked before it.
             failSent(.connectionLost)

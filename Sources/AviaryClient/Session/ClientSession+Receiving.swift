@@ -57,7 +57,9 @@ extension ClientSession {
             let sentAt = departure(of: request.sequence)
         else { throw .unknownType(header.xid) }
         sent.removeFirst()
-        if header.zxid > lastZxid { lastZxid = header.zxid }
+        let hasAdvanced = header.zxid > lastZxid
+        if hasAdvanced { lastZxid = header.zxid }
+        if request.sequence >= urgent?.sequence ?? .max { urgent = nil }
         switch request.purpose {
         case .request: answer(request, header, body, sentAt, at: now)
         case .removing(let kind, let path):
@@ -67,6 +69,7 @@ extension ClientSession {
             }
             answer(request, header, body, sentAt, at: now)
         case .rearming(let persistent): rearmed(persistent)
+        case .restoring(let path): if hasAdvanced { rearmed(watches.recursive(at: path)) }
         case .closing: end(.closed)
         case .sasl: try receiveSASL(header, &reader, at: now)
         }
@@ -102,6 +105,9 @@ extension ClientSession {
     private mutating func obey(_ error: Int32) {
         if error == ZooKeeperError.sessionClosedRequireAuth.rawValue {
             end(.authenticationFailed)
+        } else if error == ZooKeeperError.sessionExpired.rawValue {
+            // The expiry may be lost with its leader, but callers already rely on their nodes being gone.
+            end(.sessionExpired)
         }
     }
 
@@ -139,5 +145,16 @@ extension ClientSession {
         }
         // Whether the server still had it does not matter: it may have fired meanwhile.
         send(.removeWatches(request), purpose: .request, at: now)
+        if request.type == WatchKind.data.rawValue {
+            restoreRecursiveWatch(at: request.path, at: now)
+        }
+    }
+
+    /// Servers before 3.9 keep one data watch per path and connection, so setting or removing a one-shot watch ends
+    /// a recursive one. This sets it again. If a transaction commits in between, its readers get a resync.
+    mutating func restoreRecursiveWatch(at path: Path, at now: NIODeadline) {
+        guard watches.isWanted(.persistentRecursive, at: path) else { return }
+        let request = WatchRequest(path: path, type: AddWatchMode.persistentRecursive.rawValue)
+        send(.addWatch(request), purpose: .restoring(path), at: now)
     }
 }

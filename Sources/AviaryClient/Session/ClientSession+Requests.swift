@@ -18,6 +18,8 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
         case request
         /// With the persistent watches among them.
         case rearming([WatchID])
+        /// See `restoreRecursiveWatch`.
+        case restoring(Path)
         /// The watches of a path that the server removes.
         case removing(WatchKind, Path)
         case closing
@@ -95,6 +97,7 @@ extension ClientSession {
         if let deadline {
             requestDeadline = requestDeadline.map { min($0, deadline) } ?? deadline
         }
+        let operation = operation.resolvingACLs(default: settings.configuration.defaultACL)
         let full = isAbsolute ? operation : operation.prefixed(by: settings.servers.chroot)
         var watch = watch
         if let path = full.path { watch?.path = path }
@@ -200,6 +203,9 @@ extension ClientSession {
                 purpose: Sent.Purpose(request.operation), ticket: request.ticket,
                 watch: request.watch,
                 deadline: request.deadline))
+        if let watch = request.watch, watch.registration.kind == .data {
+            restoreRecursiveWatch(at: watch.path, at: now)
+        }
     }
 
     /// Sends something of this client's own.

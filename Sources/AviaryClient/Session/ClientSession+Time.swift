@@ -6,6 +6,18 @@ extension ClientSession {
     var readLimit: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 2) }
     var pingInterval: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3) }
 
+    /// A lock is confirmed after a sixth of the timeout and given up after half, so its holder has to try another
+    /// server well before `readLimit`.
+    private var silenceDeadline: NIODeadline {
+        guard let urgent, !sent.isEmpty, hosts.targetCount > 1 else { return lastHeard + readLimit }
+        let limit = TimeAmount.nanoseconds(negotiatedTimeout.nanoseconds / 8)
+        return min(lastHeard + readLimit, max(lastHeard, urgent.since) + limit)
+    }
+
+    mutating func markUrgent(_ sequence: UInt64, at now: NIODeadline) {
+        urgent = urgent ?? (sequence, now)
+    }
+
     /// How long an attempt to connect may take, with the handshake.
     var attemptLimit: TimeAmount { hosts.attemptLimit(negotiatedTimeout) }
 
@@ -45,7 +57,7 @@ extension ClientSession {
             consider(until)
         case .connected:
             consider(lastSent + pingInterval)
-            consider(lastHeard + readLimit)
+            consider(silenceDeadline)
             consider(closeDeadline)
             consider(probing?.deadline)
         }
@@ -74,7 +86,7 @@ extension ClientSession {
     private mutating func watchConnection(at now: NIODeadline) {
         if let closeDeadline, now >= closeDeadline {
             end(.closed)
-        } else if now >= lastHeard + readLimit {
+        } else if now >= silenceDeadline {
             lose(.silent, at: now)
         } else {
             if now >= lastSent + pingInterval { ping(at: now) }

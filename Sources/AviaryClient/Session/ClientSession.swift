@@ -59,6 +59,8 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var closeDeadline: NIODeadline?
     /// No request's deadline is before it.
     var requestDeadline: NIODeadline?
+    /// The oldest unanswered request on which a lock depends.
+    var urgent: (sequence: UInt64, since: NIODeadline)?
 
     var nextSequence: UInt64 = 1
     /// The last request that the driver has taken: what comes behind it was never sent.

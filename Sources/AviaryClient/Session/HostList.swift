@@ -49,7 +49,7 @@ package struct HostList: Sendable {
     package var current: Host { entries[currentIndex].host }
 
     private var currentIndex: Int { (index + entries.count - 1) % entries.count }
-    private var targetCount: Int { entries.reduce(0) { $0 + $1.targets.count } }
+    var targetCount: Int { entries.reduce(0) { $0 + $1.targets.count } }
     /// How often all have been tried in vain.
     private var round: Int { min(failures / targetCount, 20) }
 

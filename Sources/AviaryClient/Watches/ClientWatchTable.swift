@@ -102,7 +102,11 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
         return WatchRequest(path: path, type: type.rawValue)
     }
 
-    private func isWanted(_ kind: WatchKind, at path: Path) -> Bool {
+    func recursive(at path: Path) -> [WatchID] {
+        lists[List.recursive.rawValue][path]?.map(\.id) ?? []
+    }
+
+    func isWanted(_ kind: WatchKind, at path: Path) -> Bool {
         if underWay[Interest(kind: kind, path: path)] != nil { return true }
         return List.allCases.contains { $0.kind == kind && lists[$0.rawValue][path] != nil }
     }

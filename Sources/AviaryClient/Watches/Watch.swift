@@ -35,6 +35,9 @@ public struct Watch: AsyncSequence, Sendable {
     /// Whether there is an event that nobody has taken, or no more will come.
     package var hasEvent: Bool { token.queue.events.hasNext }
 
+    /// Takes the events that have arrived, without waiting.
+    package func drain() -> [WatchEvent] { Array(token.queue.events.drain()) }
+
     /// Removes the watch now; its sequence ends.
     public func cancel() {
         token.unwatch()
@@ -89,13 +92,19 @@ package final class WatchQueue: Sendable {
     let events: EventQueue<WatchEvent>
     private let isOneShot: Bool
 
-    init(id: WatchID, registration: WatchRegistration, path: Path, limit: Int) {
+    init(
+        id: WatchID, registration: WatchRegistration, path: Path, limit: Int,
+        keepsFirstZxid: Bool = false
+    ) {
         self.id = id
         switch registration {
         case .exists, .data, .children: isOneShot = true
         case .persistent, .recursive: isOneShot = false
         }
         events = EventQueue { buffer, event in
+            let isSecond =
+                buffer.last?.path == event.path && buffer.dropLast().last?.path != event.path
+            if keepsFirstZxid, isSecond, event.kind == .dataChanged { return buffer.append(event) }
             Self.merge(event, into: &buffer, limit: Swift.max(limit, 2), path: path)
         }
     }

@@ -20,15 +20,15 @@ public struct Barrier: Sendable {
 
     /// Opens the barrier, also in a cancelled task.
     public func open() async throws(ClientError) {
-        try await zk.deleteGuaranteed(path)
+        try await zk.deleteOnce(path)
     }
 
-    /// Returns once the barrier is open.
+    /// Returns once the barrier is open, or was opened during the wait.
     ///
     /// - Parameter timeout: nil for no limit. With zero it only checks.
     /// - Throws: ``RecipeError/timedOut``, or the client's error.
     public func wait(timeout: Duration? = nil) async throws {
-        try await within(timeout) { [zk, path] isPatient in
+        try await zk.within(timeout) { [zk, path] isPatient in
             if isPatient { return try await zk.untilGone(path) }
             if try await zk.readPatiently(.exists(path)) != nil { throw RecipeError.timedOut }
         }

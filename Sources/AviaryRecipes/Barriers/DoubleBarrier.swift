@@ -37,16 +37,21 @@ public struct DoubleBarrier: Sendable {
     /// - Throws: ``RecipeError/timedOut`` if there were not enough members in time, the client's
     ///   error, or the error of `body`.
     public func run<Result: Sendable>(
-        timeout: Duration? = nil, _ body: @escaping @Sendable () async throws -> Result
+        timeout: Duration? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
         let own = path / ProtectionID().description
-        try await within(timeout) { isPatient in try await enter(own, isPatient) }
+        try await zk.within(timeout) {
+            try await enter(own, $0)
+        } discard: {
+            try await zk.release(own, czxid: nil)
+        }
         do {
             let result = try await supervised(body) { try await zk.untilSessionEnds() }
             try await leave(own)
             return result
         } catch {
-            try await zk.release(own)
+            try await zk.release(own, czxid: nil)
             throw error
         }
     }
@@ -56,29 +61,22 @@ public struct DoubleBarrier: Sendable {
     private func enter(_ own: Path, _ isPatient: Bool) async throws {
         do {
             try await removeOldReady()
-            _ = try await zk.createOwn(own, [], ACL.openToAll, .ephemeral, .fail, .container)
+            _ = try await zk.createOwn(own, parents: .container)
             guard try await untilReady(isPatient) else { throw RecipeError.timedOut }
         } catch {
             // Who gives up in the moment in which the others begin has entered as well.
-            if Task.isCancelled, try await shielded({ try await isReady() }) { return }
-            try await zk.release(own)
+            if Task.isCancelled, try await zk.currentStat(of: ready) != nil { return }
+            try await zk.release(own, czxid: nil)
             throw error
-        }
-    }
-
-    private func isReady() async throws(ClientError) -> Bool {
-        try await zk.again { () throws(ClientError) in
-            try await zk.sync(path)
-            return try await zk.exists(ready) != nil
         }
     }
 
     /// A member that crashed as the last one has left `ready` behind.
     private func removeOldReady() async throws {
-        let nodes = try await zk.again { () throws(ClientError) in
-            try await zk.childPaths(of: [path])
-        }
-        if nodes == [ready] { try await zk.deleteGuaranteed(ready) }
+        guard let old = try await zk.readPatiently(.exists(ready)),
+            try await zk.childPaths(of: [path], scope: .background) == [ready]
+        else { return }
+        try await zk.deleteOnce(ready, czxid: old.czxid)
     }
 
     /// Counts after every event: none of them says by itself that there are enough.
@@ -86,21 +84,14 @@ public struct DoubleBarrier: Sendable {
     /// - Returns: false if it would have to wait, and is not patient.
     private func untilReady(_ isPatient: Bool) async throws -> Bool {
         while true {
-            do throws(ClientError) {
-                let found = try await zk.existsAndWatch(ready)
-                if found.value != nil { return true }
-                if try await zk.childPaths(of: [path]).count >= count {
-                    try await zk.make(ready, .persistent)
-                    return true
-                }
-                if !isPatient { return false }
-                var events = found.watch.makeAsyncIterator()
-                if try await events.next() == nil {
-                    throw ClientError.ofEnd
-                }
-            } catch {
-                guard error.code == .connectionLost else { throw error }
+            let found = try await zk.readPatiently(.existsAndWatch(ready))
+            if found.value != nil { return true }
+            if try await zk.childPaths(of: [path], scope: .background).count >= count {
+                try await zk.make(ready, .persistent)
+                return true
             }
+            if !isPatient { return false }
+            try await found.watch.nextEvent()
         }
     }
 
@@ -112,35 +103,24 @@ public struct DoubleBarrier: Sendable {
         var round: Zxid?
         var newcomers: Set<Path> = []
         let begun = try await zk.readPatiently(.exists(ready))?.czxid
-        while true {
-            do throws(ClientError) {
-                let children = try await zk.getChildrenWithStat(path)
-                let last = round ?? children.stat.pzxid
-                round = last
-                let members = children.names.map { path / $0 }
-                    .filter { $0 != ready && !newcomers.contains($0) }.sorted()
-                guard let lowest = members.first, let highest = members.last else { break }
-                if lowest != own || highest == own { try await zk.deleteGuaranteed(own) }
-                if highest == own && lowest == own { break }
-                let other = lowest == own ? highest : lowest
-                let found = try await zk.existsAndWatch(other)
-                guard let stat = found.value else { continue }
-                if stat.czxid > last {
-                    newcomers.insert(other)
-                    continue
-                }
-                var events = found.watch.makeAsyncIterator()
-                if try await events.next() == nil {
-                    throw ClientError.ofEnd
-                }
-            } catch {
-                if error.refusal == .noNode { break }
-                guard error.code == .connectionLost else { throw error }
+        while let children = try await zk.readIfExists(.getChildrenWithStat(path)) {
+            let last = round ?? children.stat.pzxid
+            round = last
+            let members = children.names.map { path / $0 }
+                .filter { $0 != ready && !newcomers.contains($0) }.sorted()
+            guard let lowest = members.first, let highest = members.last else { break }
+            if lowest != own || highest == own { try await zk.deleteGuaranteed(own) }
+            if highest == own && lowest == own { break }
+            let other = lowest == own ? highest : lowest
+            let found = try await zk.readPatiently(.existsAndWatch(other))
+            guard let stat = found.value else { continue }
+            if stat.czxid > last {
+                newcomers.insert(other)
+                continue
             }
+            try await found.watch.nextEvent()
         }
         // By now another round may have begun, whose sign is another node.
-        if let begun, try await zk.readPatiently(.exists(ready))?.czxid == begun {
-            try await zk.deleteGuaranteed(ready)
-        }
+        if let begun { try await zk.deleteOnce(ready, czxid: begun) }
     }
 }

@@ -31,18 +31,4 @@ public struct CacheChange: Hashable, Sendable {
         guard let new else { return .removed }
         return old.stat.czxid == new.stat.czxid ? .dataChanged : .replaced
     }
-
-    /// What lies between two states of a tree, by path.
-    static func between(
-        _ old: [Path: CachedNode], _ new: [Path: CachedNode]
-    ) -> [CacheChange] {
-        var changes: [CacheChange] = []
-        for (path, node) in new where old[path]?.stat.mzxid != node.stat.mzxid {
-            changes.append(CacheChange(path: path, old: old[path], new: node))
-        }
-        for (path, node) in old where new[path] == nil {
-            changes.append(CacheChange(path: path, old: node, new: nil))
-        }
-        return changes.sorted { $0.path < $1.path }
-    }
 }

@@ -1,4 +1,5 @@
 public import AviaryClient
+import Synchronization
 
 /// A copy of a part of the tree, kept up to date in memory while a closure runs.
 ///
@@ -6,7 +7,7 @@ public import AviaryClient
 /// broken connection, then one for each change. Notifications: one for each change, through one
 /// persistent recursive watch, which needs ZooKeeper 3.6.
 public final class TreeCache: Sendable {
-    /// The contents of the cache at one moment.
+    /// The contents of the cache at one moment. While you keep one, the next change copies the cache's index.
     public struct Snapshot: Sendable {
         public internal(set) var nodes: [Path: CachedNode] = [:]
         /// Whether changes may be missing, because the connection is broken or has just been
@@ -22,12 +23,12 @@ public final class TreeCache: Sendable {
     }
 
     public let root: Path
-    private let zk: ZooKeeper
-    private let latest = Latest(Snapshot())
+    private let replica: Replica<Path, CachedNode>
+    private let childPaths = Mutex<[Path: Set<Path>]>([:])
 
     private init(_ zk: ZooKeeper, _ root: Path) {
-        self.zk = zk
         self.root = root
+        replica = Replica(zk)
     }
 
     /// Reads everything, then runs `body`. Do not use the cache afterwards.
@@ -39,87 +40,66 @@ public final class TreeCache: Sendable {
     ) async throws -> Result {
         let cache = TreeCache(zk, root)
         var copy = TreeCopy(zk, root, extent)
-        guard try await copy.next() else { throw ClientError.ofEnd }
-        cache.store(copy)
-        return try await withThrowingTaskGroup(of: Void.self) { [copy] group in
-            group.addTask { await cache.follow(copy) }
-            group.addTask { await cache.noticeBreaks() }
-            defer { group.cancelAll() }
-            return try await body(cache)
+        cache.store(try await copy.next())
+        return try await cache.replica.run(at: root) {
+            try await body(cache)
+        } follow: {
+            [copy] () throws(ClientError) in
+            var copy = copy
+            while true { cache.store(try await copy.next(willReload: cache.replica.markStale)) }
         }
     }
 
-    public var snapshot: Snapshot { latest.read { $0 } }
+    public var snapshot: Snapshot {
+        replica.state.read { Snapshot(nodes: $0.entries, isStale: $0.isStale) }
+    }
 
-    func readIfNewer(than seen: inout UInt64, _ body: (Snapshot) -> Void) {
-        latest.readIfNewer(than: &seen, body)
+    func readIfNewer(than seen: inout UInt64, _ body: ([Path: CachedNode]) -> Void) {
+        replica.state.readIfNewer(than: &seen) { body($0.entries) }
     }
 
     /// Whether changes may be missing.
-    public var isStale: Bool { latest.read(\.isStale) }
+    public var isStale: Bool { replica.state.read(\.isStale) }
 
     /// The node as it was last read. Its counts of children date from then too, because a new child
     /// does not change its parent.
-    public subscript(path: Path) -> CachedNode? { latest.read { $0.nodes[path] } }
+    public subscript(path: Path) -> CachedNode? { replica.state.read { $0.entries[path] } }
 
     /// The direct children of a node, by name.
     public func children(of path: Path) -> [CachedNode] {
-        latest.read { snapshot in
-            snapshot.nodes.values.filter { $0.path != .root && $0.path.parent == path }
-        }.sorted { $0.path < $1.path }
+        childPaths.withLock { ($0[path] ?? []).compactMap { self[$0] } }.sorted {
+            $0.path < $1.path
+        }
     }
 
     /// First the whole contents, then the changes since the reader's previous update. Also reports
     /// when the cache becomes stale, and when it is up to date again.
     public var updates: Updates<Update> {
-        Updates { [latest] in
-            var seen: UInt64 = 0
-            var nodes: [Path: CachedNode] = [:]
+        Updates { [replica] in
+            let reader = Replica.Reader(replica)
             return {
-                guard let snapshot = try await latest.next(after: &seen) else { return nil }
-                let changes = CacheChange.between(nodes, snapshot.nodes)
-                nodes = snapshot.nodes
-                return Update(snapshot: snapshot, changes: changes)
+                try await reader.next { state, old in
+                    let changes = old.map { CacheChange(path: $0, old: $1, new: state.entries[$0]) }
+                    return Update(
+                        snapshot: Snapshot(nodes: state.entries, isStale: state.isStale),
+                        changes: changes.sorted { $0.path < $1.path })
+                }
             }
         }
     }
 
-    private func store(_ copy: TreeCopy) {
-        latest.update { snapshot in
-            snapshot.nodes = copy.nodes
-            snapshot.isStale = !zk.state.isConnected
-            return true
-        }
-    }
-
-    private func follow(_ copy: TreeCopy) async {
-        var copy = copy
-        do throws(ClientError) {
-            while try await copy.next(willReadAll: markStale) { store(copy) }
-            markStale()
-            latest.finish(.success(()))
-        } catch {
-            markStale()
-            latest.finish(.failure(error))
-        }
-    }
-
-    /// Who is suspended hears of no change. Asked and marked in one step: once it is connected again,
-    /// only reading everything ends the mark.
-    private func noticeBreaks() async {
-        for await state in zk.states where !state.isConnected {
-            latest.update { snapshot in
-                if snapshot.isStale || zk.state.isConnected { return false }
-                snapshot.isStale = true
-                return true
+    private func store(_ changes: [Path: CachedNode?]) {
+        childPaths.withLock { index in
+            for (path, node) in changes {
+                guard path != .root, let parent = path.parent else { continue }
+                if node == nil {
+                    index[parent]?.remove(path)
+                } else {
+                    index[parent, default: []].insert(path)
+                }
+                if index[parent]?.isEmpty == true { index[parent] = nil }
             }
-        }
-    }
-
-    private func markStale() {
-        latest.update { snapshot in
-            defer { snapshot.isStale = true }
-            return !snapshot.isStale
+            replica.apply(changes)
         }
     }
 }

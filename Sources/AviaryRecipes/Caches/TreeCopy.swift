@@ -8,82 +8,105 @@ public enum CacheExtent: Sendable {
     case tree
 }
 
-/// A copy of a part of the tree, and the persistent recursive watch that tells when it is old.
+/// A copy of a part of the tree, which advances from one state of the server to a later one.
 ///
-/// An event says only which node to look at; what is read then is what counts. So nothing depends on
-/// how events were merged, and after a broken connection everything is read again and compared.
+/// An event says only which node to read. A read may show a later transaction, whose other nodes must then be read
+/// too, so reading continues in rounds until no transaction is included in part.
 struct TreeCopy {
+    /// Under a steady stream of writes, a copy that need not be atomic stops after this many rounds.
+    private static let maximumRounds = 4
+
     let root: Path
     private let zk: ZooKeeper
     private let extent: CacheExtent
+    private let isAtomic: Bool
+    private var events: TreeEvents
     private(set) var nodes: [Path: CachedNode] = [:]
-    private var watch: Watch?
-    /// Everything has to be read again.
-    private var isDue = true
+    /// The newest transaction that the nodes include.
+    private var horizon = Zxid.zero
 
-    init(_ zk: ZooKeeper, _ root: Path, _ extent: CacheExtent) {
+    init(_ zk: ZooKeeper, _ root: Path, _ extent: CacheExtent, isAtomic: Bool = false) {
         self.zk = zk
         self.root = root
         self.extent = extent
+        self.isAtomic = isAtomic
+        events = TreeEvents(zk, root, extent)
     }
 
-    /// Returns when the copy is another: at first when it is complete, then after each change.
+    /// Waits for changes, and applies all that have arrived. At first and after a reload there may be none.
     ///
-    /// - Parameter willRead: is called when what the copy holds may have changed unseen.
-    /// - Returns: false at the end of the session, or when the task is cancelled.
-    mutating func next(willReadAll: () -> Void = {}) async throws(ClientError) -> Bool {
+    /// - Returns: the changed nodes; nil for deleted ones.
+    @discardableResult
+    mutating func next(willReload: () -> Void = {}) async throws(ClientError) -> [Path: CachedNode?]
+    {
         while true {
-            do throws(ClientError) {
-                if isDue {
-                    willReadAll()
-                    try await readAll()
-                    return true
-                }
-                var events = watch?.makeAsyncIterator()
-                guard let event = try await events?.next() else { return false }
-                if event.kind == .resync {
-                    isDue = true
-                } else if try await take(event) {
-                    return true
-                }
-            } catch {
-                // Behind the next connection the watch orders to read everything.
-                guard error.code == .connectionLost else { throw error }
+            try await events.wait()
+            var before: [Path: CachedNode?] = [:]
+            var active: Set<Path> = []
+            var hasReloaded = false
+            for round in 1... {
+                horizon = max(horizon, events.pending.last?.zxid ?? .zero)
+                // Nodes that keep changing are read together, which leaves little time for a write in between.
+                if !isAtomic || round == 2 { active = [] }
+                active.formUnion(events.pending.map(\.path))
+                let isReload = events.needsReload
+                if isReload { willReload() }
+                let found =
+                    isReload
+                    ? try await readAll()
+                    : try await zk.readNodes(Array(active), scope: .background)
+                store(found, replacing: isReload ? Set(nodes.keys) : active, before: &before)
+                hasReloaded = hasReloaded || isReload
+                let isWhole = settle { isReload || active.contains($0) }
+                if isWhole || !isAtomic && round >= Self.maximumRounds { break }
+            }
+            let changed = before.filter { $0.value?.stat.mzxid != nodes[$0.key]?.stat.mzxid }.keys
+            if hasReloaded || !changed.isEmpty {
+                return Dictionary(uniqueKeysWithValues: changed.map { ($0, nodes[$0]) })
             }
         }
     }
 
-    private func contains(_ path: Path) -> Bool {
-        switch extent {
-        case .children: path != root && path.parent == root
-        case .tree: true
+    private mutating func store(
+        _ found: [CachedNode], replacing paths: Set<Path>, before: inout [Path: CachedNode?]
+    ) {
+        for path in paths.union(found.map(\.path)) {
+            let old = nodes.removeValue(forKey: path)
+            if before.index(forKey: path) == nil { before[path] = .some(old) }
+        }
+        for node in found {
+            nodes[node.path] = node
+            horizon = max(horizon, node.stat.mzxid)
         }
     }
 
-    /// - Returns: whether it changed anything.
-    private mutating func take(_ event: WatchEvent) async throws(ClientError) -> Bool {
-        guard contains(event.path) else { return false }
-        let old = nodes[event.path]
-        if let zxid = event.zxid, let old, old.stat.mzxid >= zxid { return false }
-        let new =
-            event.kind == .deleted && event.zxid != nil
-            ? nil : try await zk.readNodes([event.path]).first
-        nodes[event.path] = new
-        return old != new
+    /// Keeps the new events that the reads did not include.
+    ///
+    /// - Returns: whether all of them come after the copy. Servers before 3.9 do not say so, and neither does a
+    ///   read that found nothing.
+    private mutating func settle(wasRead: (Path) -> Bool) -> Bool {
+        (events.pending, events.needsReload) = ([], false)
+        events.collect()
+        events.pending = events.pending.filter { event in
+            event.zxid.map { $0 > nodes[event.path]?.stat.mzxid ?? .zero } ?? true
+        }
+        return !events.needsReload
+            && events.pending.allSatisfy {
+                $0.zxid ?? .zero > horizon && (nodes[$0.path] != nil || !wasRead($0.path))
+            }
     }
 
-    /// The watch is there before the first read, so that no change falls between them.
-    private mutating func readAll() async throws(ClientError) {
-        if watch == nil { watch = try await zk.addWatch(root, mode: .persistentRecursive) }
-        var found: [Path: CachedNode] = [:]
-        var level = extent == .children ? try await zk.childPaths(of: [root]) : [root]
+    private func readAll() async throws(ClientError) -> [CachedNode] {
+        var found: [CachedNode] = []
+        var level =
+            extent == .children ? try await zk.childPaths(of: [root], scope: .background) : [root]
         while !level.isEmpty {
-            let read = try await zk.readNodes(level)
-            for node in read { found[node.path] = node }
+            let read = try await zk.readNodes(level, scope: .background)
+            found += read
             if extent == .children { break }
-            level = try await zk.childPaths(of: read.filter { $0.stat.numChildren > 0 }.map(\.path))
+            let parents = read.filter { $0.stat.numChildren > 0 }.map(\.path)
+            level = try await zk.childPaths(of: parents, scope: .background)
         }
-        nodes = found
-        isDue = false
+        return found
     }
 }

@@ -13,6 +13,16 @@ public struct Codec<Value: Sendable>: Sendable {
         self.decode = decode
     }
 
+    func readOrReport(_ node: CachedNode, to zk: ZooKeeper) -> Value? {
+        do {
+            return try decode(node.data)
+        } catch {
+            // The error may quote the data, which may be secret.
+            zk.notice("a value that cannot be decoded is skipped", about: node.path)
+            return nil
+        }
+    }
+
     func read(_ node: CachedNode) throws(RecipeError) -> Value {
         do {
             return try decode(node.data)
@@ -35,7 +45,7 @@ extension Codec where Value == String {
 }
 
 extension Codec where Value: Codable {
-    /// JSON, as the type encodes itself.
+    /// JSON, as `JSONEncoder` and `JSONDecoder` have it by default.
     public static var json: Codec {
         Codec(
             encode: { try JSON(encoding: $0).text },

@@ -29,12 +29,7 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
     ///
     /// - Throws: ``RecipeError/unreadable(_:_:)``, or the client's error.
     public func load() async throws -> Versioned? {
-        do {
-            let node = try await zk.getData(path)
-            return try read(CachedNode(path: path, data: node.data, stat: node.stat))
-        } catch let error as ClientError where error.refusal == .noNode {
-            return nil
-        }
+        try await zk.readNodes([path]).first.map(read)
     }
 
     /// Waits for the first readable value, for processes that may start before it is written.
@@ -76,7 +71,7 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
     }
 
     /// The current value, then the newest one after each change; nil while there is none.
-    /// Unreadable values are skipped, so that a typo does not stop running programs: ``load()``
+    /// Unreadable values are logged and skipped, so that a typo does not stop running programs: ``load()``
     /// reports the error.
     public var updates: Updates<Versioned?> {
         Updates { [self] in
@@ -84,9 +79,9 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
             return {
                 while try await copy.next() {
                     guard let node = copy.node else { return .some(nil) }
-                    do {
-                        return try read(node)
-                    } catch is RecipeError {}
+                    if let value = codec.readOrReport(node, to: zk) {
+                        return Versioned(value: value, stat: node.stat)
+                    }
                 }
                 return nil
             }

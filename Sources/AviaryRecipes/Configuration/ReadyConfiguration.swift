@@ -30,16 +30,19 @@ public struct ReadyConfiguration: Sendable {
 
     /// The configuration; nil while it is being changed, and after an incomplete change.
     public func snapshot() async throws(ClientError) -> Snapshot? {
-        while true {
-            guard let before = try await zk.exists(ready) else { return nil }
-            let paths = try await zk.childPaths(of: [root]).filter { $0 != ready }
-            let nodes = try await zk.readNodes(paths)
+        try await snapshot(.request)
+    }
+
+    private func snapshot(_ scope: Retry.Scope) async throws(ClientError) -> Snapshot? {
+        while let before = try await zk.readPatiently(.exists(ready), scope: scope) {
+            let paths = try await zk.childPaths(of: [root], scope: scope).filter { $0 != ready }
+            let nodes = try await zk.readNodes(paths, scope: scope)
             // Whoever changes anything deletes this node first.
-            guard try await zk.exists(ready)?.czxid == before.czxid else { continue }
-            let entries = nodes.map { ($0.path.lastComponent, $0.data) }
-            return Snapshot(
-                entries: Dictionary(uniqueKeysWithValues: entries), zxid: before.czxid)
+            if try await zk.readPatiently(.exists(ready), scope: scope)?.czxid == before.czxid {
+                return Snapshot(entries: nodes.dataByName, zxid: before.czxid)
+            }
         }
+        return nil
     }
 
     /// The configuration as soon as it is complete, then each newer one.
@@ -49,23 +52,13 @@ public struct ReadyConfiguration: Sendable {
             var newest = Zxid.zero
             return {
                 while try await copy.next() {
-                    guard copy.node != nil, let snapshot = try await snapshotAgain(),
+                    guard copy.node != nil, let snapshot = try await snapshot(.background),
                         snapshot.zxid > newest
                     else { continue }
                     newest = snapshot.zxid
                     return snapshot
                 }
                 return nil
-            }
-        }
-    }
-
-    private func snapshotAgain() async throws(ClientError) -> Snapshot? {
-        while true {
-            do throws(ClientError) {
-                return try await snapshot()
-            } catch {
-                guard error.code == .connectionLost else { throw error }
             }
         }
     }
@@ -78,27 +71,34 @@ public struct ReadyConfiguration: Sendable {
     /// After an incomplete change there is no configuration until somebody publishes again.
     ///
     /// - Parameters:
-    ///   - entries: the data by name, without slashes.
+    ///   - entries: the data by name. A name with a slash, or that of `ready`, is an `.invalidArgument`.
     ///   - holding: the node that shows the caller's leadership. Nothing more is written once it is
     ///     gone.
     /// - Throws: `.refused(.noNode)` with that node's path, or the client's error.
     public func publish(
         _ entries: [String: [UInt8]], holding: Path? = nil
     ) async throws(ClientError) {
-        try await zk.make(root, .persistent)
+        var nodes: [Path: [UInt8]] = [:]
+        for (name, data) in entries { nodes[try root.child(validating: name)] = data }
+        guard nodes[try root.child(validating: readyName)] == nil else {
+            throw ClientError(
+                .invalidArgument, operation: "publish", path: ready,
+                detail:
+                    "this name marks a complete configuration; rename the entry, or pass another readyName"
+            )
+        }
+        var retry = Retry(zk)
         while true {
+            try await zk.make(root, .persistent)
             do throws(ClientError) {
                 let rootNode = try await zk.getData(root)
-                let existing = Set(try await zk.getChildren(root))
-                let steps = steps(from: existing, to: entries)
-                return try await write(steps, rootNode, holding)
+                let existing = Set(try await zk.childPaths(of: [root]))
+                return try await write(steps(from: existing, to: nodes), rootNode, holding)
             } catch {
                 if let holding, error.failedOperation == 0, error.refusal == .noNode {
                     throw ClientError(.refused(.noNode), operation: "publish", path: holding)
                 }
-                // Somebody else is at it, or was when the connection broke: look again.
-                let isOvertaken = [.noNode, .nodeExists, .badVersion].contains(error.refusal)
-                guard isOvertaken || error.code == .connectionLost else { throw error }
+                try await retry.wait(after: error, conflicts: [.noNode, .nodeExists, .badVersion])
             }
         }
     }
@@ -125,14 +125,11 @@ public struct ReadyConfiguration: Sendable {
         }
     }
 
-    private func steps(from existing: Set<String>, to entries: [String: [UInt8]]) -> [Step] {
-        var steps: [Step] = existing.contains(readyName) ? [.delete(ready)] : []
-        for name in existing.sorted() where entries[name] == nil && name != readyName {
-            steps.append(.delete(root / name))
-        }
-        for (name, data) in entries.sorted(by: { $0.key < $1.key }) {
-            let path = root / name
-            steps.append(existing.contains(name) ? .set(path, data) : .create(path, data))
+    private func steps(from existing: Set<Path>, to nodes: [Path: [UInt8]]) -> [Step] {
+        var steps: [Step] = existing.contains(ready) ? [.delete(ready)] : []
+        steps += existing.sorted().filter { nodes[$0] == nil && $0 != ready }.map(Step.delete)
+        for (path, data) in nodes.sorted(by: { $0.key < $1.key }) {
+            steps.append(existing.contains(path) ? .set(path, data) : .create(path, data))
         }
         return steps + [.create(ready, [])]
     }
@@ -166,7 +163,11 @@ public struct ReadyConfiguration: Sendable {
         for step in steps {
             if parts.isEmpty || byteCount + step.byteCount > 500_000 {
                 var multi = Multi()
-                if let holding { multi.check(holding, version: -1) }
+                if let hold = Hold.ofTask.last(where: { $0.nodes[0].path == holding }) {
+                    Grant(hold: hold).fence(&multi)
+                } else if let holding {
+                    multi.check(holding, version: -1)
+                }
                 begin(&multi, parts.isEmpty)
                 parts.append(multi)
                 byteCount = 0

@@ -24,22 +24,17 @@ public struct Rendezvous<Info: Sendable>: Sendable {
     /// - Throws: ``RecipeError/nameTaken(_:)``, ``RecipeError/gone(_:)``, the client's error, or
     ///   the error of `body`.
     public func whileOpen<Result: Sendable>(
-        _ body: @escaping @Sendable () async throws -> Result
+        @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
-        _ = try await zk.createOwn(path, [], ACL.openToAll, .ephemeral, .fail, .persistent)
-        let outcome: Swift.Result<Result, any Error>
-        do {
-            outcome = .success(
-                try await supervised(body) {
-                    try await zk.untilGone(path)
-                    throw RecipeError.gone(path)
-                })
-        } catch {
-            outcome = .failure(error)
+        let node = try await zk.createOwn(path, parents: .persistent)
+        let result = await outcome {
+            try await supervised(body) {
+                try await zk.untilGone(path, czxid: node.stat.czxid)
+                throw RecipeError.gone(path)
+            }
         }
-        if case .failure(RecipeError.gone) = outcome { return try outcome.get() }
-        try await zk.release(path)
-        return try outcome.get()
+        try await zk.release(node)
+        return try result.get()
     }
 
     /// Opens the rendezvous until a client closes it.
@@ -48,7 +43,7 @@ public struct Rendezvous<Info: Sendable>: Sendable {
     }
 
     public func close() async throws(ClientError) {
-        try await zk.deleteGuaranteed(path)
+        try await zk.deleteOnce(path)
     }
 
     /// Fills in the information, now or once the rendezvous is open. Further calls update it for
@@ -81,14 +76,12 @@ public struct Rendezvous<Info: Sendable>: Sendable {
     public var updates: Updates<Info> {
         Updates { [self] in
             var copy = NodeCopy(zk, path)
-            var wasOpen = false
+            var opened: Zxid?
             return {
                 while try await copy.next() {
-                    guard let node = copy.node else {
-                        if wasOpen { return nil }
-                        continue
-                    }
-                    wasOpen = true
+                    if let opened, copy.node?.stat.czxid != opened { return nil }
+                    guard let node = copy.node else { continue }
+                    opened = node.stat.czxid
                     if !node.data.isEmpty { return try codec.read(node) }
                 }
                 return nil
@@ -96,7 +89,7 @@ public struct Rendezvous<Info: Sendable>: Sendable {
         }
     }
 
-    /// Returns when there is no rendezvous, which is the signal to clean up.
+    /// Returns when the current rendezvous is closed, or there is none, which is the signal to clean up.
     public func untilClosed() async throws(ClientError) {
         try await zk.untilGone(path)
     }

@@ -1,3 +1,4 @@
+import AviaryClient
 import Synchronization
 
 /// Unique numbers for the whole ensemble, mostly without a request: each process takes a block of a
@@ -7,7 +8,7 @@ import Synchronization
 public final class IDBlocks: Sendable {
     private let counter: SharedCounter
     private let size: Int64
-    private let blocks = Mutex<[Range<Int64>]>([])
+    private let block = Mutex<Range<Int64>>(0..<0)
 
     /// - Parameter size: the count of numbers in a block.
     public init(_ counter: SharedCounter, size: Int64 = 1000) {
@@ -21,21 +22,20 @@ public final class IDBlocks: Sendable {
     /// - Throws: the errors of ``SharedCounter/add(_:)``, except that an unknown outcome only skips
     ///   a block.
     public func next() async throws -> Int64 {
-        while true {
-            if let number = take() { return number }
-            do {
-                let end = try await counter.add(size)
-                blocks.withLock { $0.append(end - size..<end) }
-            } catch RecipeError.outcomeUnknown {}
+        if let number = take() { return number }
+        // One task fetches a block for all that wait. The counter locks its own path.
+        return try await counter.zk.exclusively(on: counter.path / "block") {
+            while true {
+                if let number = take() { return number }
+                do {
+                    let end = try await counter.add(size)
+                    block.withLock { $0 = end - size..<end }
+                } catch RecipeError.outcomeUnknown(let cause) {
+                    if cause.code == .cancelled { throw cause }
+                }
+            }
         }
     }
 
-    private func take() -> Int64? {
-        blocks.withLock { blocks in
-            guard let block = blocks.first else { return nil }
-            let rest = block.dropFirst()
-            if rest.isEmpty { blocks.removeFirst() } else { blocks[0] = rest }
-            return block.lowerBound
-        }
-    }
+    private func take() -> Int64? { block.withLock { $0.popFirst() } }
 }

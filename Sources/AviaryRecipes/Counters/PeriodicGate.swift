@@ -29,37 +29,24 @@ public struct PeriodicGate: Sendable {
     /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection broke meanwhile. In that case
     ///   perhaps no process does the work in this period.
     public func pass() async throws -> Passage {
+        var retry = Retry(zk)
         while true {
-            do throws(ClientError) {
-                let node = try await zk.getData(path)
-                let now = try await zk.leaderTime(in: path)
-                let rest = period - .milliseconds(now - node.stat.mtime)
-                if rest > .zero { return .closed(rest) }
-                let data = node.isNull ? nil : node.data
-                try await zk.setData(path, data, version: node.stat.version)
-                return .passed
-            } catch {
-                if error.outcome == .unknown { throw RecipeError.outcomeUnknown(error) }
-                if error.refusal == .noNode {
-                    if try await makeGate() { return .passed }
-                } else if error.refusal != .badVersion && error.code != .connectionLost {
-                    throw error
+            // The process that creates the gate is the first to pass.
+            let node = try await zk.readIfExists(.getData(path), scope: .request)
+            if let node {
+                do throws(ClientError) {
+                    let rest =
+                        period - .milliseconds(try await zk.leaderTime(in: path) - node.stat.mtime)
+                    if rest > .zero { return .closed(rest) }
+                } catch {
+                    try await retry.wait(after: error, conflicts: [.noNode])
+                    continue
                 }
             }
-        }
-    }
-
-    /// Whoever makes the gate is the first to pass.
-    private func makeGate() async throws -> Bool {
-        do throws(ClientError) {
-            _ = try await zk.withParents(of: path, .persistent) { () throws(ClientError) in
-                try await zk.create(path)
+            let data = node?.isNull == true ? nil : node?.data ?? []
+            if try await zk.compareAndSet(path, data, replacing: node?.stat, &retry) {
+                return .passed
             }
-            return true
-        } catch {
-            if error.outcome == .unknown { throw RecipeError.outcomeUnknown(error) }
-            guard error.refusal == .nodeExists || error.code == .connectionLost else { throw error }
-            return false
         }
     }
 

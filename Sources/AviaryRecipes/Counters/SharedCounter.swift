@@ -19,7 +19,7 @@ public struct SharedCounter: Sendable {
     }
 
     public let path: Path
-    private let zk: ZooKeeper
+    let zk: ZooKeeper
     private let encoding: Encoding
     private let seed: Int64
 
@@ -33,11 +33,7 @@ public struct SharedCounter: Sendable {
 
     /// - Throws: ``RecipeError/unreadable(_:_:)``, or the client's error.
     public func value() async throws -> Int64 {
-        do {
-            return try read(try await zk.getData(path).data)
-        } catch let error as ClientError where error.refusal == .noNode {
-            return seed
-        }
+        try await data().map { try read($0.data) } ?? seed
     }
 
     /// Adds a number, which may be negative.
@@ -83,37 +79,23 @@ public struct SharedCounter: Sendable {
     }
 
     private func change(_ compute: (Int64) throws -> Int64?) async throws -> Int64 {
-        while true {
-            do {
+        try await zk.exclusively(on: path) {
+            var retry = Retry(zk)
+            while true {
                 let node = try await data()
                 let old = try node.map { try read($0.data) } ?? seed
                 guard let value = try compute(old), let data = write(value) else {
                     throw RecipeError.numbersExhausted(path)
                 }
-                if let node {
-                    try await zk.setData(path, data, version: node.stat.version)
-                } else {
-                    _ = try await zk.withParents(of: path, .persistent) { () throws(ClientError) in
-                        try await zk.create(path, data)
-                    }
+                if try await zk.compareAndSet(path, data, replacing: node?.stat, &retry) {
+                    return value
                 }
-                return value
-            } catch let error as ClientError {
-                if error.outcome == .unknown { throw RecipeError.outcomeUnknown(error) }
-                let isOvertaken = [.badVersion, .nodeExists, .noNode].contains(error.refusal)
-                guard isOvertaken || error.code == .connectionLost else { throw error }
             }
-            try await Task.sleep(for: .microseconds(Int64.random(in: 0..<2000)))
         }
     }
 
     private func data() async throws(ClientError) -> NodeData? {
-        do throws(ClientError) {
-            return try await zk.getData(path)
-        } catch {
-            guard error.refusal == .noNode else { throw error }
-            return nil
-        }
+        try await zk.readIfExists(.getData(path), scope: .request)
     }
 
     /// An empty node is what kazoo makes to read a counter.

@@ -21,8 +21,8 @@ public final class ServiceProvider: Sendable {
 
     public var instances: ServiceInstances {
         read.withLock { read in
-            cache.readIfNewer(than: &read.revision) { snapshot in
-                read.instances = ServiceInstances(snapshot.nodes.values)
+            cache.readIfNewer(than: &read.revision) { nodes in
+                read.instances = ServiceInstances(nodes.values)
             }
             return read.instances
         }

@@ -4,7 +4,7 @@ public import AviaryClient
 ///
 /// ```swift
 /// let registry = ServiceRegistry(zk, at: "/discovery")
-/// try await registry.withInstance(ServiceInstance("web", address: "10.0.0.9", port: 8080)) {
+/// try await registry.withInstance(ServiceInstance("web", address: "10.0.0.9", port: 8080)) { _ in
 ///     …
 /// }
 /// ```
@@ -30,7 +30,7 @@ public struct ServiceRegistry: Sendable {
     ///   ``ServiceInstance/Kind/dynamic``; the client's error, or what `body` throws.
     public func withInstance<Result: Sendable>(
         _ instance: ServiceInstance,
-        _ body: @escaping @Sendable (ListedInstance) async throws -> Result
+        @_inheritActorContext _ body: @escaping @Sendable (ListedInstance) async throws -> Result
     ) async throws -> Result {
         guard instance.kind == .dynamic else {
             throw refusal(
@@ -75,13 +75,14 @@ public struct ServiceRegistry: Sendable {
 
     /// Removes an instance, if it exists.
     public func unregister(_ name: String, id: String) async throws(ClientError) {
-        try await zk.deleteGuaranteed(base / name / id)
+        try await zk.deleteOnce(base / name / id)
     }
 
     private func path(of instance: ServiceInstance) -> Path { base / instance.name / instance.id }
 
     /// With the time of its registration, by the leader's clock.
     private func stamp(_ instance: ServiceInstance) async throws -> ServiceInstance {
+        _ = try (base / instance.name).child(validating: instance.id)
         guard instance.registrationTime == 0 else { return instance }
         var instance = instance
         instance.registrationTime = try await zk.withParents(

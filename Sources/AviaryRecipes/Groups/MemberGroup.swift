@@ -52,18 +52,18 @@ public struct MemberGroup: Sendable {
     /// - Throws: ``RecipeError/nameTaken(_:)``, the client's error, or the error of `body`.
     public func withMembership<Result: Sendable>(
         _ id: String? = nil, _ data: [UInt8] = [], whenTaken: PersistentNode.WhenTaken = .fail,
-        _ body: @escaping @Sendable (PersistentNode) async throws -> Result
+        @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
     ) async throws -> Result {
         let (name, isSequential) = names.name(for: id)
         return try await PersistentNode.withNode(
-            zk, at: path / name, names == .party ? Array((id ?? name).utf8) : data,
+            zk, at: path.child(validating: name), names == .party ? Array((id ?? name).utf8) : data,
             isSequential: isSequential, whenTaken: whenTaken, parents: parents, body)
     }
 
     /// The same with text as data.
     public func withMembership<Result: Sendable>(
         _ id: String? = nil, _ text: String, whenTaken: PersistentNode.WhenTaken = .fail,
-        _ body: @escaping @Sendable (PersistentNode) async throws -> Result
+        @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
     ) async throws -> Result {
         try await withMembership(id, Array(text.utf8), whenTaken: whenTaken, body)
     }
@@ -79,7 +79,7 @@ public struct MemberGroup: Sendable {
         Updates { [zk, path, names] in
             var copy = TreeCopy(zk, path, .children)
             return {
-                guard try await copy.next() else { return nil }
+                try await copy.next()
                 return Self.members(copy.nodes.values, names)
             }
         }

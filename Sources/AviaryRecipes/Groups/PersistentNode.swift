@@ -34,27 +34,23 @@ public final class PersistentNode: Sendable {
     ///   - body: is cancelled when the session ends or another session has taken the name.
     /// - Throws: ``RecipeError/nameTaken(_:)``, the client's error, or the error of `body`.
     public static func withNode<Result: Sendable>(
-        _ zk: ZooKeeper, at path: Path, _ data: [UInt8] = [], acl: [ACL] = ACL.openToAll,
+        _ zk: ZooKeeper, at path: Path, _ data: [UInt8] = [], acl: [ACL] = ACL.clientDefault,
         isSequential: Bool = false, whenTaken: WhenTaken = .fail, parents: Parents = .container,
-        _ body: @escaping @Sendable (PersistentNode) async throws -> Result
+        @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
     ) async throws -> Result {
         let mode: CreateMode = isSequential ? .ephemeralSequential : .ephemeral
-        let created = try await zk.createOwn(path, data, acl, mode, whenTaken, parents)
+        let created = try await zk.createOwn(
+            path, data, acl: acl, mode: mode, whenTaken: whenTaken, parents: parents)
         let node = PersistentNode(zk, created, data, acl, parents)
-        let outcome: Swift.Result<Result, any Error>
-        do {
-            outcome = .success(
-                try await supervised {
-                    try await body(node)
-                } by: {
-                    try await node.keep()
-                })
-        } catch {
-            outcome = .failure(error)
+        let result = await outcome {
+            try await supervised {
+                try await body(node)
+            } by: {
+                try await node.keep()
+            }
         }
-        if case .failure(RecipeError.nameTaken) = outcome { return try outcome.get() }
-        try await zk.release(created.path)
-        return try outcome.get()
+        try await zk.release(node.state.withLock { $0.node })
+        return try result.get()
     }
 
     private init(
@@ -69,112 +65,50 @@ public final class PersistentNode: Sendable {
     /// The path, with its number if the node is sequential.
     public var path: Path { state.withLock { $0.node.path } }
 
-    /// Changes the node's data, also for when it is created again.
+    /// Changes the node's data, also for when it is created again. Never writes to another owner's node.
     public func setData(_ data: [UInt8]) async throws(ClientError) {
-        try await write { $0 = data }
+        try await setData(data, .request)
+    }
+
+    func setData(_ data: [UInt8], _ scope: Retry.Scope) async throws(ClientError) {
+        state.withLock { $0.data = data }
+        try await write(scope)
     }
 
     public func setData(_ text: String) async throws(ClientError) {
         try await setData(Array(text.utf8))
     }
 
-    /// Changes the data and submits it in one step, so that the newest is the last to arrive.
-    private func write(_ change: (inout [UInt8]) -> Void) async throws(ClientError) {
-        var pending = state.withLock { state in
-            change(&state.data)
-            return zk.submit(.setData(state.node.path, state.data))
-        }
-        while true {
-            do throws(ClientError) {
-                _ = try await pending.value
-                return
-            } catch {
-                // Who makes the node again takes the newest data.
-                if error.refusal == .noNode { return }
-                guard error.code == .connectionLost else { throw error }
-                pending = state.withLock { zk.submit(.setData($0.node.path, $0.data)) }
+    /// Writes the newest data. If the node is gone, `keep` creates it with that data, or ends the body.
+    private func write(_ scope: Retry.Scope) async throws(ClientError) {
+        try await zk.serialized(on: path) { () throws(ClientError) in
+            try await zk.retrying(scope, conflicts: [.noNode, .badVersion]) {
+                () throws(ClientError) in
+                let stat = try await zk.linearizable(.exists(path))
+                let own = state.withLock { $0 }
+                guard let stat, stat.czxid == own.node.stat.czxid else { return }
+                try await zk.setData(path, own.data, version: stat.version)
             }
         }
     }
 
-    /// Makes the node again each time that it is gone.
+    /// Creates the node again each time that it is deleted.
     private func keep() async throws {
-        let path = path
-        while !Task.isCancelled {
-            do {
-                let node = try await zk.existsAndWatch(path)
-                if node.value == nil {
-                    try await makeAgain()
-                    continue
-                }
-                var events = node.watch.makeAsyncIterator()
-                if try await events.next() == nil, !Task.isCancelled {
-                    throw ClientError(.closed)
-                }
-            } catch let error as ClientError where error.code == .connectionLost {}
-        }
-    }
-
-    private func makeAgain() async throws {
-        let (path, data) = state.withLock { ($0.node.path, $0.data) }
-        let node = try await zk.createOwn(path, data, acl, .ephemeral, .fail, parents)
-        let isOld = state.withLock { state in
-            state.node = node
-            return state.data != data
-        }
-        if isOld { try await write { _ in } }
-    }
-}
-
-extension ZooKeeper {
-    /// An ephemeral node of this session, whose name nobody else has.
-    func createOwn(
-        _ path: Path, _ data: [UInt8], _ acl: [ACL], _ mode: CreateMode,
-        _ whenTaken: PersistentNode.WhenTaken, _ parents: Parents
-    ) async throws -> CreatedNode {
-        while true {
-            let node: CreatedNode
-            do throws(ClientError) {
-                node = try await withParents(of: path, parents) { () throws(ClientError) in
-                    try await createProtected(path, data, acl: acl, mode: mode)
-                }
-            } catch {
-                guard error.refusal == .nodeExists else { throw error }
-                if whenTaken == .fail { throw RecipeError.nameTaken(path) }
-                try await untilGone(path)
-                continue
-            }
-            // A task that is cancelled gets its node all the same.
-            if Task.isCancelled {
-                try await release(node.path)
-                throw CancellationError()
-            }
-            return node
-        }
-    }
-
-    /// Waits until there is no node.
-    func untilGone(_ path: Path) async throws(ClientError) {
         while true {
             do throws(ClientError) {
-                let node = try await existsAndWatch(path)
-                if node.value == nil { return }
-                var events = node.watch.makeAsyncIterator()
-                if try await events.next() == nil {
-                    throw ClientError.ofEnd
-                }
+                try await zk.untilGone(path, czxid: state.withLock { $0.node.stat.czxid })
             } catch {
-                guard error.code == .connectionLost else { throw error }
+                if error.code == .cancelled { return }
+                throw error
             }
-        }
-    }
-
-    /// Deletes an ephemeral node of this session. If the session is over, so is the node.
-    func release(_ path: Path) async throws(ClientError) {
-        do throws(ClientError) {
-            try await deleteGuaranteed(path)
-        } catch {
-            guard error.code == .sessionExpired || error.code == .closed else { throw error }
+            let data = state.withLock { $0.data }
+            let node = try await zk.createOwn(
+                path, data, acl: acl, parents: parents, scope: .background)
+            let isOld = state.withLock { state in
+                state.node = node
+                return state.data != data
+            }
+            if isOld { try await write(.background) }
         }
     }
 }

@@ -24,16 +24,22 @@ public struct PersistentTTLNode: Sendable {
     ///
     /// - Throws: the client's error, for example when the session ends.
     public func run(_ data: [UInt8]) async throws {
-        try await zk.putExpiring(path, data, ttl: ttl)
+        try await put(path, data, parents: .container)
         while true {
             do throws(ClientError) {
-                try await zk.putExpiring(path / "touch", [], ttl: ttl, parents: nil)
+                try await put(path / "touch", [], parents: nil)
             } catch {
                 guard error.refusal == .noNode else { throw error }
-                try await zk.putExpiring(path, data, ttl: ttl)
+                try await put(path, data, parents: .container)
                 continue
             }
             try await Task.sleep(for: ttl / 2, clock: .continuous)
+        }
+    }
+
+    private func put(_ path: Path, _ data: [UInt8], parents: Parents?) async throws(ClientError) {
+        try await zk.retrying(.background) { () throws(ClientError) in
+            try await zk.putExpiring(path, data, ttl: ttl, parents: parents)
         }
     }
 }

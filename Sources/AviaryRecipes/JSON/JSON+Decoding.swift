@@ -34,7 +34,7 @@ private struct ValueDecoder: Decoder, SingleValueDecodingContainer {
             case is Double.Type: if case .number(let digits) = json { Double(digits) } else { nil }
             case is Float.Type: if case .number(let digits) = json { Float(digits) } else { nil }
             case let type as any FixedWidthInteger.Type: json.integer(as: type)
-            default: try Value(from: self)
+            default: try json.foundationValue(of: type) ?? Value(from: self)
             }
         guard let value = value as? Value else { throw mismatch(type) }
         return value
@@ -60,11 +60,18 @@ extension JSON {
 private struct MemberDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
     let members: [JSON.Member]
     var codingPath: [any CodingKey]
+    private let values: [String: JSON]
+
+    init(members: [JSON.Member], codingPath: [any CodingKey]) {
+        self.members = members
+        self.codingPath = codingPath
+        values = Dictionary(members.map { ($0.name, $0.value) }) { _, last in last }
+    }
 
     var allKeys: [Key] { members.compactMap { Key(stringValue: $0.name) } }
 
     private func value(_ key: some CodingKey) -> JSON? {
-        members.last { $0.name == key.stringValue }?.value
+        values[key.stringValue]
     }
 
     private func decoder(_ key: some CodingKey) throws -> ValueDecoder {

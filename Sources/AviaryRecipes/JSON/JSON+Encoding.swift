@@ -14,37 +14,36 @@ private final class EncodedValue {
     enum Content {
         case nothing
         case value(JSON)
-        case array([EncodedValue])
-        case object([(name: String, value: EncodedValue)])
+        case array
+        case object
     }
 
     var content = Content.nothing
+    private(set) var elements: [EncodedValue] = []
+    private var members: [(name: String, value: EncodedValue)] = []
+    private var membersByName: [String: EncodedValue] = [:]
 
     var json: JSON {
         switch content {
-        case .nothing: .object([])
         case .value(let value): value
-        case .array(let elements): .array(elements.map(\.json))
-        case .object(let members): .object(members.map { JSON.Member($0.name, $0.value.json) })
+        case .array: .array(elements.map(\.json))
+        case .nothing, .object: .object(members.map { JSON.Member($0.name, $0.value.json) })
         }
     }
 
     func append() -> EncodedValue {
         let element = EncodedValue()
-        if case .array(let elements) = content {
-            content = .array(elements + [element])
-        } else {
-            content = .array([element])
-        }
+        content = .array
+        elements.append(element)
         return element
     }
 
     func member(_ name: String) -> EncodedValue {
-        var members: [(name: String, value: EncodedValue)] = []
-        if case .object(let earlier) = content { members = earlier }
-        if let member = members.first(where: { $0.name == name }) { return member.value }
+        content = .object
+        if let value = membersByName[name] { return value }
         let value = EncodedValue()
-        content = .object(members + [(name, value)])
+        members.append((name, value))
+        membersByName[name] = value
         return value
     }
 }
@@ -55,12 +54,12 @@ private struct ValueEncoder: Encoder, SingleValueEncodingContainer {
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-        if case .nothing = target.content { target.content = .object([]) }
+        if case .nothing = target.content { target.content = .object }
         return KeyedEncodingContainer(MemberEncoder(target: target, codingPath: codingPath))
     }
 
     func unkeyedContainer() -> any UnkeyedEncodingContainer {
-        if case .nothing = target.content { target.content = .array([]) }
+        if case .nothing = target.content { target.content = .array }
         return ElementEncoder(target: target, codingPath: codingPath)
     }
 
@@ -75,7 +74,9 @@ private struct ValueEncoder: Encoder, SingleValueEncodingContainer {
         case let value as any FixedWidthInteger: target.content = .value(.number("\(value)"))
         case let value as Double: target.content = .value(try number(value, value.isFinite))
         case let value as Float: target.content = .value(try number(value, value.isFinite))
-        default: try value.encode(to: self)
+        default:
+            guard let json = JSON(foundationValue: value) else { return try value.encode(to: self) }
+            target.content = .value(json)
         }
     }
 
@@ -116,7 +117,7 @@ private struct ElementEncoder: UnkeyedEncodingContainer {
     var codingPath: [any CodingKey]
 
     var count: Int {
-        if case .array(let elements) = target.content { elements.count } else { 0 }
+        target.elements.count
     }
 
     private func encoder() -> ValueEncoder {

@@ -52,7 +52,8 @@ public struct LeaderLatch: Sendable {
     /// - Throws: the errors of ``Lock/withLock(timeout:_:)``.
     @discardableResult
     public func run<Result: Sendable>(
-        timeout: Duration? = nil, _ body: @escaping @Sendable (Grant) async throws -> Result
+        timeout: Duration? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         try await line.hold(timeout, body)
     }
@@ -106,7 +107,11 @@ private struct LeaderSearch {
                 let names = try await zk.readPatiently(.getChildren(path))
                 if let first = names.compactMap({ ContenderName($0) }).min() {
                     let node = try await zk.readPatiently(.getDataAndWatch(path / first.name))
-                    return (Contender(first, at: path, node.value, isHolding: true), node.watch)
+                    return (
+                        Contender(
+                            first, at: path, text: node.value.text, node.value.stat, isHolding: true
+                        ), node.watch
+                    )
                 }
                 let children = try await zk.readPatiently(.getChildrenAndWatch(path))
                 if !children.value.names.contains(where: { ContenderName($0) != nil }) {

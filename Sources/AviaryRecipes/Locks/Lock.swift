@@ -27,7 +27,7 @@ public struct Lock: Sendable {
     ///
     /// `body` is cancelled if the lock is lost, or cannot be confirmed in time. The method returns
     /// or throws after `body` has ended and the lock's node is deleted or its session over, also in
-    /// a cancelled task. When it throws, it has left nothing on the server.
+    /// a cancelled task. Only a timeout does not wait for an unreachable server.
     ///
     /// - Parameters:
     ///   - timeout: the limit for the wait, not for `body`. With zero it takes the lock only if it
@@ -37,7 +37,8 @@ public struct Lock: Sendable {
     ///   ``RecipeError/numbersExhausted(_:)``, a `CancellationError`, the client's error, or the
     ///   error of `body`.
     public func withLock<Result: Sendable>(
-        timeout: Duration? = nil, _ body: @escaping @Sendable (Grant) async throws -> Result
+        timeout: Duration? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         try await line.hold(timeout, body)
     }

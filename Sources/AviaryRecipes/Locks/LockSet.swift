@@ -24,21 +24,25 @@ public struct LockSet: Sendable {
     ///   - body: receives a grant for each path.
     /// - Throws: the errors of ``Lock/withLock(timeout:_:)``. In that case, no lock is held.
     public func withLocks<Result: Sendable>(
-        timeout: Duration? = nil, _ body: @escaping @Sendable ([Path: Grant]) async throws -> Result
+        timeout: Duration? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable ([Path: Grant]) async throws -> Result
     ) async throws -> Result {
-        try await take(locks[...], [:], timeout.map { .now + $0 }, body)
+        try await take(locks[...], [:], timeout, body)
     }
 
     private func take<Result: Sendable>(
-        _ rest: ArraySlice<Lock>, _ grants: [Path: Grant], _ end: ContinuousClock.Instant?,
+        _ rest: ArraySlice<Lock>, _ grants: [Path: Grant], _ timeout: Duration?,
         _ body: @escaping @Sendable ([Path: Grant]) async throws -> Result
     ) async throws -> Result {
         guard let lock = rest.first else { return try await body(grants) }
-        let timeout = end.map { max($0 - .now, .zero) }
+        let start = ContinuousClock.now
         return try await lock.withLock(timeout: timeout) { grant in
             var grants = grants
             grants[lock.path] = grant
-            return try await take(rest.dropFirst(), grants, end, body)
+            let remaining = timeout.map {
+                $0 > .zero ? max($0 - (.now - start), .nanoseconds(1)) : $0
+            }
+            return try await take(rest.dropFirst(), grants, remaining, body)
         }
     }
 }

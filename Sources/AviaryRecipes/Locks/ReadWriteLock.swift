@@ -25,7 +25,8 @@ public struct ReadWriteLock: Sendable {
     /// Readers' tokens have no order among each other. Compare them with the highest writer's
     /// token, and do not store them.
     public func withReadLock<Result: Sendable>(
-        timeout: Duration? = nil, _ body: @escaping @Sendable (Grant) async throws -> Result
+        timeout: Duration? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         try await readers.hold(timeout, body)
     }
@@ -35,7 +36,8 @@ public struct ReadWriteLock: Sendable {
     ///
     /// - Throws: also the client's `.invalidArgument`, at once, within the body of a reader.
     public func withWriteLock<Result: Sendable>(
-        timeout: Duration? = nil, _ body: @escaping @Sendable (Grant) async throws -> Result
+        timeout: Duration? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         try await writers.hold(timeout, body)
     }
@@ -49,8 +51,10 @@ public struct ReadWriteLock: Sendable {
     ///   - write: returns the argument of `read`.
     ///   - read: does not run if `write` throws.
     public func withWriteLock<Written: Sendable, Result: Sendable>(
-        timeout: Duration? = nil, _ write: @escaping @Sendable (Grant) async throws -> Written,
-        thenRead read: @escaping @Sendable (Grant, Written) async throws -> Result
+        timeout: Duration? = nil,
+        @_inheritActorContext _ write: @escaping @Sendable (Grant) async throws -> Written,
+        @_inheritActorContext thenRead read:
+            @escaping @Sendable (Grant, Written) async throws -> Result
     ) async throws -> Result {
         if let hold = try writers.heldByTask() {
             return try await hold.run { grant in try await read(grant, try await write(grant)) }

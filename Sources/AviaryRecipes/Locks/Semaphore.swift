@@ -37,12 +37,13 @@ public struct Semaphore: Sendable {
     /// - Throws: also ``RecipeError/unreadable(_:_:)``, if the path belongs to another recipe, or a
     ///   shared limit is not a number.
     public func withLease<Result: Sendable>(
-        timeout: Duration? = nil, _ body: @escaping @Sendable (Grant) async throws -> Result
+        timeout: Duration? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
-        let place = try await within(timeout) { isPatient in
+        let place = try await zk.within(timeout) { isPatient in
             try await refuseOtherRecipes()
             // Whoever waits here waits in order, and only the first looks at the leases.
-            let turn = try await turns.take(isPatient: isPatient)
+            let turn = try await takeTurn(isPatient: isPatient)
             let lease = await outcome {
                 try await leases.take(isPatient: isPatient) { names, _ in
                     try await obstacle(names.count)
@@ -55,6 +56,8 @@ public struct Semaphore: Sendable {
                 throw error
             }
             return try lease.get()
+        } discard: {
+            try await leases.leave($0)
         }
         return try await leases.hold(place) { hold in
             try await hold.begin(body)
@@ -63,19 +66,38 @@ public struct Semaphore: Sendable {
 
     /// The current holders.
     public func holders() async throws(ClientError) -> [Contender] {
-        try await zk.contenders(at: leases.path)
+        var all = try await zk.contenders(at: leases.path, capacity: .max)
+        // The first waiter has a lease's node already, and keeps its turn until there is room.
+        guard let last = all.last, let turn = try await zk.contenders(at: turns.path).first else {
+            return all
+        }
+        if turn.session == last.session, turn.token < last.token { all.removeLast() }
+        return all
+    }
+
+    /// Without patience it still waits for the others, which are quick as long as there are free leases.
+    private func takeTurn(isPatient: Bool) async throws -> Place {
+        try await turns.take(isPatient: true) { names, own in
+            guard let wait = turns.predecessor(among: names, of: own) else { return nil }
+            if isPatient { return wait }
+            return {
+                try await race(wait) {
+                    while true {
+                        let (children, watch) = try await zk.childrenAndWatch(leases.path)
+                        if try await obstacle((children?.names.count ?? 0) + 1) != nil {
+                            throw RecipeError.timedOut
+                        }
+                        try await watch.nextEvent()
+                    }
+                }
+            }
+        }
     }
 
     /// kazoo's semaphore has its leases where ours has its two directories, and neither would count the
     /// other's.
     private func refuseOtherRecipes() async throws {
-        let names: [String]
-        do throws(ClientError) {
-            names = try await zk.readPatiently(.getChildren(path))
-        } catch {
-            if error.refusal == .noNode { return }
-            throw error
-        }
+        let names = try await zk.readIfExists(.getChildren(path)) ?? []
         if let stranger = names.first(where: { $0 != "locks" && $0 != "leases" }) {
             throw RecipeError.unreadable(
                 path / stranger, "the node is none of this semaphore's; use another path")
@@ -100,11 +122,10 @@ extension Semaphore {
             let number = try Self.number(limit.value, at: node)
             if count <= number { return nil }
             return {
-                try await withThrowingTaskGroup(of: Void.self) { group in
-                    group.addTask { try await waitForLeases(number) }
-                    group.addTask { for try await _ in limit.watch { return } }
-                    defer { group.cancelAll() }
-                    try await group.next()
+                try await race {
+                    try await waitForLeases(number)
+                } against: {
+                    try await limit.watch.nextEvent()
                 }
                 return false
             }

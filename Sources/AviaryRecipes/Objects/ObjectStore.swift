@@ -39,12 +39,11 @@ public struct ObjectStore: Sendable {
         return try nodes.first.map(Codec<Object>.json.read)
     }
 
-    /// All objects of a type, by id.
+    /// All objects of a type, by id, at one moment.
     public func all<Object: StoredObject>(_ type: Object.Type = Object.self) async throws
         -> [Object]
     {
-        let paths = try await zk.childPaths(of: [root / type.typeName]).sorted()
-        return try await zk.readNodes(paths).map(Codec<Object>.json.read)
+        try await zk.first(of: nodes(of: type) { $0 }).map(Codec<Object>.json.read)
     }
 
     /// The current object, then the newest version after each change. Ends when it is deleted.
@@ -69,17 +68,24 @@ public struct ObjectStore: Sendable {
         }
     }
 
-    /// All objects of a type, then those after each change. Unreadable objects are left out.
+    /// All objects of a type, then the newest state after each change, and never a part of a transaction.
+    /// Objects that cannot be decoded are logged and left out.
     public func updates<Object: StoredObject>(
         ofAll type: Object.Type = Object.self
     ) -> Updates<[Object]> {
+        nodes(of: type) { [zk] in Codec<Object>.json.readOrReport($0, to: zk) }
+    }
+
+    /// Converts each version of a node once.
+    private func nodes<Value>(
+        of type: any StoredObject.Type, _ convert: @escaping @Sendable (CachedNode) -> Value?
+    ) -> Updates<[Value]> {
         Updates { [self] in
-            var copy = TreeCopy(zk, root / type.typeName, .children)
+            var copy = TreeCopy(zk, root / type.typeName, .children, isAtomic: true)
+            var values: [Path: Value] = [:]
             return {
-                guard try await copy.next() else { return nil }
-                return copy.nodes.sorted { $0.key < $1.key }.compactMap { _, node in
-                    try? Codec<Object>.json.read(node)
-                }
+                for (path, node) in try await copy.next() { values[path] = node.flatMap(convert) }
+                return values.sorted { $0.key < $1.key }.map(\.value)
             }
         }
     }
@@ -87,15 +93,17 @@ public struct ObjectStore: Sendable {
     // MARK: writing
 
     /// Runs `body`, then applies all its changes in one transaction, or none. If other clients have
-    /// meanwhile changed an object that it read or wrote, `body` runs again.
+    /// meanwhile changed an object that it read or wrote, `body` runs again after a backoff.
     ///
     /// - Parameter body: must make its changes only through the transaction that it receives.
     /// - Throws: ``ObjectStoreError``; ``RecipeError/outcomeUnknown(_:)`` if the connection broke
     ///   at the end; the client's error, or the error of `body`.
     public func transaction<Result>(
-        attempts: Int = 3, _ body: (ObjectTransaction) async throws -> Result
+        attempts: Int = 30, _ body: (ObjectTransaction) async throws -> Result
     ) async throws -> Result {
-        for _ in 0..<attempts {
+        var retry = Retry(zk)
+        for attempt in 0..<attempts {
+            if attempt > 0 { await retry.backOff() }
             let transaction = ObjectTransaction(self)
             let result = try await body(transaction)
             if try await transaction.commit() { return result }

@@ -34,6 +34,7 @@ public final class ObjectTransaction {
     /// - Throws: ``ObjectStoreError/exists(type:id:)``, or as ``update(_:)``.
     public func create<Object: StoredObject>(_ object: Object) async throws {
         let id = object.id.description
+        _ = try (store.root / Object.typeName).child(validating: id)
         guard try await find(Object.self, id) == nil else {
             throw ObjectStoreError.exists(type: Object.typeName, id: id)
         }
@@ -93,10 +94,11 @@ public final class ObjectTransaction {
         for side in sides(of: type) {
             let before = old.map(side.near.ids) ?? []
             let after = side.near.ids(object)
-            for other in before where !after.contains(other) {
+            let (had, has) = (Set(before), Set(after))
+            for other in before where !has.contains(other) {
                 try await unlink(side.far, other, id)
             }
-            for other in after where !before.contains(other) { try await link(side.far, other, id) }
+            for other in after where !had.contains(other) { try await link(side.far, other, id) }
         }
     }
 
@@ -169,7 +171,7 @@ public final class ObjectTransaction {
         } catch {
             if error.outcome == .unknown { throw RecipeError.outcomeUnknown(error) }
             let isConflict = [.noNode, .nodeExists, .badVersion].contains(error.refusal)
-            guard isConflict || error.code == .connectionLost else { throw error }
+            guard isConflict || Retry(store.zk).isTransient(error) else { throw error }
             return false
         }
     }

@@ -1,46 +1,33 @@
 import AviaryClient
 
-/// The names of a node's children, and the watch that tells when they are others.
-struct WatchedChildren: Sendable {
-    var names: [String]
-    var watch: Watch
-
-    /// - Throws: `.cancelled`, or why the session is over.
-    func untilChanged() async throws(ClientError) {
-        var events = watch.makeAsyncIterator()
-        if try await events.next() == nil {
-            throw ClientError.ofEnd
+extension ZooKeeper {
+    /// The children, and a watch for their next change. For a missing node: nil, and a watch for its creation.
+    func childrenAndWatch(_ path: Path) async throws(ClientError) -> (
+        children: NodeChildren?, watch: Watch
+    ) {
+        while true {
+            if let found = try await readIfExists(.getChildrenAndWatch(path)) {
+                return (found.value, found.watch)
+            }
+            let missing = try await readPatiently(.existsAndWatch(path))
+            if missing.value == nil { return (nil, missing.watch) }
         }
     }
 }
 
-extension ZooKeeper {
-    /// The children now, and a watch. Of a node that is missing, the watch tells when it is made.
-    func childrenAndWatch(_ path: Path) async throws(ClientError) -> WatchedChildren {
-        while true {
-            do throws(ClientError) {
-                let children = try await getChildrenAndWatch(path)
-                return WatchedChildren(names: children.value.names, watch: children.watch)
-            } catch {
-                guard error.refusal == .noNode else { throw error }
-            }
-            let missing = try await existsAndWatch(path)
-            if missing.value == nil { return WatchedChildren(names: [], watch: missing.watch) }
-        }
+extension Watch {
+    /// - Throws: `.cancelled`, or why the session is over.
+    @discardableResult
+    func nextEvent() async throws(ClientError) -> WatchEvent {
+        var events = makeAsyncIterator()
+        guard let event = try await events.next() else { throw ClientError.ofEnd }
+        return event
     }
+}
 
-    /// Asks again for as long as connections break: for what changes nothing.
-    func again<Result: Sendable>(
-        _ ask: () async throws(ClientError) -> Result
-    ) async throws(ClientError) -> Result {
-        while true {
-            do throws(ClientError) {
-                return try await ask()
-            } catch {
-                guard error.code == .connectionLost else { throw error }
-            }
-        }
-    }
+extension Stat {
+    /// How many children were ever created, which is also the next sequence number.
+    var childCreations: Int { (Int(cversion) + Int(numChildren)) / 2 }
 }
 
 extension ClientError {

@@ -55,12 +55,14 @@ final class Latest<Value: Sendable>: Sendable {
         for waiter in waiters { waiter.resume() }
     }
 
-    /// The newest value, once it is another than that of the number; nil at the end, and when the task
+    /// Takes from the newest value, once it is another than that of the number; nil at the end, and when the task
     /// is cancelled.
-    func next(after seen: inout UInt64) async throws(ClientError) -> Value? {
+    func next<Part: Sendable>(after seen: inout UInt64, _ take: (inout Value) -> Part)
+        async throws(ClientError) -> Part?
+    {
         while !Task.isCancelled {
-            let step = state.withLock { state -> Step in
-                if state.number > seen { return .value(state.value, state.number) }
+            let step = state.withLock { state -> Step<Part> in
+                if state.number > seen { return .value(take(&state.value), state.number) }
                 if let ending = state.ending { return .end(ending) }
                 return .wait
             }
@@ -77,8 +79,8 @@ final class Latest<Value: Sendable>: Sendable {
         return nil
     }
 
-    private enum Step {
-        case value(Value, UInt64)
+    private enum Step<Part: Sendable> {
+        case value(Part, UInt64)
         case end(Result<Void, ClientError>)
         case wait
     }

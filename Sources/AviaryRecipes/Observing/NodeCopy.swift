@@ -37,26 +37,18 @@ struct NodeCopy {
     /// - Returns: whether it is another than before.
     mutating func refresh() async throws(ClientError) -> Bool {
         let old = node
-        while true {
-            do throws(ClientError) {
-                guard try await read() else { continue }
-                defer { isRead = true }
-                return !isRead || old?.stat.mzxid != node?.stat.mzxid
-            } catch {
-                guard error.code == .connectionLost else { throw error }
-            }
-        }
+        while try await !read() {}
+        defer { isRead = true }
+        return !isRead || old?.stat.mzxid != node?.stat.mzxid
     }
 
     /// - Returns: false if the node was made while it was being looked for.
     private mutating func read() async throws(ClientError) -> Bool {
-        do throws(ClientError) {
-            let found = try await zk.getDataAndWatch(path)
+        if let found = try await zk.readIfExists(.getDataAndWatch(path)) {
             watch = found.watch
             node = CachedNode(path: path, data: found.value.data, stat: found.value.stat)
-        } catch {
-            guard error.refusal == .noNode else { throw error }
-            let missing = try await zk.existsAndWatch(path)
+        } else {
+            let missing = try await zk.readPatiently(.existsAndWatch(path))
             guard missing.value == nil else { return false }
             watch = missing.watch
             node = nil

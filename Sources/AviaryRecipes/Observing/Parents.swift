@@ -20,7 +20,8 @@ extension ZooKeeper {
     /// Does what needs the parents of `path`, and makes those that are missing: each time, since the
     /// server may remove them again.
     func withParents<Result: Sendable>(
-        of path: Path, _ parents: Parents, _ body: () async throws(ClientError) -> Result
+        of path: Path, _ parents: Parents, acl: [ACL] = ACL.clientDefault,
+        _ body: () async throws(ClientError) -> Result
     ) async throws(ClientError) -> Result {
         while true {
             do throws(ClientError) {
@@ -29,23 +30,31 @@ extension ZooKeeper {
                 guard error.refusal == .noNode, let parent = path.parent, parent != .root else {
                     throw error
                 }
-                try await make(parent, parents)
+                try await make(parent, parents, acl: acl)
             }
         }
     }
 
     /// Makes a node without data, and those above it, unless it is there.
-    func make(_ path: Path, _ parents: Parents) async throws(ClientError) {
-        while true {
-            do throws(ClientError) {
-                _ = try await withParents(of: path, parents) { () throws(ClientError) in
-                    try await create(path, mode: parents.mode)
+    func make(_ path: Path, _ parents: Parents, acl: [ACL] = ACL.clientDefault)
+        async throws(ClientError)
+    {
+        do throws(ClientError) {
+            try await retrying { () throws(ClientError) in
+                try await withParents(of: path, parents, acl: acl) { () throws(ClientError) in
+                    try await create(path, acl: acl.forParents, mode: parents.mode)
                 }
-                return
-            } catch {
-                if error.refusal == .nodeExists { return }
-                guard error.code == .connectionLost else { throw error }
             }
+        } catch {
+            guard error.refusal == .nodeExists else { throw error }
         }
+    }
+}
+
+extension [ACL] {
+    /// A node's ACL protects it only if its parent has it too. One that lets nobody create and delete children
+    /// would make the parent useless.
+    fileprivate var forParents: [ACL] {
+        contains { $0.permissions.contains([.read, .create, .delete]) } ? self : ACL.clientDefault
     }
 }

@@ -88,7 +88,9 @@ final class SharedCopy: Sendable {
                 if shared.take() {
                     guard try await shared.refresh() else { return false }
                 } else {
-                    guard try await shared.state.next(after: &seen) != nil else { return false }
+                    guard try await shared.state.next(after: &seen, { _ in }) != nil else {
+                        return false
+                    }
                 }
             }
         }
@@ -124,7 +126,7 @@ final class SharedCopy: Sendable {
     }
 
     private func readAlone() async throws(ClientError) -> CachedNode? {
-        try await zk.again { () throws(ClientError) in try await zk.readNodes([path]) }.first
+        try await zk.readNodes([path], scope: .background).first
     }
 }
 

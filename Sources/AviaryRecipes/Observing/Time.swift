@@ -1,10 +1,16 @@
 import AviaryClient
 
 /// Does what must be done also in a task that is cancelled.
-func shielded<Result: Sendable>(
-    _ body: @escaping @Sendable () async throws -> Result
-) async throws -> Result {
-    try await Task { try await body() }.value
+func shielded<Value: Sendable, Failure>(
+    _ body: @escaping @Sendable () async throws(Failure) -> Value
+) async throws(Failure) -> Value {
+    try await Task { () -> Result<Value, Failure> in
+        do throws(Failure) {
+            return .success(try await body())
+        } catch {
+            return .failure(error)
+        }
+    }.value.get()
 }
 
 extension ZooKeeper {
@@ -13,16 +19,12 @@ extension ZooKeeper {
     ///
     /// - Parameter parent: a node in which this client may create and delete.
     func leaderTime(in parent: Path) async throws(ClientError) -> Int64 {
-        while true {
+        try await retrying { () throws(ClientError) in
             var multi = Multi()
             let path = parent / "now-\(ProtectionID())"
             let node = multi.create(path, mode: .ephemeral)
             multi.delete(path)
-            do throws(ClientError) {
-                return try await self.multi(multi)[node].stat.ctime
-            } catch {
-                guard error.code == .connectionLost else { throw error }
-            }
+            return try await self.multi(multi)[node].stat.ctime
         }
     }
 }

@@ -7,23 +7,16 @@ extension ZooKeeper {
     func putExpiring(
         _ path: Path, _ data: [UInt8], ttl: Duration, parents: Parents? = .container
     ) async throws(ClientError) {
-        while true {
+        try await retrying(conflicts: [.nodeExists]) { () throws(ClientError) in
             do throws(ClientError) {
+                try await setData(path, data)
+            } catch {
+                guard error.refusal == .noNode else { throw error }
                 let create = { () async throws(ClientError) in
                     _ = try await self.create(path, data, mode: .persistentWithTTL, ttl: ttl)
                 }
                 if let parents { return try await withParents(of: path, parents, create) }
-                return try await create()
-            } catch {
-                guard error.refusal == .nodeExists || error.code == .connectionLost else {
-                    throw error
-                }
-            }
-            do throws(ClientError) {
-                try await setData(path, data)
-                return
-            } catch {
-                guard error.refusal == .noNode || error.code == .connectionLost else { throw error }
+                try await create()
             }
         }
     }

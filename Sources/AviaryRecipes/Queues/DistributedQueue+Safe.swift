@@ -20,84 +20,84 @@ extension DistributedQueue {
     ///   ``RecipeError/outcomeUnknown(_:)`` if the session ended after `body` was done, so that the
     ///   item may be processed again. The error of `body`, or the client's error.
     public func withNext<Result: Sendable>(
-        takenAt locks: Path, _ body: @escaping @Sendable (Item) async throws -> Result
+        takenAt locks: Path,
+        @_inheritActorContext _ body: @escaping @Sendable (Item) async throws -> Result
     ) async throws -> Result {
         while true {
-            let items = try await zk.again { () throws(ClientError) in
-                try await zk.childrenAndWatch(path)
+            let (node, lock) = try await lockNext(at: locks)
+            // The previous holder of the lock may have finished the item.
+            let search = await outcome { try await zk.readNodes([node]).first.flatMap(decode) }
+            guard case .success(let found?) = search else {
+                try await zk.release(lock)
+                _ = try search.get()
+                continue
             }
-            let taken = try await zk.again { () throws(ClientError) in
-                try await zk.childrenAndWatch(locks)
-            }
-            for node in items.names.map({ path / $0 }).filter(isItem).sorted()
-            where !taken.names.contains(node.lastComponent) {
-                let lock = locks / node.lastComponent
-                // What cannot be read is not locked either: that would wake all who wait.
-                guard try await find(node) != nil, let lock = try await acquire(lock) else {
-                    continue
+            return try await zk.whileHolding(lock) { _ in
+                try await body(found.item)
+            } finally: { hasSucceeded in
+                guard hasSucceeded else { return try await zk.release(lock) }
+                do {
+                    try await shielded { try await finish(found, lock) }
+                } catch {
+                    try await zk.release(lock)
+                    throw error
                 }
-                if let result = try await work(on: node, lock, body) { return result }
             }
-            try await untilChanged(items, taken)
         }
     }
 
-    private func acquire(_ lock: Path) async throws -> CreatedNode? {
-        do {
-            return try await zk.createOwn(lock, [], ACL.openToAll, .ephemeral, .fail, .container)
-        } catch RecipeError.nameTaken {
-            return nil
+    private func lockNext(at locks: Path) async throws -> (item: Path, lock: CreatedNode) {
+        let acquire: (Found) async throws -> (Path, CreatedNode)? = { found in
+            let item = found.node.path
+            do {
+                return (
+                    item, try await zk.createOwn(locks / item.lastComponent, parents: .container)
+                )
+            } catch RecipeError.nameTaken {
+                return nil
+            }
+        }
+        while true {
+            let (held, locksWatch) = try await zk.childrenAndWatch(locks)
+            let taken = Set(held?.names ?? [])
+            if let locked = try await first(skipping: taken, attempt: acquire) { return locked }
+            let (items, itemsWatch) = try await zk.childrenAndWatch(path)
+            if let items, let locked = try await first(of: items, skipping: taken, attempt: acquire)
+            {
+                return locked
+            }
+            _ = try await race {
+                try await itemsWatch.nextEvent()
+            } against: {
+                try await locksWatch.nextEvent()
+            }
         }
     }
 
-    /// Nil if the item is gone, or cannot be read.
-    private func work<Result: Sendable>(
-        on node: Path, _ lock: CreatedNode,
-        _ body: @escaping @Sendable (Item) async throws -> Result
-    ) async throws -> Result? {
-        let search = await outcome { try await find(node) }
-        guard case .success(let found?) = search else {
-            try await zk.release(lock.path)
-            _ = try search.get()
-            return nil
-        }
-        let item = found.item
-        return try await zk.whileHolding(
-            lock, finish: { try await finish(found, lock.path) }, { _ in try await body(item) })
-    }
-
-    /// Removes item and lock in one transaction. Who has the lock may try as often as it takes.
-    private func finish(_ found: Found, _ lock: Path) async throws {
+    /// Removes item and lock in one transaction, as long as the lock is this consumer's.
+    private func finish(_ found: Found, _ lock: CreatedNode) async throws {
+        let item = found.node
         var multi = Multi()
-        if let rest = found.rest {
-            multi.setData(found.node.path, rest)
-        } else {
-            multi.delete(found.node.path)
-        }
-        multi.delete(lock)
+        if let rest = found.rest { multi.setData(item.path, rest) } else { multi.delete(item.path) }
+        multi.delete(lock.path)
         var wasSent = false
+        var retry = Retry(zk, .cleanup)
         while true {
             do throws(ClientError) {
+                guard try await zk.currentStat(of: lock.path)?.czxid == lock.stat.czxid else {
+                    if wasSent, try await zk.currentStat(of: item.path)?.mzxid != item.stat.mzxid {
+                        return
+                    }
+                    throw ClientError(.refused(.noNode), path: lock.path)
+                }
                 try await zk.multi(multi)
                 return
             } catch {
-                // It was done when the reply was lost.
-                if wasSent, error.refusal == .noNode { return }
                 if error.refusal == .noNode { throw RecipeError.lockLost(error) }
-                if error.code != .connectionLost {
-                    throw wasSent ? RecipeError.outcomeUnknown(error) : error
-                }
                 wasSent = wasSent || error.outcome == .unknown
+                if wasSent, !retry.isTransient(error) { throw RecipeError.outcomeUnknown(error) }
+                try await retry.wait(after: error)
             }
-        }
-    }
-
-    private func untilChanged(_ one: WatchedChildren, _ other: WatchedChildren) async throws {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await one.untilChanged() }
-            group.addTask { try await other.untilChanged() }
-            defer { group.cancelAll() }
-            try await group.next()
         }
     }
 }

@@ -1,4 +1,5 @@
 public import AviaryClient
+import Synchronization
 
 /// A queue to which many processes add items. One process takes each of them, the oldest first.
 ///
@@ -15,6 +16,9 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
     let layout: QueueLayout
     private let codec: Codec<Item>
     private let parents: Parents
+    private let cache = Cache()
+
+    private final class Cache: Sendable { let backlog = Mutex(QueueBacklog()) }
 
     public init(
         _ zk: ZooKeeper, at path: Path, layout: QueueLayout = .simple, codec: Codec<Item>,
@@ -33,14 +37,9 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
     public func put(_ item: Item, priority: Int32? = nil) async throws {
         let data = layout.frame([try codec.encode(item)])
         let name = path / layout.name(priority: priority)
-        while true {
-            do throws(ClientError) {
-                _ = try await zk.withParents(of: name, parents) { () throws(ClientError) in
-                    try await zk.create(name, data, mode: .persistentSequential)
-                }
-                return
-            } catch {
-                guard error.code == .connectionLost else { throw error }
+        try await zk.retrying { () throws(ClientError) in
+            try await zk.withParents(of: name, parents) { () throws(ClientError) in
+                try await zk.create(name, data, mode: .persistentSequential)
             }
         }
     }
@@ -51,21 +50,20 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
     /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection broke in such a way that the
     ///   item may be lost.
     public func take() async throws -> Item {
+        if let item = try await first(attempt: take) { return item }
         while true {
-            let children = try await zk.again { () throws(ClientError) in
-                try await zk.childrenAndWatch(path)
-            }
-            if let item = try await takeFirst(of: children.names) { return item }
-            try await children.untilChanged()
+            let (children, watch) = try await zk.childrenAndWatch(path)
+            if let children, let item = try await first(of: children, attempt: take) { return item }
+            try await watch.nextEvent()
         }
     }
 
     /// Takes the first item, or returns nil if there is none.
     public func takeIfAny() async throws -> Item? {
-        let paths = try await zk.again { () throws(ClientError) in
-            try await zk.childPaths(of: [path])
-        }
-        return try await takeFirst(of: paths.map(\.lastComponent))
+        if let item = try await first(attempt: take) { return item }
+        guard let children = try await zk.readIfExists(.getChildrenWithStat(path), scope: .request)
+        else { return nil }
+        return try await first(of: children, attempt: take)
     }
 
     /// The items in their order, without unreadable ones.
@@ -86,13 +84,8 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
         var rest: [UInt8]?
     }
 
-    /// Nil if there is none that can be read. It stays where it is.
-    func find(_ node: Path) async throws -> Found? {
-        guard
-            let node = try await zk.again({ () throws(ClientError) in
-                try await zk.readNodes([node]).first
-            })
-        else { return nil }
+    /// Nil if the node cannot be decoded. It stays where it is.
+    func decode(_ node: CachedNode) -> Found? {
         guard let items = layout.items(in: node.data), let item = try? codec.decode(items[0]) else {
             return nil
         }
@@ -100,11 +93,56 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
         return Found(item: item, node: node, rest: rest.isEmpty ? nil : layout.frame(rest))
     }
 
-    private func takeFirst(of names: [String]) async throws -> Item? {
-        for node in names.map({ path / $0 }).filter(isItem).sorted() {
-            guard let found = try await find(node) else { continue }
+    /// Offers the items in order, until `attempt` returns a result.
+    ///
+    /// - Parameter listing: the queue's children; nil for the last listing, as long as that is of use.
+    func first<Result>(
+        of listing: NodeChildren? = nil, skipping taken: Set<String> = [],
+        attempt: (Found) async throws -> Result?
+    ) async throws -> Result? {
+        try await zk.exclusively(on: path) {
+            if let listing { cache.backlog.withLock { $0.load(listing, of: path, layout: layout) } }
+            let (listed, hasPriorities, missLimit) = cache.backlog.withLock {
+                ($0.listed, $0.hasPriorities, $0.missLimit)
+            }
+            guard let listed else { return nil }
+            if listing == nil, hasPriorities {
+                guard try await zk.stats(of: [path])[0]?.childCreations == listed.childCreations
+                else { return nil }
+            }
+            var (index, misses) = (0, 0)
+            while listing != nil || misses < missLimit,
+                let item = cache.backlog.withLock({ $0.item(at: index) })
+            {
+                if !taken.contains(item.lastComponent) {
+                    // A newer node has the same name if the server removed the empty queue meanwhile.
+                    guard let node = try await zk.readNodes([item]).first,
+                        node.stat.czxid <= listed.pzxid
+                    else {
+                        cache.backlog.withLock { $0.remove(item) }
+                        misses += 1
+                        continue
+                    }
+                    if let found = decode(node), let result = try await attempt(found) {
+                        return result
+                    }
+                }
+                index += 1
+            }
+            return nil
+        }
+    }
+
+    /// Nil if others have taken all items of the node.
+    private func take(_ first: Found) async throws -> Item? {
+        var next: Found? = first
+        while let found = next {
             // Once it is asked for, it is known who has it, also in a task that is cancelled.
-            if try await shielded({ try await remove(found) }) { return found.item }
+            if try await shielded({ try await remove(found) }) {
+                if found.rest == nil { cache.backlog.withLock { $0.remove(found.node.path) } }
+                return found.item
+            }
+            next = try await zk.readNodes([found.node.path]).first.flatMap(decode)
         }
         return nil
     }
@@ -113,6 +151,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
     private func remove(_ found: Found) async throws -> Bool {
         let path = found.node.path
         let version = found.node.stat.version
+        var retry = Retry(zk)
         while true {
             do throws(ClientError) {
                 if let rest = found.rest {
@@ -123,13 +162,15 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
                 return true
             } catch {
                 if error.refusal == .noNode || error.refusal == .badVersion { return false }
-                guard error.code == .connectionLost else { throw error }
                 // What still is as it was has not been taken, and will not be by the lost request.
-                let stat = try await zk.again { () throws(ClientError) in
-                    try await zk.sync(path)
-                    return try await zk.exists(path)
+                if error.outcome == .unknown {
+                    guard error.code == .connectionLost,
+                        case .success(found.node.stat) = await outcome(of: {
+                            try await zk.currentStat(of: path)
+                        })
+                    else { throw RecipeError.outcomeUnknown(error) }
                 }
-                if stat != found.node.stat { throw RecipeError.outcomeUnknown(error) }
+                try await retry.wait(after: error)
             }
         }
     }

@@ -15,11 +15,11 @@ public struct Contender: Hashable, Identifiable, Sendable {
 
     public var id: Path { node }
 
-    init(_ name: ContenderName, at path: Path, _ data: NodeData, isHolding: Bool) {
+    init(_ name: ContenderName, at path: Path, text: String, _ stat: Stat, isHolding: Bool) {
         node = path / name.name
-        text = data.text
-        session = SessionID(data.stat.ephemeralOwner)
-        token = data.stat.czxid.rawValue
+        self.text = text
+        session = SessionID(stat.ephemeralOwner)
+        token = stat.czxid.rawValue
         self.isHolding = isHolding
         isReader = name.isShared
     }
@@ -27,28 +27,22 @@ public struct Contender: Hashable, Identifiable, Sendable {
 
 extension ZooKeeper {
     /// Those in line below a path, in their order; none if there is no such path.
-    func contenders(at path: Path) async throws(ClientError) -> [Contender] {
-        let names: [String]
-        do throws(ClientError) {
-            names = try await getChildren(path)
-        } catch {
-            if error.refusal == .noNode { return [] }
-            throw error
-        }
-        let line = names.compactMap { ContenderName($0) }.sorted()
-        let nodes = line.map { submit(.getData(path / $0.name)) }
+    ///
+    /// - Parameter capacity: how many hold at a time.
+    func contenders(at path: Path, capacity: Int = 1) async throws(ClientError) -> [Contender] {
+        let line = try await childPaths(of: [path]).compactMap { ContenderName($0.lastComponent) }
+            .sorted()
         var contenders: [Contender] = []
-        for (name, pending) in zip(line, nodes) {
-            do throws(ClientError) {
-                let data = try await pending.value
-                // The second node of one that was made for both kinds of clients.
-                if contenders.last?.token == data.stat.czxid.rawValue { continue }
-                let isHolding =
-                    contenders.isEmpty || name.isShared && contenders.allSatisfy(\.isReader)
-                contenders.append(Contender(name, at: path, data, isHolding: isHolding))
-            } catch {
-                if error.refusal != .noNode { throw error }
-            }
+        var areAllReaders = true
+        for node in try await readNodes(line.map { path / $0.name }) {
+            // One transaction creates both nodes of `LockLayout.both`.
+            guard let name = ContenderName(node.path.lastComponent),
+                contenders.last?.token != node.stat.czxid.rawValue
+            else { continue }
+            areAllReaders = areAllReaders && name.isShared
+            let isHolding = contenders.count < capacity || areAllReaders
+            contenders.append(
+                Contender(name, at: path, text: node.text, node.stat, isHolding: isHolding))
         }
         return contenders
     }

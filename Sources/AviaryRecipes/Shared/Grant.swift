@@ -16,8 +16,7 @@ public struct Grant: Sendable {
     /// seen. After a downgrade it is still the writer's.
     public var token: Int64 { hold.token.rawValue }
 
-    /// The node that represents the lock. Use it for a `check` in a `Multi`; operators delete it to
-    /// break the lock.
+    /// The node that represents the lock. Operators delete it to break the lock.
     public var node: Path { hold.nodes[0].path }
 
     /// Whether it is still held, judged by the time since the last confirmation. Sends no request.
@@ -30,9 +29,10 @@ public struct Grant: Sendable {
         guard isValid else { throw .lockLost(hold.loss) }
     }
 
-    /// Makes a transaction fail unless the node exists, whatever this client believes.
+    /// Makes a transaction fail unless the lock's node exists. For an ``ExclusiveClaim``, see <doc:Stores>.
     public func fence(_ multi: inout Multi) {
-        multi.check(node, version: -1)
+        guard hold.isNameReused else { return multi.check(node, version: -1) }
+        multi.check(hold.nodes[0]) { [hold] in hold.isValid }
     }
 
     /// Yields when another client asks for the lock, as Curator does by writing `__REVOKE__` to the

@@ -30,6 +30,7 @@ final class Hold: Sendable {
     let line: Path
     let isShared: Bool
     let nodes: [CreatedNode]
+    let isNameReused: Bool
     let token: Zxid
     private let timeout: Duration
     private let state: Mutex<State>
@@ -41,6 +42,7 @@ final class Hold: Sendable {
         self.line = line.path
         isShared = line.claim.isShared
         nodes = place.nodes
+        isNameReused = place.isNameReused
         token = place.token
         timeout = line.zk.negotiatedTimeout
         state = Mutex(State(confirmed: place.confirmed, watches: place.watches))
@@ -96,6 +98,8 @@ extension Hold {
         _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         try Task.checkCancellation()
+        // The reply that granted it may have been delayed for longer than the session lived.
+        if !isValid { throw RecipeError.lockLost(loss) }
         let isCounted = enter()
         precondition(isCounted, "a hold is over only when its work is")
         return try await run(body, isWatched: true)
@@ -205,26 +209,16 @@ extension Hold {
             do throws(ClientError) {
                 var confirmed: ContinuousClock.Instant?
                 for node in held {
-                    let moment = try await node.confirm(after: last)
+                    let moment = try await zk.retrying(.background) { () throws(ClientError) in
+                        try await node.confirm(after: last)
+                    }
                     confirmed = min(confirmed ?? moment, moment)
                 }
                 state.withLock { $0.confirmed = max($0.confirmed, confirmed ?? last) }
             } catch {
-                guard await canAskAgain(after: error) else { return }
+                if !Task.isCancelled { lose(error) }
+                return
             }
-        }
-    }
-
-    /// Says whether there is a point in it, and else that the hold is lost.
-    private func canAskAgain(after error: ClientError) async -> Bool {
-        if Task.isCancelled { return false }
-        if error.code == .timedOut { return true }
-        do throws(ClientError) {
-            try await zk.waitToRepeat(after: error)
-            return true
-        } catch {
-            lose(error)
-            return false
         }
     }
 
@@ -237,7 +231,11 @@ extension Hold {
                 var events = watched.watch.makeAsyncIterator()
                 _ = try await events.next()
                 if Task.isCancelled || !state.withLock({ $0.isUsed }) { return }
-                let next = try await zk.readPatiently(.getDataAndWatch(nodes[index].path))
+                let node = nodes[index]
+                let next = try await zk.readPatiently(.getDataAndWatch(node.path))
+                if next.value.stat.czxid != node.stat.czxid {
+                    throw ClientError(.refused(.noNode), operation: "getData", path: node.path)
+                }
                 state.withLock { $0.watches[index] = next }
             } catch {
                 if !Task.isCancelled { lose(error) }

@@ -12,7 +12,11 @@ extension Line {
     }
 
     func take(within timeout: Duration?) async throws -> Place {
-        try await within(timeout) { isPatient in try await take(isPatient: isPatient) }
+        try await zk.within(timeout) {
+            try await take(isPatient: $0)
+        } discard: {
+            try await leave($0)
+        }
     }
 
     /// Does `work` while the place is kept, and gives it up.
@@ -20,10 +24,14 @@ extension Line {
         _ place: Place, _ work: (Hold) async throws -> Result
     ) async throws -> Result {
         let hold = Hold(place, in: self)
+        var hasTimedOut = false
         return try await hold.keep(options.whenSuspended) {
-            try await work(hold)
+            let result = await outcome { try await work(hold) }
+            if case .failure(RecipeError.timedOut) = result { hasTimedOut = true }
+            return try result.get()
         } finally: {
-            try await leave(place)
+            // The timeout of an inner lock must not be held up by the release of this one.
+            try await zk.within(hasTimedOut ? .nanoseconds(1) : nil) { _ in try await leave(place) }
         }
     }
 

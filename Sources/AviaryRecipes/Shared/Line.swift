@@ -4,7 +4,7 @@ import Synchronization
 /// Waits until there may be room.
 ///
 /// - Returns: whether there surely is, if this one's nodes are still there.
-typealias Obstacle = () async throws -> Bool
+typealias Obstacle = @Sendable () async throws -> Bool
 
 /// Those who hold and wait below a path, in the order of their nodes' numbers.
 ///
@@ -52,22 +52,18 @@ struct Line: Sendable {
 
     /// The same for a lock, where one waits for whoever came before and excludes this one.
     func take(isPatient: Bool) async throws -> Place {
-        try await take(isPatient: isPatient) { names, own in
-            nearest(among: names, before: own).map { nearest, isLast in
-                { try await isDeleted(path / nearest.name) && isLast }
-            }
-        }
+        try await take(isPatient: isPatient, obstacle: predecessor)
+    }
+
+    func predecessor(among names: [String], of own: [String]) -> Obstacle? {
+        guard let (nearest, isLast) = nearest(among: names, before: own) else { return nil }
+        return { try await isDeleted(path / nearest.name) && isLast }
     }
 
     /// Deletes the nodes, and returns when they are surely gone.
     func leave(_ place: Place) async throws(ClientError) {
-        do throws(ClientError) {
-            if place.nodes.count > 1, try await deleteTogether(place.nodes) { return }
-            for node in place.nodes { try await zk.deleteGuaranteed(node.path) }
-        } catch {
-            // They go with the session.
-            guard error.code == .sessionExpired || error.code == .closed else { throw error }
-        }
+        if place.nodes.count > 1, try await deleteTogether(place.nodes) { return }
+        for node in place.nodes { try await zk.release(node.path, czxid: nil) }
     }
 
     /// - Returns: false if it has to be done one by one.
@@ -95,7 +91,7 @@ extension Line {
     }
 
     private func enter() async throws -> Place {
-        let nodes = try await zk.withParents(of: path / "-", options.parents) {
+        let nodes = try await zk.withParents(of: path / "-", options.parents, acl: options.acl) {
             () throws(ClientError) in
             let id = ProtectionID()
             return try await create(claim.names(layout, id), id, .ephemeralSequential)
@@ -129,7 +125,7 @@ extension Line {
         let results = names.map {
             multi.create(path / $0, data, acl: options.acl, mode: mode)
         }
-        while true {
+        return try await zk.retrying { () throws(ClientError) in
             do throws(ClientError) {
                 let created = try await zk.multi(multi)
                 return results.map { created[$0] }
@@ -138,7 +134,7 @@ extension Line {
                     let found = try await zk.findProtected(id, in: path)
                     if !found.isEmpty { return found }
                 }
-                if error.code != .connectionLost { throw error }
+                throw error
             }
         }
     }
@@ -158,9 +154,13 @@ extension Line {
         var names = try await children(&place)
         guard try await keep(watches, in: &place) else { return false }
         while own.allSatisfy(names.contains) {
-            guard let wait = try await obstacle(names, own) else { return true }
-            guard isPatient else { throw RecipeError.timedOut }
-            if try await wait(), isFresh(place), place.isUntouched { return true }
+            if let wait = try await obstacle(names, own) {
+                guard isPatient else { throw RecipeError.timedOut }
+                if try await wait(), isFresh(place), place.isUntouched { return true }
+            } else if .now < place.confirmed + zk.negotiatedTimeout / 3 {
+                // After a longer delay, too little time would be left for the next confirmation.
+                return true
+            }
             names = try await children(&place)
         }
         return false

@@ -15,11 +15,12 @@ public struct LockOptions: Sendable {
     public var whenSuspended: Suspension
     /// What others see of this client; nil for the host's name and the process id.
     public var data: String?
+    /// The ACL of the lock's nodes, and of the parents that it creates.
     public var acl: [ACL]
 
     public init(
         parents: Parents = .container, whenSuspended: Suspension = .goOn, data: String? = nil,
-        acl: [ACL] = ACL.openToAll
+        acl: [ACL] = ACL.clientDefault
     ) {
         self.parents = parents
         self.whenSuspended = whenSuspended

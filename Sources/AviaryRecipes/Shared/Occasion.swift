@@ -10,6 +10,8 @@ final class Occasion: Sendable {
     private let state = Mutex(State.awaited([:]))
     private let lastWaiter = Atomic<UInt64>(0)
 
+    var hasCome: Bool { state.withLock { if case .come = $0 { true } else { false } } }
+
     func come() {
         let waiters = state.withLock { state -> [UInt64: CheckedContinuation<Void, Never>] in
             guard case .awaited(let waiters) = state else { return [:] }

@@ -10,6 +10,8 @@ struct Place: Sendable {
     var confirmed: ContinuousClock.Instant
     /// One for each node, from before the wait on.
     var watches: [Watched<NodeData>] = []
+    /// Whether the next holder's node has the same path.
+    var isNameReused = false
 
     init(_ nodes: [CreatedNode], token: Zxid? = nil) {
         precondition(!nodes.isEmpty, "a place is a node")

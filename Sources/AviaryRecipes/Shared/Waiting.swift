@@ -18,43 +18,97 @@ func outcome<Value>(of work: () async throws -> Value) async -> Result<Value, an
     }
 }
 
-/// Does `work` in the time given; cancels it then, and waits for its end.
-///
-/// - Parameters:
-///   - timeout: nil for no limit. With zero, `work` is told not to wait for others.
-///   - work: leaves nothing behind when it is cancelled.
-/// - Throws: ``RecipeError/timedOut``, a `CancellationError`, or what `work` throws.
-func within<Value: Sendable>(
-    _ timeout: Duration?, _ work: @escaping @Sendable (_ isPatient: Bool) async throws -> Value
+/// The result of whichever ends first. The other is cancelled.
+func race<Value: Sendable>(
+    _ one: @escaping @Sendable () async throws -> Value,
+    against other: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
-    guard let timeout, timeout > .zero else {
-        do {
-            return try await work(timeout == nil)
-        } catch {
-            throw error.isCancellation ? CancellationError() : error
-        }
-    }
-    return try await withThrowingTaskGroup(of: Value?.self) { group in
-        group.addTask { try await work(true) }
-        group.addTask {
-            await sleep(until: .now + timeout)
-            return nil
-        }
+    try await withThrowingTaskGroup(of: Value.self) { group in
+        group.addTask { try await one() }
+        group.addTask { try await other() }
         defer { group.cancelAll() }
-        var isLate = false
-        while let outcome = await group.nextResult() {
-            switch outcome {
-            case .success(let value?): return value
-            case .success(nil):
-                isLate = !Task.isCancelled
-                group.cancelAll()
-            case .failure(let error):
-                guard error.isCancellation else { throw error }
-                if isLate { throw RecipeError.timedOut }
-                throw CancellationError()
+        guard let value = try await group.next() else {
+            preconditionFailure("the group has two tasks")
+        }
+        return value
+    }
+}
+
+extension ZooKeeper {
+    /// How long a call waits for a server after its time is up.
+    private static let timeoutGrace = Duration.milliseconds(500)
+
+    /// Does `work` in the time given, and cancels it then. If no server answers, it cleans up in the background.
+    ///
+    /// - Parameters:
+    ///   - timeout: nil for no limit. With zero, `work` is told not to wait for others, and the time is up when the
+    ///     connection is lost.
+    ///   - work: leaves nothing behind when it throws.
+    ///   - discard: undoes `work` if it succeeds too late.
+    /// - Throws: ``RecipeError/timedOut``, a `CancellationError`, or what `work` throws.
+    func within<Value: Sendable>(
+        _ timeout: Duration?, _ work: @escaping @Sendable (_ isPatient: Bool) async throws -> Value,
+        discard: @escaping @Sendable (Value) async throws -> Void = { _ in }
+    ) async throws -> Value {
+        guard let timeout else {
+            do {
+                return try await work(true)
+            } catch {
+                throw error.isCancellation ? CancellationError() : error
             }
         }
-        preconditionFailure("the work ends with a value or an error")
+        let (wakeUp, end) = (Occasion(), Occasion())
+        let task = Task {
+            defer {
+                end.come()
+                wakeUp.come()
+            }
+            return try await work(timeout > .zero)
+        }
+        let timer = Task {
+            await untilTimeIsUp(timeout)
+            task.cancel()
+            if state.isConnected { await sleep(until: .now + Self.timeoutGrace) }
+            wakeUp.come()
+        }
+        defer { timer.cancel() }
+        await withTaskCancellationHandler {
+            await wakeUp.waitPatiently()
+        } onCancel: {
+            task.cancel()
+        }
+        if end.hasCome {
+            let result = await task.result
+            guard case .failure(let error) = result, error.isCancellation else {
+                return try result.get()
+            }
+        } else {
+            Task { try await discard(task.value) }
+        }
+        throw Task.isCancelled ? CancellationError() : RecipeError.timedOut
+    }
+
+    private func untilTimeIsUp(_ timeout: Duration) async {
+        if timeout > .zero { return await sleep(until: .now + timeout) }
+        for await change in states where change == .suspended {
+            await sleep(until: .now + Self.timeoutGrace)
+            if state == .suspended { return }
+        }
+        // The session is over, and the work is about to report why.
+        await sleep(until: .now + Self.timeoutGrace)
+    }
+
+    /// The first value, within the request timeout.
+    func first<Value>(of updates: Updates<Value>) async throws -> Value {
+        let read: @Sendable () async throws -> Value = {
+            for try await value in updates { return value }
+            throw ClientError.ofEnd
+        }
+        guard let requestTimeout else { return try await read() }
+        return try await race(read) {
+            try await Task.sleep(for: requestTimeout, clock: .continuous)
+            throw ClientError(.timedOut)
+        }
     }
 }
 

@@ -1,22 +1,55 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// Reads, again for as long as connections break. A task that is cancelled stops.
+    /// Reads, and retries after transient errors. In the background the request timeout does not apply.
     ///
     /// - Parameter first: the request, where it has been submitted already.
     func readPatiently<Reply>(
-        _ request: Request<Reply>, _ first: Pending<Reply>? = nil
+        _ request: Request<Reply>, _ first: Pending<Reply>? = nil, scope: Retry.Scope = .background
     ) async throws(ClientError) -> Reply {
-        var pending = first ?? submit(request, timeout: .unlimited)
-        while true {
-            do throws(ClientError) {
-                return try await pending.value
-            } catch {
-                try await waitToRepeat(after: error)
-                // Not why it did not succeed this time: whoever cancelled it has to know it again.
-                if Task.isCancelled { throw ClientError(.cancelled) }
-                pending = submit(request, timeout: .unlimited)
-            }
+        var first = first
+        return try await retrying(scope) { () throws(ClientError) in
+            try await (first.take() ?? submit(request, scope: scope)).value
         }
+    }
+
+    /// The same, with nil for a node that does not exist.
+    func readIfExists<Reply>(
+        _ request: Request<Reply>, _ first: Pending<Reply>? = nil, scope: Retry.Scope = .background
+    ) async throws(ClientError) -> Reply? {
+        do throws(ClientError) {
+            return try await readPatiently(request, first, scope: scope)
+        } catch {
+            guard error.refusal == .noNode else { throw error }
+            return nil
+        }
+    }
+
+    func submit<Reply>(_ request: Request<Reply>, scope: Retry.Scope) -> Pending<Reply> {
+        submit(request, timeout: scope == .request ? nil : .unlimited)
+    }
+
+    /// `serialized(on:_:)` for a body that throws any error.
+    func exclusively<Value>(on path: Path, _ body: () async throws -> Value) async throws -> Value {
+        try await serialized(on: path) { await outcome(of: body) }.get()
+    }
+}
+
+extension ClientError {
+    /// Whether the session's ephemeral nodes are gone, or will go without this client's help.
+    var endsSession: Bool { code == .sessionExpired || code == .closed }
+}
+
+extension Path {
+    /// The child with a name that the user chose.
+    func child(validating name: String) throws(ClientError) -> Path {
+        guard !name.isEmpty, !name.utf8.contains(UInt8(ascii: "/")) else {
+            throw ClientError(
+                .invalidArgument, operation: "create below", path: self,
+                detail:
+                    "\(name.debugDescription) is not a node name: it must not be empty or contain a slash"
+            )
+        }
+        return self / name
     }
 }

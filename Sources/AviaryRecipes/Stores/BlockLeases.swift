@@ -17,6 +17,7 @@ public struct BlockLeases: Sendable {
         public let block: Int
         /// The node of the lease. Deleting it frees the block.
         public let node: Path
+        let czxid: Zxid
     }
 
     /// All requested blocks are taken.
@@ -44,25 +45,26 @@ public struct BlockLeases: Sendable {
             let block = try await find(in: blocks)
             let node = path / "\(block)" / "taken"
             do {
-                _ = try await zk.createOwn(node, [], ACL.openToAll, .ephemeral, .fail, .persistent)
-                return Lease(block: block, node: node)
+                let created = try await zk.createOwn(node, parents: .persistent)
+                return Lease(block: block, node: node, czxid: created.stat.czxid)
             } catch RecipeError.nameTaken {}
         }
     }
 
-    /// Returns a block, also in a cancelled task, and over broken connections.
+    /// Returns a block, also in a cancelled task, and over broken connections. A second call does nothing.
     public func giveBack(_ lease: Lease) async throws(ClientError) {
-        try await zk.release(lease.node)
+        try await zk.release(lease.node, czxid: lease.czxid)
     }
 
     private func find(in blocks: Range<Int>) async throws -> Int {
-        let known = try await zk.again { () throws(ClientError) in
-            Set(try await zk.childPaths(of: [path]).map(\.lastComponent))
+        // Most blocks are usually unused, so a guess saves the listing.
+        if let guess = blocks.randomElement(), try await zk.stats(of: [path / "\(guess)"]) == [nil]
+        {
+            return guess
         }
+        let known = Set(try await zk.childPaths(of: [path]).map(\.lastComponent))
         if let block = blocks.filter({ !known.contains("\($0)") }).randomElement() { return block }
-        let stats = try await zk.again { () throws(ClientError) in
-            try await zk.stats(of: blocks.map { path / "\($0)" })
-        }
+        let stats = try await zk.stats(of: blocks.map { path / "\($0)" })
         let free = zip(blocks, stats).filter { $0.1?.numChildren ?? 0 == 0 }
         let oldest = free.min { ($0.1?.pzxid ?? .zero) < ($1.1?.pzxid ?? .zero) }
         guard let oldest else { throw NoneFree(path: path) }

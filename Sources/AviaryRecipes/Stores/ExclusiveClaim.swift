@@ -25,11 +25,12 @@ public struct ExclusiveClaim: Sendable {
     ///     the resource.
     /// - Throws: ``RecipeError/lockLost(_:)``, the client's error, or the error of `body`.
     public func run<Result: Sendable>(
-        _ data: String, _ body: @escaping @Sendable (Grant) async throws -> Result
+        _ data: String,
+        @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         let node = try await zk.createOwn(
-            path, Array(data.utf8), ACL.openToAll, .ephemeral, .wait, .persistent)
-        return try await zk.whileHolding(node, body)
+            path, Array(data.utf8), whenTaken: .wait, parents: .persistent)
+        return try await zk.whileHolding(node, body) { _ in try await zk.release(node) }
     }
 
     /// The current owner's data, then that of each new owner; nil while there is none.

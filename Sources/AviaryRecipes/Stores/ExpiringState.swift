@@ -24,15 +24,15 @@ public struct ExpiringState: Sendable {
     public func put(
         _ key: String, _ data: [UInt8], in groups: [String]
     ) async throws(ClientError) {
-        let writes = groups.map { group in
-            let path = root / group / key
-            return (path, zk.submit(.setData(path, data)))
+        let paths = try groups.map { group throws(ClientError) in
+            try (root / group).child(validating: key)
         }
+        let writes = paths.map { ($0, zk.submit(.setData($0, data))) }
         for (path, write) in writes {
             do throws(ClientError) {
                 _ = try await write.value
             } catch {
-                guard error.refusal == .noNode || error.code == .connectionLost else { throw error }
+                guard error.refusal == .noNode || Retry(zk).isTransient(error) else { throw error }
                 try await zk.putExpiring(path, data, ttl: ttl)
             }
         }
@@ -40,7 +40,7 @@ public struct ExpiringState: Sendable {
 
     /// Removes a value, if it exists.
     public func remove(_ key: String, from groups: [String]) async throws(ClientError) {
-        for group in groups { try await zk.deleteGuaranteed(root / group / key) }
+        for group in groups { try await zk.deleteOnce(root / group / key) }
     }
 
     /// The values of a group that have not expired, by the leader's clock.
@@ -52,6 +52,6 @@ public struct ExpiringState: Sendable {
         let nodes = try await zk.readNodes(paths).filter { node in
             .milliseconds(now - node.stat.mtime) < ttl
         }
-        return Dictionary(uniqueKeysWithValues: nodes.map { ($0.path.lastComponent, $0.data) })
+        return nodes.dataByName
     }
 }

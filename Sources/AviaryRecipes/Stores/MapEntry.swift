@@ -41,6 +41,8 @@ struct MapEntry<Key: MapText, Value: MapText>: Hashable, Sendable {
 /// All entries, by key.
 struct MapRows<Key: MapText, Value: MapText>: Sendable {
     private var rows: [Key: [MapEntry<Key, Value>]] = [:]
+    /// All learned entries with lower numbers have been applied.
+    var nextNumber = 0
 
     /// - Returns: the keys for which there may be another value.
     mutating func apply(_ changes: [NameCopy.Change]) -> Set<Key> {
@@ -49,11 +51,14 @@ struct MapRows<Key: MapText, Value: MapText>: Sendable {
             switch change {
             case .added(let name):
                 guard let entry = MapEntry<Key, Value>(name) else { continue }
+                if entry.isLearned { nextNumber = Int(entry.number) + 1 }
                 rows[entry.key, default: []].append(entry)
                 keys.insert(entry.key)
             case .removed(let name):
                 guard let entry = MapEntry<Key, Value>(name) else { continue }
-                rows[entry.key]?.removeAll { $0 == entry }
+                if let index = rows[entry.key]?.firstIndex(of: entry) {
+                    rows[entry.key]?.remove(at: index)
+                }
                 if rows[entry.key]?.isEmpty == true { rows[entry.key] = nil }
                 keys.insert(entry.key)
             }
@@ -65,8 +70,11 @@ struct MapRows<Key: MapText, Value: MapText>: Sendable {
         rows[key]?.lazy.filter(\.isLearned).max { $0.number < $1.number }
     }
 
-    /// What was learned last; else what is there for good.
-    func value(of key: Key) -> Value? { (newest(of: key) ?? rows[key]?.first)?.value }
+    /// What was learned last; else the persistent entry. Concurrent writers can leave several of those, and all
+    /// copies must choose the same.
+    func value(of key: Key) -> Value? {
+        (newest(of: key) ?? rows[key]?.max { $0.name < $1.name })?.value
+    }
 
     /// Of the learned entries.
     func newestNumber(of key: Key) -> Int32? { newest(of: key)?.number }

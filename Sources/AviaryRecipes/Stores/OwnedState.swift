@@ -68,9 +68,10 @@ public struct OwnedState: Sendable {
     ///   ``RecipeError/gone(_:)`` if there is no such object, or the client's error.
     public func set(_ key: StateKey, of type: String, _ id: String, to value: String) async throws {
         var path = path(key, type, id, nil)
-        if key.policy == .multiple { path = path / value }
+        if key.policy == .multiple { path = try path.child(validating: value) }
         let data = key.policy == .multiple ? [] : Array(value.utf8)
         let object = objects.map { $0 / type / id }
+        var retry = Retry(zk)
         while true {
             do throws(ClientError) {
                 if try await write(data, to: path, key, object) { return }
@@ -78,9 +79,7 @@ public struct OwnedState: Sendable {
                 if let object, error.refusal == .noNode, error.failedOperation == 0 {
                     throw RecipeError.gone(object)
                 }
-                // Somebody else is at it, or the connection broke: look again.
-                let isOvertaken = [.noNode, .nodeExists, .badVersion].contains(error.refusal)
-                guard isOvertaken || error.code == .connectionLost else { throw error }
+                try await retry.wait(after: error, conflicts: [.noNode, .nodeExists, .badVersion])
                 if error.refusal == .noNode { try await zk.make(path.parent ?? root, .persistent) }
                 continue
             }
@@ -93,7 +92,7 @@ public struct OwnedState: Sendable {
         _ data: [UInt8], to path: Path, _ key: StateKey, _ object: Path?
     ) async throws(ClientError) -> Bool {
         let session = session(of: key)
-        let old = try await session.exists(path)
+        let old = try await session.linearizable(.exists(path))
         var multi = Multi()
         if let object { multi.check(object, version: -1) }
         if let old, old.ephemeralOwner == session.sessionID.rawValue {
@@ -103,7 +102,10 @@ public struct OwnedState: Sendable {
                 if key.policy == .first { return false }
                 multi.delete(path, version: old.version)
             }
-            multi.create(path, data, mode: .ephemeral)
+            // A different version makes the previous owner's requests fail, if they are still in flight.
+            let version = old.map { ($0.version &+ 1) & 3 } ?? 0
+            multi.create(path, version == 0 ? data : [], mode: .ephemeral)
+            for step in 0..<version { multi.setData(path, step == version - 1 ? data : []) }
         }
         try await session.multi(multi)
         return true
@@ -120,14 +122,11 @@ public struct OwnedState: Sendable {
         var path = path(key, type, id, nil)
         if key.policy == .multiple { path = path / value }
         let session = session(of: key)
-        let stat = try await session.again { () throws(ClientError) in
-            try await session.exists(path)
-        }
-        guard let stat else { return }
+        guard let stat = try await session.stats(of: [path])[0] else { return }
         guard stat.ephemeralOwner == session.sessionID.rawValue else {
             throw RecipeError.nameTaken(path)
         }
-        try await session.release(path)
+        try await session.release(path, czxid: stat.czxid)
     }
 
     // MARK: hearing
@@ -136,8 +135,7 @@ public struct OwnedState: Sendable {
     public func value(
         _ key: StateKey, of type: String, _ id: String, in space: String? = nil
     ) async throws -> Value {
-        for try await value in updates(key, of: type, id, in: space) { return value }
-        throw ClientError.ofEnd
+        try await zk.first(of: updates(key, of: type, id, in: space))
     }
 
     /// The current state of an object, then the newest after each change.
@@ -149,8 +147,8 @@ public struct OwnedState: Sendable {
             if key.policy == .multiple {
                 var copy = NameCopy(zk, path)
                 return {
-                    try await copy.next().map { _ in Value(values: copy.names.sorted(), owner: nil)
-                    }
+                    _ = try await copy.next()
+                    return Value(values: copy.children.map(\.lastComponent).sorted(), owner: nil)
                 }
             }
             var copy = NodeCopy(zk, path)

@@ -1,3 +1,5 @@
+import AviaryClient
+
 extension PersistentNode {
     /// Writes a frequently changing status to the node, only when it has changed, and at most once
     /// per period. Runs until the task is cancelled.
@@ -12,7 +14,7 @@ extension PersistentNode {
         var published: String?
         while true {
             let status = try await read()
-            if status != published { try await setData(status) }
+            if status != published { try await setData(Array(status.utf8), .background) }
             published = status
             try await Task.sleep(for: period, clock: .continuous)
         }

@@ -28,22 +28,17 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         }
     }
 
-    private struct Contents: Sendable {
-        var entries: [Key: Value] = [:]
-        /// Of the newest learned entry of each key.
-        var numbers: [Key: Int32] = [:]
-        var isStale = false
-    }
-
     public let path: Path
     private let zk: ZooKeeper
-    private let latest = Latest(Contents())
+    private let replica: Replica<Key, Value>
+    private let rows = Mutex(MapRows<Key, Value>())
     /// This session's learned entries.
     private let own = Mutex<[Key: [MapEntry<Key, Value>]]>([:])
 
     private init(_ zk: ZooKeeper, _ path: Path) {
         self.zk = zk
         self.path = path
+        replica = Replica(zk)
     }
 
     /// Reads the map, then runs `body`, and finally removes the entries that this process has
@@ -57,85 +52,90 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     ) async throws -> Result {
         let map = ReplicatedMap(zk, path)
         var names = NameCopy(zk, path)
-        var rows = MapRows<Key, Value>()
-        guard let changes = try await names.next() else { throw ClientError.ofEnd }
-        map.store(changes, in: &rows)
-        let outcome: Swift.Result<Result, any Error>
-        do {
-            outcome = .success(
-                try await withThrowingTaskGroup(of: Void.self) { [names, rows] group in
-                    group.addTask { await map.follow(names, rows) }
-                    group.addTask { await map.noticeBreaks() }
-                    defer { group.cancelAll() }
-                    return try await body(map)
-                })
-        } catch {
-            outcome = .failure(error)
+        map.store(try await names.next(), of: names)
+        let result = await outcome {
+            try await map.replica.run(at: path) {
+                try await body(map)
+            } follow: {
+                [names] () throws(ClientError) in
+                var names = names
+                while true {
+                    map.store(try await names.next(willReload: map.replica.markStale), of: names)
+                }
+            }
         }
         // All at once: there may be many.
         try await withThrowingTaskGroup(of: Void.self) { group in
             for entry in map.own.withLock({ Array($0.values.joined()) }) {
-                group.addTask { try await zk.release(path / entry.name) }
+                group.addTask { try await zk.release(path / entry.name, czxid: nil) }
             }
             try await group.waitForAll()
         }
-        return try outcome.get()
+        return try result.get()
     }
 
     // MARK: reading
 
     /// The value for a key, without a request.
-    public subscript(key: Key) -> Value? { latest.read { $0.entries[key] } }
+    public subscript(key: Key) -> Value? { replica.state.read { $0.entries[key] } }
 
-    public var entries: [Key: Value] { latest.read(\.entries) }
+    public var entries: [Key: Value] { replica.state.read(\.entries) }
 
     public func keys(of value: Value) -> Set<Key> {
-        latest.read { Set($0.entries.lazy.filter { $0.value == value }.map(\.key)) }
+        replica.state.read { Set($0.entries.lazy.filter { $0.value == value }.map(\.key)) }
     }
 
     /// Whether changes may be missing in this copy.
-    public var isStale: Bool { latest.read(\.isStale) }
+    public var isStale: Bool { replica.state.read(\.isStale) }
 
     /// First all entries, then the changes since the reader's previous update.
     public var updates: Updates<[Change]> {
-        Updates { [latest] in
-            var seen: UInt64 = 0
-            var entries: [Key: Value]?
+        Updates { [replica] in
+            let reader = Replica.Reader(replica)
+            var isFirst = true
             return {
-                while let contents = try await latest.next(after: &seen) {
-                    let old = entries ?? [:]
-                    let changes = Self.changes(from: old, to: contents.entries)
-                    defer { entries = contents.entries }
-                    if entries == nil || !changes.isEmpty { return changes }
+                while let changes = try await reader.next({ state, old in
+                    old.map { Change(key: $0, old: $1, new: state.entries[$0]) }
+                }) {
+                    defer { isFirst = false }
+                    if isFirst || !changes.isEmpty { return changes }
                 }
                 return nil
             }
         }
     }
 
-    private static func changes(from old: [Key: Value], to new: [Key: Value]) -> [Change] {
-        let changed = new.filter { old[$0.key] != $0.value }
-            .map { Change(key: $0.key, old: old[$0.key], new: $0.value) }
-        let removed = old.filter { new[$0.key] == nil }
-            .map { Change(key: $0.key, old: $0.value, new: nil) }
-        return changed + removed
-    }
-
     // MARK: writing
 
-    /// Adds a learned entry. Nothing is written if this process has already added it.
+    /// Adds a learned entry. Nothing is written if the ensemble confirms that this process has added the same one last.
     ///
     /// - Throws: `.connectionLost` without a connection, because the order of entries learned
     ///   meanwhile would be undefined. `.invalidArgument` for text with a comma or slash.
     public func put(_ key: Key, _ value: Value) async throws {
         let prefix = try MapEntry.prefix(key, value)
-        let isTold = own.withLock { own in own[key]?.contains { $0.value == value } ?? false }
-        if isTold && self[key] == value { return }
-        guard zk.state.isConnected else { throw ClientError(.connectionLost, operation: "put") }
-        // Once it is asked for, it is known what has to be removed, also in a task that is cancelled.
-        try await shielded { [self] in try await create(prefix) }
+        try await zk.exclusively(on: path / key.description) {
+            guard zk.state.isConnected else { throw ClientError(.connectionLost, operation: "put") }
+            if let entry = own.withLock({ $0[key]?.last }), entry.value == value,
+                try await isNewest(entry)
+            {
+                return
+            }
+            // Once it is asked for, it is known what has to be removed, also in a task that is cancelled.
+            try await shielded { [self] in try await create(prefix) }
+        }
         // Another may have been faster, and be known already.
         removeOutdated([key])
+    }
+
+    /// The copy may lag, so it counts only if it has seen every entry that the leader has numbered.
+    private func isNewest(_ entry: MapEntry<Key, Value>) async throws(ClientError) -> Bool {
+        try await zk.sync(path)
+        let stats = try await zk.stats(of: [path, path / entry.name])
+        guard let next = stats[0]?.childCreations, stats[1] != nil else { return false }
+        return next == Int(entry.number) + 1
+            || rows.withLock {
+                $0.nextNumber == next && $0.newestNumber(of: entry.key) == entry.number
+            }
     }
 
     private func create(_ prefix: String) async throws {
@@ -151,7 +151,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
             name = found
         }
         guard let entry = MapEntry<Key, Value>(name), entry.isLearned else {
-            try await zk.release(path / name)
+            try await zk.release(path / name, czxid: nil)
             throw RecipeError.numbersExhausted(path)
         }
         own.withLock { $0[entry.key, default: []].append(entry) }
@@ -159,7 +159,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
 
     /// The entry of this session that begins so and is not known yet, after a lost reply.
     private func findOwn(_ prefix: String) async throws(ClientError) -> String? {
-        let names = try await zk.again { () throws(ClientError) in
+        let names = try await zk.retrying(.background) { () throws(ClientError) in
             try await zk.sync(path)
             return try await zk.getEphemerals(prefix: path / prefix)
         }.map(\.lastComponent)
@@ -177,7 +177,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     {
         let entries = own.withLock { $0[key] ?? [] }.filter { value == nil || $0.value == value }
         for entry in entries {
-            try await zk.release(path / entry.name)
+            try await zk.release(path / entry.name, czxid: nil)
             forget(entry)
         }
         return entries.max { $0.number < $1.number }?.value
@@ -204,41 +204,41 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     private func changePersistent(
         _ key: Key, _ change: (inout Multi, _ existing: [String]) -> Void
     ) async throws(ClientError) {
-        while true {
-            do throws(ClientError) {
-                let existing = try await zk.childPaths(of: [path]).map(\.lastComponent).filter {
+        try await zk.serialized(on: path / key.description) { () throws(ClientError) in
+            try await zk.retrying(conflicts: [.noNode, .nodeExists]) { () throws(ClientError) in
+                try await zk.sync(path)
+                let listing = try await zk.readIfExists(.getChildren(path), scope: .request)
+                let existing = (listing ?? []).filter {
                     let entry = MapEntry<Key, Value>($0)
                     return entry?.key == key && entry?.isLearned == false
                 }
                 var multi = Multi()
                 change(&multi, existing)
-                if !multi.isEmpty { try await zk.multi(multi) }
-                return
-            } catch {
-                let isOvertaken = error.refusal == .noNode || error.refusal == .nodeExists
-                guard isOvertaken || error.code == .connectionLost else { throw error }
+                if multi.isEmpty { return }
+                if listing == nil { try await zk.make(path, .persistent) }
+                try await zk.multi(multi)
             }
         }
     }
 
     // MARK: following
 
-    private func store(_ changes: [NameCopy.Change], in rows: inout MapRows<Key, Value>) {
-        let changed = rows.apply(changes)
-        latest.update { contents in
-            for key in changed {
-                contents.entries[key] = rows.value(of: key)
-                contents.numbers[key] = rows.newestNumber(of: key)
-            }
-            contents.isStale = !zk.state.isConnected
-            return true
+    private func store(_ changes: [NameCopy.Change], of names: NameCopy) {
+        for case .removed(let name) in changes {
+            if let entry = MapEntry<Key, Value>(name) { forget(entry) }
         }
-        removeOutdated(changed)
+        let changed = rows.withLock { rows in
+            let keys = rows.apply(changes)
+            if names.hasReloaded { rows.nextNumber = names.listed?.childCreations ?? 0 }
+            return keys.map { (key: $0, value: rows.value(of: $0)) }
+        }
+        replica.apply(changed)
+        removeOutdated(names.hasReloaded ? own.withLock { Array($0.keys) } : changed.map(\.key))
     }
 
     /// Each process removes its own entries that a newer one has replaced.
-    private func removeOutdated(_ keys: Set<Key>) {
-        let newest = latest.read { contents in keys.map { ($0, contents.numbers[$0] ?? -1) } }
+    private func removeOutdated(_ keys: [Key]) {
+        let newest = rows.withLock { rows in keys.map { ($0, rows.newestNumber(of: $0) ?? -1) } }
         let outdated = own.withLock { own in
             newest.flatMap { key, number in (own[key] ?? []).filter { $0.number < number } }
         }
@@ -250,36 +250,6 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         own.withLock { own in
             own[entry.key]?.removeAll { $0 == entry }
             if own[entry.key]?.isEmpty == true { own[entry.key] = nil }
-        }
-    }
-
-    private func follow(_ names: NameCopy, _ rows: MapRows<Key, Value>) async {
-        var (names, rows) = (names, rows)
-        do throws(ClientError) {
-            while let changes = try await names.next() {
-                for case .removed(let name) in changes {
-                    if let entry = MapEntry<Key, Value>(name) { forget(entry) }
-                }
-                store(changes, in: &rows)
-                if names.isReadAnew { removeOutdated(own.withLock { Set($0.keys) }) }
-            }
-            latest.finish(.success(()))
-        } catch {
-            latest.update { contents in
-                contents.isStale = true
-                return true
-            }
-            latest.finish(.failure(error))
-        }
-    }
-
-    private func noticeBreaks() async {
-        for await state in zk.states where !state.isConnected {
-            latest.update { contents in
-                if contents.isStale || zk.state.isConnected { return false }
-                contents.isStale = true
-                return true
-            }
         }
     }
 }

@@ -27,7 +27,7 @@ public struct SessionGuard: Sendable {
     ///
     /// - Throws: ``Loss`` after `body` has ended, or the error of `body`.
     public func run<Result: Sendable>(
-        _ body: @escaping @Sendable () async throws -> Result
+        @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
         try await supervised {
             do {

@@ -29,13 +29,17 @@ import Testing
         return (text, process.terminationStatus == 0)
     }
 
-    /// 50 seeds, or as many as `AVIARY_SEEDS` says. A seed that fails is printed, and fails again.
-    @Test(arguments: ["lock", "leader", "barrier", "map", "objects"])
-    func `recipes keep their promises whatever breaks`(_ recipe: String) async throws {
+    /// 50 seeds of each recipe, or as many as `AVIARY_SEEDS` says. A seed that fails is printed, and fails again.
+    @Test func `recipes keep their promises whatever breaks`() async throws {
         let count = ProcessInfo.processInfo.environment["AVIARY_SEEDS"] ?? "50"
-        let (text, isWell) = try await simulate(recipe, "--count", count)
+        let (text, isWell) = try await simulate("--count", count)
         #expect(isWell, "\(text)")
-        #expect(text.contains(" breaks"), "the simulation is about broken connections")
+        #expect(text.split(separator: "\n").allSatisfy { $0.contains(" breaks") }, "\(text)")
+        for fault in [
+            "leader changes", "lost replies", "losses", "timeouts", "cancellations", "deletions",
+        ] {
+            #expect(text.contains(try Regex("[1-9][0-9]* \(fault)")), "no \(fault)")
+        }
     }
 
     @Test func `a seed leads to the same run each time`() async throws {

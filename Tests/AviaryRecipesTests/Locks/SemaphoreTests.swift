@@ -54,7 +54,7 @@ struct SemaphoreTests {
                     }
                     async let second: Void = semaphore.withLease { _ in }
                     try await eventually("the second waits") {
-                        try await semaphore.holders().count == 2
+                        try await zk.getChildren("/semaphore/leases").count == 2
                     }
                     try await zk.setData("/limit", [0, 0, 0, 2])
                     try await second
@@ -133,6 +133,35 @@ struct SemaphoreTests {
                         }
                     }
                     #expect(try await zk.childNames("/b").isEmpty)
+                }
+            }
+        }
+    }
+
+    @Test func `a timeout of zero fails only if no lease is free`() async throws {
+        try await withSession { _, zk in
+            let semaphore = Semaphore(zk, at: "/s", limit: .fixed(10))
+            let holding = Kept(0)
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                defer { group.cancelAll() }
+                for _ in 0..<10 {
+                    group.addTask {
+                        try await semaphore.withLease(timeout: .zero) { _ in
+                            holding.withLock { $0 += 1 }
+                            try await untilCancelled()
+                        }
+                    }
+                }
+                try await eventually("all hold") { holding.value == 10 }
+                group.addTask { try await semaphore.withLease { _ in } }
+                try await eventually("one waits") {
+                    try await zk.childNames("/s/leases").count == 11
+                }
+                #expect(
+                    try await semaphore.holders().map(\.isHolding)
+                        == Array(repeating: true, count: 10))
+                await #expect(throws: RecipeError.timedOut) {
+                    try await semaphore.withLease(timeout: .zero) { _ in }
                 }
             }
         }

@@ -7,7 +7,7 @@ import Testing
 struct ManualTests {
     @Test func `the client page's example runs`() async throws {
         try await TestingServer.withServer { server in
-            try await report(servers: server.connectString)
+            for _ in 0..<2 { try await report(servers: server.connectString) }
         }
     }
 

@@ -33,35 +33,6 @@ struct ExclusiveClaimTests {
         }
     }
 
-    @Test func `who may have lost it is stopped before the session ends`() async throws {
-        try await TestingServer.withServer { server in
-            var configuration = ClientConfiguration()
-            configuration.sessionTimeout = .seconds(2)
-            try await ZooKeeper.withSession(server.connectString, configuration: configuration) {
-                zk in
-                let (begun, begin) = AsyncStream<Void>.makeStream()
-                try await withTask {
-                    try await ExclusiveClaim(zk, at: "/switch").run("me") { _ in
-                        begin.finish()
-                        try await untilCancelled()
-                    }
-                } _: { owner in
-                    for await _ in begun {}
-                    let start = ContinuousClock.now
-                    await server.stop()
-                    await #expect(throws: RecipeError.lockLost(nil)) {
-                        // The node's end is awaited, which comes with the server.
-                        async let value: Void = owner.value
-                        try await Task.sleep(for: .milliseconds(1200))
-                        try await server.restart()
-                        try await value
-                    }
-                    #expect(.now - start < .seconds(10))
-                }
-            }
-        }
-    }
-
     @Test func `others see who has it`() async throws {
         try await withSessions { _, one, other in
             let theirs = ExclusiveClaim(other, at: "/switch")

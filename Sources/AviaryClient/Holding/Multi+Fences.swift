@@ -1,0 +1,40 @@
+package import AviaryWire
+
+extension Multi {
+    /// A check of a node whose name the next owner uses too. Servers cannot compare a czxid, so the client does.
+    struct Fence: Sendable {
+        let index: Int
+        let node: CreatedNode
+        let isHeld: @Sendable () -> Bool
+    }
+
+    /// Makes the transaction fail with `noNode` unless this very node exists, and `isHeld` when it is submitted.
+    package mutating func check(_ node: CreatedNode, isHeld: @escaping @Sendable () -> Bool) {
+        fences.append(Fence(index: count, node: node, isHeld: isHeld))
+        check(node.path, version: -1)
+    }
+
+    /// The operations to send now.
+    package var fencedOperations: [MultiRequest.Operation] {
+        var multi = self
+        for fence in fences where !fence.isHeld() { multi.close(fence) }
+        return multi.operations
+    }
+
+    /// Checks a child instead, which an ephemeral node never has.
+    fileprivate mutating func close(_ fence: Fence) {
+        operations[fence.index] = .check(
+            VersionRequest(path: fence.node.path / "lost", version: -1))
+    }
+}
+
+extension ZooKeeper {
+    func verifyingFences(of multi: Multi) async throws(ClientError) -> Multi {
+        var multi = multi
+        for fence in multi.fences {
+            let stat = try await linearizable(.exists(fence.node.path))
+            if stat?.czxid != fence.node.stat.czxid { multi.close(fence) }
+        }
+        return multi
+    }
+}

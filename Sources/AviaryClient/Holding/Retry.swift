@@ -1,0 +1,77 @@
+package import AviaryWire
+
+/// The retry policy of one operation: which errors are transient, and how long to back off.
+package struct Retry {
+    package enum Scope: Sendable {
+        /// A single call, which reports a request timeout and a read-only server.
+        case request
+        /// Waiting, following and holding, which outlast those too.
+        case background
+        /// The same, and it continues in a cancelled task.
+        case cleanup
+    }
+
+    private static let firstBackoffMicroseconds: Int64 = 4000
+    private static let maximumBackoffMicroseconds: Int64 = 500_000
+
+    private let zk: ZooKeeper
+    private let scope: Scope
+    private var backoffMicroseconds = firstBackoffMicroseconds
+
+    package init(_ zk: ZooKeeper, _ scope: Scope = .request) {
+        self.zk = zk
+        self.scope = scope
+    }
+
+    /// Backs off after a transient error, and throws any other.
+    ///
+    /// - Parameter conflicts: refusals which mean that another client was faster.
+    package mutating func wait(after error: ClientError, conflicts: [ZooKeeperError] = [])
+        async throws(ClientError)
+    {
+        guard isTransient(error) || conflicts.contains(where: { $0 == error.refusal }) else {
+            throw error
+        }
+        await backOff()
+        if scope != .cleanup, Task.isCancelled {
+            throw ClientError(
+                .cancelled, error.outcome, operation: error.operation, path: error.path)
+        }
+    }
+
+    /// Exponential backoff with full jitter.
+    package mutating func backOff() async {
+        await zk.driver.pause(.microseconds(Int64.random(in: 0...backoffMicroseconds)))
+        backoffMicroseconds = min(2 * backoffMicroseconds, Self.maximumBackoffMicroseconds)
+    }
+
+    package func isTransient(_ error: ClientError) -> Bool {
+        switch error.code {
+        case .connectionLost, .queueFull, .refused(.throttledOp), .refused(.sessionMoved): true
+        // Before the first connection, a timeout means that the servers are wrong.
+        case .timedOut, .refused(.notReadOnly): scope != .request && zk.sessionID != .none
+        case .refused, .refusedWithUnknownCode, .cancelled, .sessionExpired, .closed,
+            .authenticationFailed,
+            .invalidArgument, .protocolViolation:
+            false
+        }
+    }
+}
+
+extension ZooKeeper {
+    /// Repeats `body`, which must be safe to repeat, until it succeeds or fails permanently.
+    @discardableResult
+    package func retrying<Result>(
+        _ scope: Retry.Scope = .request, conflicts: [ZooKeeperError] = [],
+        _ body: () async throws(ClientError) -> Result
+    ) async throws(ClientError) -> Result {
+        var retry = Retry(self, scope)
+        while true {
+            do throws(ClientError) {
+                return try await body()
+            } catch {
+                try await retry.wait(after: error, conflicts: conflicts)
+            }
+        }
+    }
+}

@@ -1,0 +1,99 @@
+import AviaryClient
+
+/// A dictionary that a background task keeps up to date, and whose readers each learn what has changed. A change
+/// costs the same however large the dictionary is.
+final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Sendable {
+    struct State: Sendable {
+        fileprivate(set) var entries: [Key: Value] = [:]
+        fileprivate(set) var isStale = false
+        /// For each reader, the keys that have changed, with the values that it saw last.
+        fileprivate var unread: [ObjectIdentifier: [Key: Value?]] = [:]
+    }
+
+    let state = Latest(State())
+    private let zk: ZooKeeper
+
+    init(_ zk: ZooKeeper) { self.zk = zk }
+
+    /// A nil value removes its key.
+    func apply(_ changes: some Sequence<(key: Key, value: Value?)>) {
+        state.update { state in
+            let readers = Array(state.unread.keys)
+            for (key, value) in changes {
+                for reader in readers {
+                    let seen = state.unread[reader]?[key] ?? state.entries[key]
+                    state.unread[reader]?[key] = seen == value ? .none : .some(seen)
+                }
+                state.entries[key] = value
+            }
+            state.isStale = !zk.state.isConnected
+            return true
+        }
+    }
+
+    func markStale() { markStale(if: { true }) }
+
+    private func markStale(if condition: () -> Bool) {
+        state.update { state in
+            guard !state.isStale, condition() else { return false }
+            state.isStale = true
+            return true
+        }
+    }
+
+    /// Runs `body` beside `follow`. If that fails, the replica stays stale and its readers get the error.
+    func run<Result>(
+        at path: Path, _ body: () async throws -> Result,
+        follow: @escaping @Sendable () async throws(ClientError) -> Void
+    ) async throws -> Result {
+        try await withThrowingTaskGroup(of: Void.self) { [self] group in
+            group.addTask { [self] in
+                do throws(ClientError) {
+                    try await follow()
+                } catch {
+                    if error.refusal != nil {
+                        zk.notice("a cache stays stale: \(error)", about: path)
+                    }
+                    markStale()
+                    state.finish(.failure(error))
+                }
+            }
+            group.addTask { [self] in
+                // Checked again under the lock, since the reload that clears the mark may be over already.
+                for await session in zk.states where !session.isConnected {
+                    markStale { !zk.state.isConnected }
+                }
+            }
+            defer { group.cancelAll() }
+            return try await body()
+        }
+    }
+
+    final class Reader {
+        private let replica: Replica
+        private var revision: UInt64 = 0
+
+        init(_ replica: Replica) { self.replica = replica }
+
+        deinit {
+            let id = ObjectIdentifier(self)
+            replica.state.update { state in
+                state.unread[id] = nil
+                return false
+            }
+        }
+
+        /// Waits for a change. `convert` also receives the old values of the changed keys; at first all keys are new.
+        func next<Result: Sendable>(_ convert: (State, [Key: Value?]) -> Result)
+            async throws(ClientError) -> Result?
+        {
+            let id = ObjectIdentifier(self)
+            return try await replica.state.next(after: &revision) { state in
+                let old =
+                    state.unread.updateValue([:], forKey: id)
+                    ?? state.entries.mapValues { _ in nil }
+                return convert(state, old)
+            }
+        }
+    }
+}

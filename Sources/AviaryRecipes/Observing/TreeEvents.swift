@@ -1,0 +1,44 @@
+import AviaryClient
+
+/// The events of a subtree that a copy has yet to apply, from one persistent recursive watch.
+struct TreeEvents: Sendable {
+    private let zk: ZooKeeper
+    private let root: Path
+    private let extent: CacheExtent
+    private var watch: Watch?
+    /// In the order of their transactions.
+    var pending: [WatchEvent] = []
+    /// Events may be missing, so the copy has to read everything.
+    var needsReload = true
+
+    init(_ zk: ZooKeeper, _ root: Path, _ extent: CacheExtent) {
+        self.zk = zk
+        self.root = root
+        self.extent = extent
+    }
+
+    /// Returns when the copy has work to do. The watch is set before the first read, so no change falls in between.
+    mutating func wait() async throws(ClientError) {
+        if watch == nil {
+            var request = Request.addWatch(root, mode: .persistentRecursive)
+            request.keepsFirstZxid = true
+            watch = try await zk.readPatiently(request)
+        }
+        collect()
+        while pending.isEmpty, !needsReload, let watch {
+            add(try await watch.nextEvent())
+            collect()
+        }
+    }
+
+    /// Takes the events that have arrived. After a reply, they include every change that the reply shows.
+    mutating func collect() { for event in watch?.drain() ?? [] { add(event) } }
+
+    private mutating func add(_ event: WatchEvent) {
+        if event.kind == .resync {
+            needsReload = true
+        } else if extent == .tree || event.path != root && event.path.parent == root {
+            pending.append(event)
+        }
+    }
+}

@@ -1,0 +1,33 @@
+import AviaryClient
+import DequeModule
+
+/// The sorted items of a queue at its last listing, so that a consumer need not list them for each one.
+struct QueueBacklog: Sendable {
+    /// Reading one item that is gone costs about as much as listing this many.
+    private static let namesPerRead = 100
+
+    private(set) var items: Deque<Path> = []
+    /// The queue's node at the listing.
+    private(set) var listed: Stat?
+    /// Whether a newer item can come before these.
+    private(set) var hasPriorities = false
+
+    /// How many items may turn out to be gone before a new listing is cheaper.
+    var missLimit: Int { 2 + items.count / Self.namesPerRead }
+
+    /// Keeps a later listing, which another task may have loaded.
+    mutating func load(_ children: NodeChildren, of path: Path, layout: QueueLayout) {
+        if let listed, listed.pzxid > children.stat.pzxid { return }
+        let names = children.names.filter { $0.hasPrefix(layout.prefix) }
+        let plainLength = layout.prefix.utf8.count + "\(Int32.max)".count
+        items = Deque(names.map { path / $0 }.sorted())
+        listed = children.stat
+        hasPriorities = names.contains { $0.utf8.count != plainLength }
+    }
+
+    func item(at index: Int) -> Path? { index < items.count ? items[index] : nil }
+
+    mutating func remove(_ item: Path) {
+        if let index = items.firstIndex(of: item) { items.remove(at: index) }
+    }
+}

@@ -1,0 +1,124 @@
+import AviaryClient
+
+/// Nodes whose names are reused. Such a node is identified by its czxid, never by its path alone.
+extension ZooKeeper {
+    /// Creates an ephemeral node of this session.
+    func createOwn(
+        _ path: Path, _ data: [UInt8] = [], acl: [ACL] = ACL.clientDefault,
+        mode: CreateMode = .ephemeral,
+        whenTaken: PersistentNode.WhenTaken = .fail, parents: Parents, scope: Retry.Scope = .request
+    ) async throws -> CreatedNode {
+        var retry = Retry(self, whenTaken == .wait ? .background : scope)
+        while true {
+            let node: CreatedNode
+            do throws(ClientError) {
+                node = try await withParents(of: path, parents, acl: acl) {
+                    () throws(ClientError) in
+                    try await createProtected(path, data, acl: acl, mode: mode)
+                }
+            } catch  where error.refusal == .nodeExists {
+                if whenTaken == .fail { throw RecipeError.nameTaken(path) }
+                try await untilGone(path)
+                continue
+            } catch {
+                try await retry.wait(after: error)
+                continue
+            }
+            // A task that is cancelled gets its node all the same.
+            if Task.isCancelled {
+                try await release(node)
+                throw CancellationError()
+            }
+            return node
+        }
+    }
+
+    /// Waits until a node is deleted, even if another takes its place at once.
+    ///
+    /// - Parameter czxid: the node's; nil for the one that exists now.
+    func untilGone(_ path: Path, czxid: Zxid? = nil) async throws(ClientError) {
+        var czxid = czxid
+        while true {
+            let node = try await readPatiently(.existsAndWatch(path))
+            guard let stat = node.value, stat.czxid == czxid ?? stat.czxid else { return }
+            czxid = stat.czxid
+            if try await node.watch.nextEvent().kind == .deleted { return }
+        }
+    }
+
+    /// Deletes one node, and no successor with its name. Continues over broken connections and in a cancelled task.
+    ///
+    /// Servers cannot compare a czxid, so a node that replaces it between the check and the delete is at risk.
+    ///
+    /// - Parameter czxid: the node's; nil for the one that exists now.
+    func deleteOnce(_ path: Path, czxid: Zxid? = nil) async throws(ClientError) {
+        try await shielded { [self] () throws(ClientError) in
+            var czxid = czxid
+            try await serialized(on: path) { () throws(ClientError) in
+                try await retrying(.cleanup, conflicts: [.noNode, .badVersion]) {
+                    () throws(ClientError) in
+                    guard let stat = try await currentStat(of: path),
+                        stat.czxid == czxid ?? stat.czxid
+                    else { return }
+                    czxid = stat.czxid
+                    // A delete that waits for the next connection would rely on an old check.
+                    guard state.isConnected else { throw ClientError(.connectionLost) }
+                    try await submit(.delete(path, version: stat.version), scope: .cleanup).value
+                }
+            }
+        }
+    }
+
+    /// As the leader knows it. Continues over broken connections and in a cancelled task.
+    func currentStat(of path: Path) async throws(ClientError) -> Stat? {
+        try await readSurely([.exists(path)]).replies[0]
+    }
+
+    func release(_ node: CreatedNode) async throws(ClientError) {
+        try await release(node.path, czxid: node.stat.czxid)
+    }
+
+    /// Deletes an ephemeral node of this session. If the session is over, so is the node.
+    ///
+    /// - Parameter czxid: the node's; nil if no other node ever has its name.
+    func release(_ path: Path, czxid: Zxid?) async throws(ClientError) {
+        do throws(ClientError) {
+            if czxid == nil {
+                try await deleteGuaranteed(path)
+            } else {
+                try await deleteOnce(path, czxid: czxid)
+            }
+        } catch {
+            guard error.endsSession else { throw error }
+        }
+    }
+
+    /// Runs `body` while this session surely has the node, and then `release`.
+    ///
+    /// - Throws: ``RecipeError/lockLost(_:)``, or the error of `body`.
+    func whileHolding<Result: Sendable>(
+        _ node: CreatedNode, _ body: @escaping @Sendable (Grant) async throws -> Result,
+        finally release: (_ hasSucceeded: Bool) async throws -> Void
+    ) async throws -> Result {
+        var place = Place([node])
+        place.isNameReused = true
+        do {
+            guard let watch = try await readIfExists(.getDataAndWatch(node.path)),
+                watch.value.stat.czxid == node.stat.czxid
+            else { throw RecipeError.lockLost(ClientError(.refused(.noNode), path: node.path)) }
+            place.watches = [watch]
+        } catch {
+            try await release(false)
+            throw error
+        }
+        let hold = Hold(place, in: Line(self, node.path, .mutex, .curator, LockOptions()))
+        var hasSucceeded = false
+        return try await hold.keep(.goOn) {
+            let result = try await hold.begin(body)
+            hasSucceeded = true
+            return result
+        } finally: {
+            try await release(hasSucceeded)
+        }
+    }
+}

@@ -1,0 +1,64 @@
+import AviaryClient
+import AviaryRecipes
+import AviaryTesting
+import Testing
+
+@Suite(.timeLimit(.minutes(2)))
+struct NameTests {
+    private struct Subnet: StoredObject { var id: String }
+
+    @Test func `a name that cannot be a node's is refused at once`() async throws {
+        try await withSession { _, zk in
+            let writes: [() async throws -> Void] = [
+                { try await ReadyConfiguration(zk, at: "/a").publish(["ready": []]) },
+                { try await ReadyConfiguration(zk, at: "/a").publish(["db/url": []]) },
+                {
+                    try await ObjectStore(zk, at: "/a").transaction {
+                        try await $0.create(Subnet(id: "10.0.0.0/8"))
+                    }
+                },
+                {
+                    try await ExpiringState(zk, at: "/a", ttl: .seconds(1)).put(
+                        "a/b", [], in: ["group"])
+                },
+                { try await MemberGroup(zk, at: "/a").withMembership("a/b") { _ in } },
+            ]
+            for write in writes {
+                let error = await #expect(throws: ClientError.self) { try await write() }
+                #expect(error?.code == .invalidArgument)
+            }
+        }
+    }
+
+    @Test func `a missing chroot is an error at once`() async throws {
+        try await TestingServer.withServer { server in
+            try await ZooKeeper.withSession(server.connectString + "/missing") { zk in
+                let writes: [() async throws -> Void] = [
+                    { try await SharedCounter(zk, at: "/a").add(1) },
+                    { _ = try await PeriodicGate(zk, at: "/a", every: .seconds(1)).pass() },
+                    { try await ReadyConfiguration(zk, at: "/a").publish([:]) },
+                    {
+                        try await ReplicatedMap<Int, Int>.withMap(zk, at: "/a") {
+                            try await $0.putPersistent(1, 1)
+                        }
+                    },
+                ]
+                for write in writes {
+                    let error = await #expect(throws: ClientError.self) { try await write() }
+                    #expect(error?.refusal == .noNode)
+                }
+            }
+        }
+    }
+
+    @Test func `of two canonically equivalent names the newer counts`() async throws {
+        try await withSession { _, zk in
+            let configuration = ReadyConfiguration(zk, at: "/a")
+            try await configuration.publish(["Jos\u{e9}": [1]])
+            try await zk.create("/a/Jose\u{301}", [2])
+            #expect(try await configuration.snapshot()?.entries == ["José": [2]])
+            try await configuration.publish(["Jos\u{e9}": [3]])
+            #expect(try await zk.getChildren("/a").count == 2)
+        }
+    }
+}
