@@ -150,7 +150,8 @@ let package = Package(
                 "AviaryClient", "AviaryRecipes", "AviaryServer", "AviarySimulation",
                 "AviaryStorage", "AviaryCore", "AviaryDigests", "AviarySockets", "AviaryTLS",
                 "AviaryWire", "Zab",
-                "CGlibc", arguments, histogram, logging, lifecycle, nioCore, nioPosix, signals,
+                "CGlibc", "CJob", arguments, histogram, logging, lifecycle, nioCore, nioPosix,
+                signals,
             ], swiftSettings: strict, linkerSettings: standsAlone),
         .executableTarget(
             name: "Presence", dependencies: ["AviaryClient"], path: "Examples/Presence",
@@ -194,6 +195,8 @@ let package = Package(
         .target(name: "CConsole", exclude: ["files"]),
         // Functions of glibc that Swift does not see.
         .target(name: "CGlibc"),
+        // Signals, fork and exec for `aviary lock`.
+        .target(name: "CJob"),
         // What is fuzzed, linked into tests and the fuzzer only.
         .target(
             name: "AviaryFuzzing",

@@ -8,7 +8,7 @@ struct AuthenticatedServers: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Who asks, as in addauth; else what AVIARY_AUTH says.",
+            "The login, as in addauth. Defaults to AVIARY_AUTH.",
             valueName: "scheme:credential"))
     var auth: String?
 
@@ -21,7 +21,7 @@ struct AuthenticatedServers: ParsableArguments {
 
     private func credentials() throws -> [AuthCredential] {
         let variable = unsafe getenv("AVIARY_AUTH").map { unsafe String(cString: $0) }
-        guard let text = auth ?? variable else { return [] }
+        guard let text = auth ?? (variable == "" ? nil : variable) else { return [] }
         let parts = text.split(separator: ":", maxSplits: 1)
         guard parts.count == 2 else {
             throw ValidationError("write --auth as scheme:credential, as in digest:super:secret")

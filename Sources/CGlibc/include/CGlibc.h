@@ -36,12 +36,4 @@ struct aviary_file {
 /// flags: 0 or AT_SYMLINK_NOFOLLOW.
 int aviary_look(int directory, const char *name, int flags, struct aviary_file *file);
 
-/// Starts a program, found as a shell finds it, in this terminal and process group. It ends when the
-/// calling thread does. Returns 0 and its number, or an error code.
-int aviary_spawn(char *const words[], char *const environment[], int *process);
-
-/// Waits for a program's end, and leaves it a zombie, so that its number stays its own. Returns its exit
-/// status, or 128 and the signal's number, as shells do.
-int aviary_wait(int process);
-
 #endif

@@ -25,7 +25,7 @@ struct ElectCommand: AsyncParsableCommand {
                   Who leads and who waits.
             """)
 
-    @OptionGroup var servers: ServerOptions
+    @OptionGroup var servers: AuthenticatedServers
 
     @Option(help: ArgumentHelp("The limit for becoming the leader.", valueName: "seconds"))
     var timeout: SecondsArgument?
@@ -36,22 +36,19 @@ struct ElectCommand: AsyncParsableCommand {
     @Argument(help: "The path of the election, which is created if necessary.")
     var path: String
 
-    @Argument(
-        parsing: .postTerminator,
-        help: ArgumentHelp("The command and its arguments, after --.", valueName: "command"))
-    var words: [String]
+    @OptionGroup var command: JobOptions
 
     func validate() throws {
         try Path.validate(path)
-        if words.isEmpty { throw ValidationError("Write the command to run after --.") }
     }
 
     func run() async throws {
         let (path, id) = (Path(path), id)
         let timeout = timeout.map { Duration.nanoseconds($0.nanoseconds) }
-        let run = HoldingRun(words: words, path: path) { zk, body in
-            try await LeaderLatch(zk, at: path, id: id).run(timeout: timeout, body)
+        let run = HoldingRun(command: command, path: path) { zk, options, body in
+            try await LeaderLatch(zk, at: path, id: id, options: options).run(
+                timeout: timeout, body)
         }
-        try await run.run(servers)
+        try await run.run(servers.options())
     }
 }

@@ -2,8 +2,6 @@ import ArgumentParser
 import AviaryClient
 import AviaryRecipes
 import Glibc
-import Synchronization
-import UnixSignals
 
 /// Where a recipe's command finds its servers.
 struct ServerOptions: ParsableArguments {
@@ -49,6 +47,21 @@ struct Unreachable: Error, CustomStringConvertible {
     let description: String
 }
 
+/// The command of `lock` and `elect`.
+struct JobOptions: ParsableArguments {
+    @Flag(help: "Release when the command ends, even if processes that it started still run.")
+    var allowDaemons = false
+
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("The command and its arguments, after --.", valueName: "command"))
+    var words: [String]
+
+    func validate() throws {
+        if words.isEmpty { throw ValidationError("Write the command to run after --.") }
+    }
+}
+
 /// Runs a program while something is held, and ends as it does.
 struct HoldingRun: Sendable {
     /// How it ends where not the program says how, as timeout(1) does.
@@ -65,56 +78,81 @@ struct HoldingRun: Sendable {
         cannot be run; 127 it does not exist; 2 wrong usage.
         """
 
-    let words: [String]
+    let command: JobOptions
     let path: Path
     /// Takes what is to be held, runs the closure meanwhile, and gives it back.
     let hold:
-        @Sendable (ZooKeeper, @escaping @Sendable (Grant) async throws -> Int32) async throws ->
+        @Sendable (ZooKeeper, LockOptions, @escaping @Sendable (Grant) async throws -> Int32)
+            async throws ->
             Int32
 
     func run(_ options: ServerOptions) async throws {
-        let signals = await UnixSignalsSequence(trapping: .sigint, .sigterm, .sighup)
         let status: Int32
         do {
-            status = try await options.withSession { zk in try await run(zk, signals) }
+            status = try await run(Job(), options, try Job.trapSignals())
         } catch {
             throw complaint(about: error)
         }
         if status != 0 { throw ExitCode(status) }
     }
 
-    private func run(_ zk: ZooKeeper, _ signals: UnixSignalsSequence) async throws -> Int32 {
-        let current = Current()
-        let (words, hold) = (words, hold)
-        return try await withThrowingTaskGroup(of: Int32?.self) { group in
+    private func run(_ job: Job, _ options: ServerOptions, _ signals: AsyncStream<Job.Signal>)
+        async throws -> Int32
+    {
+        try await withThrowingTaskGroup(of: Int32.self) { group in
             group.addTask {
-                try await hold(zk) { grant in
-                    let process = HeldProcess(
-                        words,
-                        [("AVIARY_TOKEN", "\(grant.token)"), ("AVIARY_NODE", "\(grant.node)")],
-                        // The body is cancelled at half the session's time, and must be gone at three
-                        // quarters.
-                        grace: zk.negotiatedTimeout / 8)
-                    current.process = process
-                    defer { current.process = nil }
-                    return try await process.run()
+                try await options.withSession {
+                    try await run(job, $0, hasLogin: !options.credentials.isEmpty)
                 }
             }
             group.addTask {
                 for await signal in signals {
-                    guard let process = current.process else {
-                        throw ExitCode(signal.status)
+                    if signal.number == SIGTSTP {
+                        job.suspend(on: signal)
+                    } else if !job.send(signal) {
+                        return job.status ?? 128 + signal.number
                     }
-                    // A terminal gives an interrupt to both.
-                    if signal != .sigint { process.signal(signal.number) }
                 }
-                return nil
+                return Status.lost
             }
             defer { group.cancelAll() }
-            while let status = try await group.next() {
-                if let status { return status }
+            return try await group.next() ?? Status.lost
+        }
+    }
+
+    private func run(_ job: Job, _ zk: ZooKeeper, hasLogin: Bool) async throws -> Int32 {
+        try await withTaskCancellationHandler {
+            try await hold(zk, LockOptions(acl: hasLogin ? inheritedACL(zk) : ACL.clientDefault)) {
+                grant in
+                // The body is cancelled at half the session timeout, and must be gone at three quarters.
+                try await job.run(command, under: grant, grace: zk.negotiatedTimeout / 8)
             }
-            return Status.lost
+        } onCancel: {
+            // Closing the session gives up its place too, and does not wait for a server that is unreachable.
+            if job.preventStart() { Task { await zk.close() } }
+        }
+    }
+
+    /// The ACL of the path or of its nearest ancestor, so that a lock below a closed node is closed too.
+    private func inheritedACL(_ zk: ZooKeeper) async throws(ClientError) -> [ACL] {
+        var node = path
+        while true {
+            do throws(ClientError) {
+                let acl = try await zk.retrying { () throws(ClientError) in
+                    try await zk.getACL(node).acl
+                }
+                // Without the admin permission the digests are masked, and the login is all that can be named.
+                let usable = acl.filter {
+                    $0.identity.scheme != "digest" || !"\($0.identity.id)".hasSuffix(":x")
+                }
+                return usable == ACL.openToAll ? usable : usable + ACL.creatorOnly
+            } catch {
+                if error.refusal == .noAuth { return ACL.creatorOnly }
+                guard error.refusal == .noNode, node != .root, let parent = node.parent else {
+                    throw error
+                }
+                node = parent
+            }
         }
     }
 
@@ -133,11 +171,16 @@ struct HoldingRun: Sendable {
                 "\(path.shown) has used up its numbers: leave it idle for a minute, or take another path",
                 Status.lost
             )
-        case let refusal as HeldProcess.Refusal:
+        case let refusal as Job.SpawnError:
             let reason = unsafe String(cString: strerror(refusal.code))
             (message, status) = (
-                "\(words[0]): \(reason)",
+                "\(command.words[0]): \(reason)",
                 refusal.code == ENOENT ? Status.notFound : Status.notExecutable
+            )
+        case let error as ClientError where error.refusal == .noAuth:
+            (message, status) = (
+                "the ACL of \(path.shown) or of its parent does not allow it; log in with --auth or AVIARY_AUTH",
+                Status.lost
             )
         case let error as ClientError: (message, status) = (error.message, Status.lost)
         default: (message, status) = ("\(error)", Status.lost)
@@ -145,27 +188,4 @@ struct HoldingRun: Sendable {
         writeToStandardError("aviary: \(message)\n")
         return ExitCode(status)
     }
-}
-
-/// The program that runs now, for those who get signals.
-private final class Current: Sendable {
-    private let state = Mutex<HeldProcess?>(nil)
-
-    var process: HeldProcess? {
-        get { state.withLock { $0 } }
-        set { state.withLock { $0 = newValue } }
-    }
-}
-
-extension UnixSignal {
-    fileprivate var number: CInt {
-        switch self {
-        case .sighup: SIGHUP
-        case .sigint: SIGINT
-        default: SIGTERM
-        }
-    }
-
-    /// As shells have it for a program that the signal ended.
-    var status: Int32 { 128 + number }
 }

@@ -7,7 +7,8 @@ struct LockCommand: AsyncParsableCommand {
         commandName: "lock",
         abstract: "Run a command while a lock is held.",
         discussion: """
-            Waits for the lock, runs the command, and releases the lock when the command ends. The \
+            Waits for the lock, runs the command, and releases the lock when the command and all \
+            processes that it started have ended. Signals are forwarded to all of them. The \
             lock excludes this command, AviaryRecipes in Swift, Curator in Java, and with --layout \
             both or kazoo also kazoo in Python.
 
@@ -44,7 +45,7 @@ struct LockCommand: AsyncParsableCommand {
         }
     }
 
-    @OptionGroup var servers: ServerOptions
+    @OptionGroup var servers: AuthenticatedServers
 
     @Option(help: ArgumentHelp("The limit for getting the lock.", valueName: "seconds"))
     var timeout: SecondsArgument?
@@ -61,30 +62,27 @@ struct LockCommand: AsyncParsableCommand {
     @Argument(help: "The lock's path, which is created if necessary.")
     var path: String
 
-    @Argument(
-        parsing: .postTerminator,
-        help: ArgumentHelp("The command and its arguments, after --.", valueName: "command"))
-    var words: [String]
+    @OptionGroup var command: JobOptions
 
     func validate() throws {
         if read && write { throw ValidationError("Only one of --read and --write.") }
         try Path.validate(path)
-        if words.isEmpty { throw ValidationError("Write the command to run after --.") }
     }
 
     func run() async throws {
         let (path, layout, read, write) = (Path(path), layout.layout, read, write)
         let timeout = timeout.map { Duration.nanoseconds($0.nanoseconds) }
-        let run = HoldingRun(words: words, path: path) { zk, body in
+        let run = HoldingRun(command: command, path: path) { zk, options, body in
             if !read && !write {
-                return try await Lock(zk, at: path, layout: layout).withLock(timeout: timeout, body)
+                return try await Lock(zk, at: path, layout: layout, options: options).withLock(
+                    timeout: timeout, body)
             }
-            let lock = ReadWriteLock(zk, at: path, layout: layout)
+            let lock = ReadWriteLock(zk, at: path, layout: layout, options: options)
             return read
                 ? try await lock.withReadLock(timeout: timeout, body)
                 : try await lock.withWriteLock(timeout: timeout, body)
         }
-        try await run.run(servers)
+        try await run.run(servers.options())
     }
 }
 

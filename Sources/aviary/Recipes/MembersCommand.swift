@@ -22,7 +22,7 @@ struct MembersCommand: AsyncParsableCommand {
             failed.
             """)
 
-    @OptionGroup var servers: ServerOptions
+    @OptionGroup var servers: AuthenticatedServers
 
     @Flag(help: "Print one JSON object per line.")
     var json = false
@@ -41,6 +41,7 @@ struct MembersCommand: AsyncParsableCommand {
     func validate() throws { try Path.validate(path) }
 
     func run() async throws {
+        let servers = try servers.options()
         let members: [Member]
         do {
             members = try await servers.withSession { zk in try await find(zk) }

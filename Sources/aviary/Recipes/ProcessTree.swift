@@ -2,13 +2,14 @@ import Glibc
 
 /// The processes that have come from this one, as /proc shows them.
 enum ProcessTree {
-    /// - Returns: all that run, those started by others of them as well.
-    static func descendants() -> [pid_t] {
-        let parents = parents()
+    /// Parents come before their children. Zombies are included, since their other threads may still run.
+    static func descendants(except outsiders: Set<pid_t> = []) -> [pid_t] {
+        var byParent = Dictionary(
+            grouping: parents().filter { !outsiders.contains($0.process) }, by: \.parent)
         var found: [pid_t] = []
         var next = [getpid()]
         while let parent = next.popLast() {
-            let children = parents.filter { $0.parent == parent }.map(\.process)
+            let children = byParent.removeValue(forKey: parent)?.map(\.process) ?? []
             found += children
             next += children
         }
@@ -44,7 +45,7 @@ enum ProcessTree {
         let text = String(decoding: bytes.prefix(count), as: UTF8.self)
         guard let end = text.lastIndex(of: ")") else { return nil }
         let fields = text[end...].split(separator: " ")
-        guard fields.count > 2, fields[1] != "Z" else { return nil }
+        guard fields.count > 2 else { return nil }
         return pid_t(fields[2])
     }
 }

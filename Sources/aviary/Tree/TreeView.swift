@@ -62,7 +62,7 @@ final class TreeView {
             }
             leave()
             // Not by returning: a thread waits for a key. The session has nothing that must go with it.
-            exit(signal.status)
+            exit(128 + signal.rawValue)
         }
     }
 
