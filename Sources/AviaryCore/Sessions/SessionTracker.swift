@@ -17,6 +17,8 @@ struct SessionTracker: Sendable {
         fileprivate var filedAt: Int64
         /// A closeSession is on its way.
         var isClosing = false
+        /// Its connection to this server has closed. Requests from an earlier connection may still be in flight.
+        var isDetached = false
         /// Who may speak for the session; nil: whoever comes first.
         var owner: Owner?
         /// Only this server knows of it; see `ServerSettings.localSessions`.
@@ -125,7 +127,9 @@ struct SessionTracker: Sendable {
     }
 
     mutating func detach(_ id: SessionID, from connection: ConnectionID) {
-        if sessions[id]?.connection == connection { sessions[id]?.owner = nil }
+        guard sessions[id]?.connection == connection else { return }
+        sessions[id]?.owner = nil
+        sessions[id]?.isDetached = true
     }
 
     /// What a session is to one who speaks for it.
@@ -144,6 +148,7 @@ struct SessionTracker: Sendable {
         guard let place = sessions.index(forKey: id) else { return .unknown }
         if sessions.values[place].isClosing { return .closing }
         guard let current = sessions.values[place].owner else {
+            if sessions.values[place].isDetached { return .moved }
             sessions.values[place].owner = owner
             return .valid
         }
