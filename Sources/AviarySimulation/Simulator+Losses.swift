@@ -192,6 +192,12 @@ extension Simulator {
             statistics[.dataSetAside] += 1
             replaceDisk(of: index, by: .empty)
         }
+        // Servers rightly refuse a client that has seen a later epoch than an old copy knows.
+        if !others.isEmpty, checker.hasRestoredDisks, let last = members[kept].server?.last {
+            for client in clients where client.lastZxidSeen.epoch > last.epoch {
+                client.beginAnew(self)
+            }
+        }
         return !others.isEmpty
     }
 

@@ -78,7 +78,8 @@ struct DurableState: Sendable {
         // The log can have a part of an epoch whose leader was lost before this member had entered it.
         known.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
         // An entry proves that its epoch was established, even if the synchronization that brought it failed.
-        let established = appended.counter > 0 ? Zxid(epoch: Self.epoch(of: appended)) : .zero
+        let isUnentered = appended.counter > 0 && Self.epoch(of: appended) > currentEpoch
+        let established = isUnentered ? Zxid(epoch: Self.epoch(of: appended)) : .zero
         var past = Past(lineage: known, last: appended, committed: max(committed, established))
         past.leaderTimeout = leaderTimeout
         return past
