@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <termios.h>
 #include <unistd.h>
 
 /// This process opens far fewer descriptors, and always gets the lowest free ones.
@@ -16,16 +17,20 @@
 static struct {
     char **arguments_end;
     sigset_t ignored, blocked;
+    int has_terminal;
+    struct termios terminal;
     /// Descriptors that were not open.
     int free[MAXIMUM_OWN_DESCRIPTORS];
 } inherited;
 
 static int signal_pipe[2];
+static _Atomic int is_interrupted;
 
 /// Runs before the Swift runtime opens descriptors or changes signals.
 __attribute__((constructor)) static void record_inherited(int count, char **arguments) {
     if (count < 2 || (strcmp(arguments[1], "lock") != 0 && strcmp(arguments[1], "elect") != 0)) return;
     inherited.arguments_end = arguments + count;
+    inherited.has_terminal = tcgetpgrp(STDIN_FILENO) == getpgrp() && tcgetattr(STDIN_FILENO, &inherited.terminal) == 0;
     sigprocmask(SIG_SETMASK, NULL, &inherited.blocked);
     for (int number = 1; number < NSIG; number++) {
         struct sigaction action;
@@ -46,6 +51,7 @@ static void report_signal(int number, siginfo_t *info, void *context) {
     int saved = errno;
     // A hangup goes to the session leader alone.
     int from_terminal = info->si_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT || number == SIGTSTP);
+    if (from_terminal && number == SIGINT) is_interrupted = 1;
     unsigned char byte = (unsigned char)(number | (from_terminal ? AVIARY_JOB_FROM_TERMINAL : 0));
     while (write(signal_pipe[1], &byte, 1) < 0 && errno == EINTR) {}
     errno = saved;
@@ -69,15 +75,30 @@ int aviary_job_trap_signals(void) {
     return signal_pipe[0];
 }
 
-void aviary_job_suspend(void) {
-    sigset_t suspension, before;
-    sigemptyset(&suspension);
-    sigaddset(&suspension, SIGTSTP);
-    signal(SIGTSTP, SIG_DFL);
-    pthread_sigmask(SIG_UNBLOCK, &suspension, &before);
-    raise(SIGTSTP);
+static void raise_by_default(int number) {
+    sigset_t raised, before;
+    sigemptyset(&raised);
+    sigaddset(&raised, number);
+    signal(number, SIG_DFL);
+    pthread_sigmask(SIG_UNBLOCK, &raised, &before);
+    raise(number);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    trap(SIGTSTP);
+    trap(number);
+}
+
+void aviary_job_suspend(void) { raise_by_default(SIGTSTP); }
+
+void aviary_job_reraise_interrupt(void) {
+    if (is_interrupted) raise_by_default(SIGINT);
+}
+
+void aviary_job_restore_terminal(void) {
+    pid_t foreground = tcgetpgrp(STDIN_FILENO);
+    if (!inherited.has_terminal || foreground <= 0) return;
+    if (foreground != getpgrp() && (kill(-foreground, 0) == 0 || errno != ESRCH)) return;
+    signal(SIGTTOU, SIG_IGN);
+    tcsetpgrp(STDIN_FILENO, getpgrp());
+    tcsetattr(STDIN_FILENO, TCSANOW, &inherited.terminal);
 }
 
 static int has_same_name(const char *variable, const char *other) {

@@ -5,6 +5,7 @@ import pathlib
 import pty
 import signal
 import subprocess
+import termios
 
 import deployment
 import ensembles
@@ -66,15 +67,30 @@ class Jobs(test_locks.LockCase):
         os.killpg(wrapper.pid, signal.SIGTERM)
         self.assert_held_until_it_ends(wrapper, worker, 128 + signal.SIGTERM)
 
+    def start_on_terminal(self, script):
+        self.keyboard, self.terminal = pty.openpty()
+        self.addCleanup(os.close, self.keyboard)
+        self.addCleanup(os.close, self.terminal)
+        os.write(self.keyboard, b"7\n")
+        return self.start(script, prefix=("setsid", "--ctty"), stdin=self.terminal, process_group=None)
+
     def test_ctrl_c_on_a_terminal(self):
-        keyboard, terminal = pty.openpty()
-        self.addCleanup(os.close, keyboard)
-        self.addCleanup(os.close, terminal)
-        os.write(keyboard, b"7\n")
-        script = "read status < /dev/tty; trap : INT; sh worker; exit $status"
-        wrapper, worker = self.start(script, prefix=("setsid", "--ctty"), stdin=terminal, process_group=None)
-        os.write(keyboard, b"\x03")
-        self.assert_held_until_it_ends(wrapper, worker, 7)
+        handled = "read status < /dev/tty; trap : INT; sh worker; exit $status"
+        for script, status in ((handled, 7), (SCRIPT, -signal.SIGINT)):
+            wrapper, worker = self.start_on_terminal(script)
+            os.write(self.keyboard, b"\x03")
+            self.assert_held_until_it_ends(wrapper, worker, status)
+
+    def test_a_broken_lock_kills_the_job_and_restores_the_terminal(self):
+        wrapper, worker = self.start_on_terminal("stty -echo; echo $AVIARY_NODE > node; sh worker")
+        self.server.client().call(rawclient.DELETE, rawclient.version_record(self.lines("node")[0]))
+        self.assertEqual((wrapper.wait(60), state(worker)), (125, None))
+        self.assertTrue(termios.tcgetattr(self.keyboard)[3] & termios.ECHO)
+
+    def test_a_release_that_fails_does_not_hide_the_status(self):
+        read_and_create = [(5, "world", "anyone")]
+        self.assertEqual(self.server.client().create(f"{self.path}-kept", acl=read_and_create).error, rawclient.OK)
+        self.assertEqual(self.run_aviary(f"{self.path}-kept", "--", "sh", "-c", "exit 7")[0], 7)
 
     def test_background_work_and_daemons_keep_the_lock(self):
         for script, status in (("sh worker & exit 3", 3), ("setsid -f sh worker", 0), ("sh worker & kill -9 $$", 137)):

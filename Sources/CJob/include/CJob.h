@@ -23,4 +23,10 @@ int aviary_job_reap(int *status);
 /// Suspends this process as an uncaught SIGTSTP would.
 void aviary_job_suspend(void);
 
+/// Dies of SIGINT if the terminal has sent one. Only then does a shell stop its script.
+void aviary_job_reraise_interrupt(void);
+
+/// Restores the terminal after a job was killed in the foreground, and had no chance to.
+void aviary_job_restore_terminal(void);
+
 #endif

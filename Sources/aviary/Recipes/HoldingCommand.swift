@@ -1,6 +1,7 @@
 import ArgumentParser
 import AviaryClient
 import AviaryRecipes
+import CJob
 import Glibc
 
 /// Where a recipe's command finds its servers.
@@ -87,12 +88,22 @@ struct HoldingRun: Sendable {
             Int32
 
     func run(_ options: ServerOptions) async throws {
+        guard ProcessTree.isAvailable else {
+            writeToStandardError(
+                "aviary: the job's processes cannot be tracked; mount /proc for this pid namespace\n"
+            )
+            throw ExitCode(Status.lost)
+        }
+        let job = Job()
         let status: Int32
         do {
-            status = try await run(Job(), options, try Job.trapSignals())
+            status = try await run(job, options, try Job.trapSignals())
         } catch {
-            throw complaint(about: error)
+            // If only the release failed, the end of the session has made up for it.
+            guard error is ClientError, let own = job.status else { throw complaint(about: error) }
+            status = own
         }
+        if status == 128 + SIGINT { aviary_job_reraise_interrupt() }
         if status != 0 { throw ExitCode(status) }
     }
 
@@ -162,9 +173,11 @@ struct HoldingRun: Sendable {
         case let error as ExitCode: return error
         case RecipeError.timedOut: return ExitCode(Status.timedOut)
         case RecipeError.lockLost(let reason):
+            let deletion = "there is no such node any more; somebody has deleted it"
+            let cause = reason?.refusal == .noNode ? deletion : reason?.message
             (message, status) = (
                 "\(path.shown) is held no more, and the command was ended: "
-                    + (reason?.message ?? "the servers did not confirm it in time"), Status.lost
+                    + (cause ?? "the servers did not confirm it in time"), Status.lost
             )
         case RecipeError.numbersExhausted:
             (message, status) = (

@@ -105,7 +105,11 @@ final class Job: Sendable {
             if allowsDaemons, !isAborted.load(ordering: .acquiring) { break }
             if !outsiders.isEmpty, ProcessTree.descendants(except: outsiders).isEmpty { break }
         }
-        if !isAborted.load(ordering: .acquiring) { exitStatus.withLock { $0 = result } }
+        if isAborted.load(ordering: .acquiring) {
+            aviary_job_restore_terminal()
+        } else {
+            exitStatus.withLock { $0 = result }
+        }
         return result ?? HoldingRun.Status.lost
     }
 

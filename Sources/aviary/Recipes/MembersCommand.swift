@@ -45,6 +45,10 @@ struct MembersCommand: AsyncParsableCommand {
         let members: [Member]
         do {
             members = try await servers.withSession { zk in try await find(zk) }
+        } catch let error as ClientError where error.refusal == .noAuth {
+            throw ToolExit.unusable(
+                "the ACL of \(Path(path).shown) does not allow it; log in with --auth or AVIARY_AUTH"
+            )
         } catch {
             throw ToolExit.unusable("\(error)")
         }

@@ -2,6 +2,13 @@ import Glibc
 
 /// The processes that have come from this one, as /proc shows them.
 enum ProcessTree {
+    /// False if /proc is missing, or belongs to another pid namespace.
+    static var isAvailable: Bool {
+        var target = [CChar](repeating: 0, count: 32)
+        let count = unsafe readlink("/proc/self", &target, target.count)
+        return target.prefix(max(count, 0)).elementsEqual("\(getpid())".utf8CString.dropLast())
+    }
+
     /// Parents come before their children. Zombies are included, since their other threads may still run.
     static func descendants(except outsiders: Set<pid_t> = []) -> [pid_t] {
         var byParent = Dictionary(
