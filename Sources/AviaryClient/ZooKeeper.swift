@@ -158,8 +158,8 @@ public final class ZooKeeper: Sendable {
         .nanoseconds(driver.state.withLock { $0.session.negotiatedTimeout.nanoseconds })
     }
 
-    package var requestTimeout: Duration? {
-        driver.state.withLock { $0.session.settings.configuration.requestTimeout }
+    package var configuration: ClientConfiguration {
+        driver.state.withLock { $0.session.settings.configuration }
     }
 
     /// The newest transaction that a reply has told of.

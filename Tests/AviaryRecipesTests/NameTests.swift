@@ -30,6 +30,27 @@ struct NameTests {
         }
     }
 
+    @Test func `a refused configuration leaves the current one in place`() async throws {
+        try await withSession { _, zk in
+            let configuration = ReadyConfiguration(zk, at: "/a")
+            try await configuration.publish(["a": [1]])
+            let large = [UInt8](repeating: 1, count: 600_000)
+            for entries in [["a": large + large], ["a": large, "b\0": []]] {
+                await #expect(throws: ClientError.self) { try await configuration.publish(entries) }
+                #expect(try await configuration.snapshot()?.entries == ["a": [1]])
+            }
+        }
+    }
+
+    @Test func `a map's value may begin with a combining mark`() async throws {
+        try await withSession { _, zk in
+            try await ReplicatedMap<String, String>.withMap(zk, at: "/a") { map in
+                try await map.put("key", "\u{301}a")
+                try await eventually("it arrives") { map["key"] == "\u{301}a" }
+            }
+        }
+    }
+
     @Test func `a missing chroot is an error at once`() async throws {
         try await TestingServer.withServer { server in
             try await ZooKeeper.withSession(server.connectString + "/missing") { zk in

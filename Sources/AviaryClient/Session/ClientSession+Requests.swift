@@ -188,9 +188,7 @@ extension ClientSession {
         }
         xid = xid == .max ? 1 : xid + 1
         guard write(request.operation, xid: xid, at: now) else {
-            let detail =
-                "the request is longer than \(settings.configuration.maximumRequestBytes) bytes; send "
-                + "less, or raise maximumRequestBytes and the servers' jute.maxbuffer"
+            let detail = settings.configuration.lengthComplaint
             effects.append(.fail(request.ticket, .invalidArgument, .notDone, detail: detail))
             return
         }

@@ -147,6 +147,8 @@ public struct ReadyConfiguration: Sendable {
                 multi.check(root, version: version &+ 1)
             }
         }
+        // The first part removes the current configuration, so no later one may be refused for its size.
+        for part in parts { try zk.validate(part) }
         let last = parts.removeLast()
         if !parts.isEmpty { try await zk.multi(parts.removeFirst()) }
         let pending = parts.map { zk.submit(.multi($0)) }

@@ -27,7 +27,9 @@ public enum MemberNames: Sendable {
         return switch self {
         case .id: name.withoutProtection
         case .shallowParty:
-            name.firstIndex(of: "-").map { String(name[$0...].dropFirst()) } ?? name
+            name.unicodeScalars.firstIndex(of: "-").map {
+                String(name.unicodeScalars[$0...].dropFirst())
+            } ?? name
         case .party: name.hasSuffix(Self.partyMark) ? node.text : nil
         }
     }

@@ -105,8 +105,12 @@ public struct ObjectStore: Sendable {
         for attempt in 0..<attempts {
             if attempt > 0 { await retry.backOff() }
             let transaction = ObjectTransaction(self)
-            let result = try await body(transaction)
-            if try await transaction.commit() { return result }
+            switch await outcome(of: { try await body(transaction) }) {
+            case .success(let result): if try await transaction.commit() { return result }
+            // The body may have failed because it read parts of two states.
+            case .failure(let error):
+                guard !(error is ClientError), await transaction.isOutdated() else { throw error }
+            }
         }
         throw ObjectStoreError.conflict
     }

@@ -136,6 +136,16 @@ public final class ObjectTransaction {
 
     // MARK: the end
 
+    /// Whether the objects that were read are known to have changed since.
+    func isOutdated() async -> Bool {
+        guard !Task.isCancelled, entries.count > 1,
+            case .success(let stats) = await outcome(of: {
+                try await store.zk.stats(of: Array(entries.keys))
+            })
+        else { return false }
+        return stats.map { $0?.version } != entries.values.map(\.version)
+    }
+
     /// - Returns: false if something was changed by others.
     func commit() async throws -> Bool {
         var multi = Multi()

@@ -37,6 +37,8 @@ func race<Value: Sendable>(
 extension ZooKeeper {
     /// How long a call waits for a server after its time is up.
     private static let timeoutGrace = Duration.milliseconds(500)
+    /// Longer ones mean no limit, and could overflow the clock.
+    private static let longestTimeout = Duration.seconds(Int32.max)
 
     /// Does `work` in the time given, and cancels it then. If no server answers, it cleans up in the background.
     ///
@@ -50,7 +52,7 @@ extension ZooKeeper {
         _ timeout: Duration?, _ work: @escaping @Sendable (_ isPatient: Bool) async throws -> Value,
         discard: @escaping @Sendable (Value) async throws -> Void = { _ in }
     ) async throws -> Value {
-        guard let timeout else {
+        guard let timeout, timeout < Self.longestTimeout else {
             do {
                 return try await work(true)
             } catch {
@@ -104,7 +106,9 @@ extension ZooKeeper {
             for try await value in updates { return value }
             throw ClientError.ofEnd
         }
-        guard let requestTimeout else { return try await read() }
+        guard let requestTimeout = configuration.requestTimeout,
+            requestTimeout < Self.longestTimeout
+        else { return try await read() }
         return try await race(read) {
             try await Task.sleep(for: requestTimeout, clock: .continuous)
             throw ClientError(.timedOut)

@@ -13,10 +13,11 @@ struct MapEntry<Key: MapText, Value: MapText>: Hashable, Sendable {
 
     /// Nil for a name that is no entry.
     init?(_ name: String) {
-        let parts = name.split(separator: ",", omittingEmptySubsequences: false)
+        let parts = name.unicodeScalars.split(separator: ",", omittingEmptySubsequences: false).map(
+            String.init)
         guard parts.count == 3, let number = Int32(parts[2]), number >= 0,
-            number <= Self.lastNumber || number == .max, let key = Key(String(parts[0])),
-            let value = Value(String(parts[1]))
+            number <= Self.lastNumber || number == .max, let key = Key(parts[0]),
+            let value = Value(parts[1])
         else { return nil }
         self.name = name
         self.key = key

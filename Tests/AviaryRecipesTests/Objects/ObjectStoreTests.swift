@@ -191,4 +191,24 @@ struct ObjectStoreTests {
             }
         }
     }
+
+    @Test func `a body that fails over an inconsistent read runs again`() async throws {
+        struct Link: StoredObject { var id: Int, next: Int? }
+        try await withSession { _, zk in
+            let store = ObjectStore(zk, at: "/links")
+            try await store.transaction {
+                try await $0.create(Link(id: 1, next: 2))
+                try await $0.create(Link(id: 2, next: nil))
+            }
+            let last = try await store.transaction { transaction in
+                guard let next = try await transaction.get(Link.self, 1).next else { return 1 }
+                try await store.transaction {
+                    try await $0.update(Link(id: 1, next: nil))
+                    try await $0.delete(Link.self, 2)
+                }
+                return try await transaction.get(Link.self, next).id
+            }
+            #expect(last == 1)
+        }
+    }
 }
