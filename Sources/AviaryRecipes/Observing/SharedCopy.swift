@@ -13,6 +13,7 @@ final class SharedCopy: Sendable {
         var isDue = true
         /// Somebody waits for the server, or reads.
         var isTaken = false
+        var refreshCount = 0
     }
 
     private let state: Latest<State>
@@ -25,18 +26,19 @@ final class SharedCopy: Sendable {
         state = Latest(State(copy: NodeCopy(zk, path)))
     }
 
+    /// - Parameter refreshCount: when the caller last looked. It must not wait for the server with an unread value.
     /// - Returns: whether it is the caller's turn.
-    private func take() -> Bool {
+    private func take(ifAt refreshCount: Int? = nil) -> Bool {
         var isFree = false
         state.update { state in
-            isFree = !state.isTaken
-            state.isTaken = true
+            isFree = !state.isTaken && state.refreshCount == refreshCount ?? state.refreshCount
+            if isFree { state.isTaken = true }
             return false
         }
         return isFree
     }
 
-    /// Waits until the node may be another, and reads it. Only after ``take()``.
+    /// Waits until the node may be another, and reads it. Only after `take`.
     ///
     /// - Returns: false at the end of the session, or when the task is cancelled.
     private func refresh(atOnce: Bool = false) async throws(ClientError) -> Bool {
@@ -49,6 +51,7 @@ final class SharedCopy: Sendable {
                 }
                 state.isDue = isDue
                 state.isTaken = false
+                state.refreshCount += 1
                 return true
             }
         }
@@ -84,8 +87,9 @@ final class SharedCopy: Sendable {
                 return try await begin()
             }
             while true {
+                let refreshCount = shared.state.read(\.refreshCount)
                 if try await takeNews() { return true }
-                if shared.take() {
+                if shared.take(ifAt: refreshCount) {
                     guard try await shared.refresh() else { return false }
                 } else {
                     guard try await shared.state.next(after: &seen, { _ in }) != nil else {

@@ -3,7 +3,9 @@ import AviaryRecipes
 
 /// Recipes that follow what an operator writes. Each reader must arrive at the last state.
 extension Recipe {
-    static let followers = [cache, group, discovery, configuration, readyConfiguration, accounts]
+    static let followers = [
+        cache, group, discovery, configuration, readyConfiguration, oneObject, accounts,
+    ]
 
     private static let lastStep = 12
 
@@ -138,6 +140,27 @@ extension Recipe {
                     $0.entries.count == 3 && Set($0.entries.values).count == 1,
                     "a mixed configuration")
                 return $0.entries["a"] == [UInt8(lastStep)]
+            }
+        }
+    }
+
+    /// Three tasks share the watch of one store, and some are cancelled.
+    private static let oneObject = Recipe(
+        name: "one-object", faults: .expiry, hasTightLimits: true, nodesLeft: 2
+    ) { trial in
+        try await follow(trial) { zk, step in
+            try await ConfigurationNode(zk, at: Trial.path / "Tally" / "t", codec: .json).store(
+                Tally(id: "t", count: step))
+        } read: { zk in
+            let updates = ObjectStore(zk, at: Trial.path).updates(of: Tally.self, "t")
+            try await withThrowingDiscardingTaskGroup { group in
+                for _ in 0..<3 {
+                    group.addTask {
+                        try await trial.sometimesCancelling {
+                            try await read(updates, trial) { $0.count == lastStep }
+                        }
+                    }
+                }
             }
         }
     }
