@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -154,6 +155,29 @@ int aviary_job_spawn(int count, const char *token, const char *node, int *proces
     free(environment);
     *process = child;
     return code;
+}
+
+int aviary_job_spawn_witness(void) {
+    int input[2];
+    if (pipe2(input, O_CLOEXEC) != 0) return -1;
+    sigset_t all;
+    sigfillset(&all);
+    posix_spawnattr_t attributes;
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setsigmask(&attributes, &all);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+    posix_spawn_file_actions_t actions;
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, input[0], STDIN_FILENO);
+    posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
+    // Another program, so that `pkill aviary` misses it.
+    char *words[] = {"cat", NULL};
+    pid_t child;
+    if (posix_spawn(&child, "/bin/cat", &actions, &attributes, words, words + 1) != 0) child = -1;
+    posix_spawn_file_actions_destroy(&actions);
+    posix_spawnattr_destroy(&attributes);
+    close(input[0]);
+    return child;
 }
 
 int aviary_job_reap(int *status) {

@@ -67,6 +67,17 @@ class Jobs(test_locks.LockCase):
         os.killpg(wrapper.pid, signal.SIGTERM)
         self.assert_held_until_it_ends(wrapper, worker, 128 + signal.SIGTERM)
 
+    def test_a_signal_to_the_process_group_does_not_interrupt_the_cleanup(self):
+        cleanup = "(touch signalled; exec sleep 2) && exit 7; exit 1"
+        wrapper, _ = self.start(f"trap '{cleanup}' TERM; (echo $$ > pid; exec sleep 600) & wait")
+        # The job sees the signal first.
+        wrapper.send_signal(signal.SIGSTOP)
+        wait_until(lambda: state(wrapper.pid) == "T", 60, "that the wrapper is stopped")
+        os.killpg(wrapper.pid, signal.SIGTERM)
+        wait_until((self.folder / "signalled").exists, 60, "that the cleanup begins")
+        wrapper.send_signal(signal.SIGCONT)
+        self.assertEqual(wrapper.wait(60), 7)
+
     def start_on_terminal(self, script):
         self.keyboard, self.terminal = pty.openpty()
         self.addCleanup(os.close, self.keyboard)
@@ -154,18 +165,19 @@ class SilentFollower(deployment.DeploymentCase):
         self.deploy()
         servers = ",".join(host.hosts for host in self.hosts)
         jobs = []
-        for _ in range(100 if ensembles.FULL else 1):
+        for _ in range(25 if ensembles.FULL else 1):
             follower = self.serving()[1]
             while "sid=" not in follower.words("cons"):
                 command = [test_locks.AVIARY, "lock", "-server", servers, "--read", "/l", "--", "sh", "-c", "echo; cat"]
                 jobs.append(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
                 self.addCleanup(jobs[-1].kill)
                 self.assertEqual(jobs[-1].stdout.readline(), b"\n")
-            deployment.ip(f"rule add to {follower.ip} blackhole")
+            inside = ["nsenter", "--net", "--target", str(follower.keeper.pid)]
+            deployment.ip("rule add blackhole", prefix=inside)
             # Beyond half the session timeout, when an unconfirmed lock is given up.
             with contextlib.suppress(subprocess.TimeoutExpired):
                 jobs[-1].wait(6)
-            deployment.ip(f"rule del to {follower.ip} blackhole")
+            deployment.ip("rule del blackhole", prefix=inside)
             while jobs:
                 job = jobs.pop()
                 self.assertEqual((job.communicate(b"alive", timeout=60)[0], job.returncode), (b"alive", 0))

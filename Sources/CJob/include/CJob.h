@@ -17,6 +17,9 @@ int aviary_job_trap_signals(void);
 /// Returns 0 and the command's pid, or an error code.
 int aviary_job_spawn(int count, const char *token, const char *node, int *process);
 
+/// Starts a child that blocks all signals and ends with this process. Returns its pid, or -1.
+int aviary_job_spawn_witness(void);
+
 /// Reaps one child. Returns its pid and its status as a shell reports it, or -1 if there are no children.
 int aviary_job_reap(int *status);
 

@@ -120,7 +120,7 @@ struct HoldingRun: Sendable {
                 for await signal in signals {
                     if signal.number == SIGTSTP {
                         job.suspend(on: signal)
-                    } else if !job.send(signal) {
+                    } else if !job.forward(signal) {
                         return job.status ?? 128 + signal.number
                     }
                 }

@@ -14,8 +14,8 @@ final class Job: Sendable {
 
     struct Signal: Sendable {
         let number: CInt
-        /// The terminal has sent it to this whole process group already.
-        var isFromTerminal = false
+        /// This whole process group has received it already.
+        var isGroupWide = false
     }
 
     /// How long a suspended program has to restore the terminal.
@@ -27,6 +27,7 @@ final class Job: Sendable {
     /// Set while processes of the job may exist.
     private let running = Mutex<Grant?>(nil)
     private let isAborted = Atomic(false)
+    private let witness = Mutex(SignalWitness())
     private let exitStatus = Mutex<Int32?>(nil)
 
     /// Set once the job has ended by itself.
@@ -40,7 +41,7 @@ final class Job: Sendable {
             var byte: UInt8 = 0
             while unsafe read(pipe, &byte, 1) == 1 {
                 let number = CInt(byte) & ~AVIARY_JOB_FROM_TERMINAL
-                continuation.yield(Signal(number: number, isFromTerminal: number != CInt(byte)))
+                continuation.yield(Signal(number: number, isGroupWide: number != CInt(byte)))
             }
         }
         return signals
@@ -86,10 +87,14 @@ final class Job: Sendable {
         try running.withLock { running in
             if isAborted.load(ordering: .acquiring) { throw CancellationError() }
             try grant.check()
+            witness.withLock { $0.start() }
             var process: CInt = 0
             let code = unsafe aviary_job_spawn(
                 CInt(count), "AVIARY_TOKEN=\(grant.token)", "AVIARY_NODE=\(grant.node)", &process)
-            guard code == 0 else { throw SpawnError(code: code) }
+            guard code == 0 else {
+                witness.withLock { $0.childEnded(process, isCommand: true) }
+                throw SpawnError(code: code)
+            }
             running = grant
             return process
         }
@@ -100,6 +105,7 @@ final class Job: Sendable {
         var result: CInt?
         var status: CInt = 0
         while case let child = unsafe aviary_job_reap(&status), child > 0 {
+            witness.withLock { $0.childEnded(child, isCommand: child == command) }
             if child == command, result == nil { result = status }
             if result == nil { continue }
             if allowsDaemons, !isAborted.load(ordering: .acquiring) { break }
@@ -113,15 +119,23 @@ final class Job: Sendable {
         return result ?? HoldingRun.Status.lost
     }
 
-    /// Sends a signal to every process of the job.
+    /// Sends a signal that this process has received to every process of the job that has not.
     ///
     /// - Returns: false if the job has not started, or has ended.
+    func forward(_ signal: Signal) -> Bool {
+        if running.withLock({ $0 == nil }) { return false }
+        if !signal.isGroupWide { usleep(SignalWitness.delayMicroseconds) }
+        let isWitnessed = witness.withLock { $0.take(signal.number) }
+        return send(Signal(number: signal.number, isGroupWide: signal.isGroupWide || isWitnessed))
+    }
+
     @discardableResult
-    func send(_ signal: Signal) -> Bool {
+    private func send(_ signal: Signal) -> Bool {
         running.withLock { running in
             if running == nil { return false }
-            for process in ProcessTree.descendants(except: outsiders)
-            where !signal.isFromTerminal || getpgid(process) != getpgrp() {
+            let others = outsiders.union(witness.withLock { $0.process }.map { [$0] } ?? [])
+            for process in ProcessTree.descendants(except: others)
+            where !signal.isGroupWide || getpgid(process) != getpgrp() {
                 kill(process, signal.number)
             }
             return true

@@ -40,16 +40,27 @@ enum ProcessTree {
         return found
     }
 
-    /// Nil if the process has ended.
-    private static func parent(of process: String) -> pid_t? {
-        let file = unsafe open("/proc/\(process)/stat", O_RDONLY | O_CLOEXEC)
+    /// A bit for each signal, from the lowest; nil if the process has ended.
+    static func pendingSignals(of process: pid_t) -> UInt64? {
+        let line = contents(of: "/proc/\(process)/status")?.split(separator: "\n").first {
+            $0.hasPrefix("ShdPnd:")
+        }
+        return line.flatMap { UInt64($0.suffix(16), radix: 16) }
+    }
+
+    private static func contents(of path: String) -> String? {
+        let file = unsafe open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
-        var bytes = [UInt8](repeating: 0, count: 512)
+        var bytes = [UInt8](repeating: 0, count: 4096)
         let count = unsafe read(file, &bytes, bytes.count)
-        guard count > 0 else { return nil }
+        return count > 0 ? String(decoding: bytes.prefix(count), as: UTF8.self) : nil
+    }
+
+    /// Nil if the process has ended.
+    private static func parent(of process: String) -> pid_t? {
         // Number, name in brackets, state, parent. The name may hold anything.
-        let text = String(decoding: bytes.prefix(count), as: UTF8.self)
+        guard let text = contents(of: "/proc/\(process)/stat") else { return nil }
         guard let end = text.lastIndex(of: ")") else { return nil }
         let fields = text[end...].split(separator: " ")
         guard fields.count > 2 else { return nil }
