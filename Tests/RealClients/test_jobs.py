@@ -68,7 +68,7 @@ class Jobs(test_locks.LockCase):
         self.assert_held_until_it_ends(wrapper, worker, 128 + signal.SIGTERM)
 
     def test_a_signal_to_the_process_group_does_not_interrupt_the_cleanup(self):
-        cleanup = "(touch signalled; exec sleep 2) && exit 7; exit 1"
+        cleanup = "trap : TERM; (touch signalled; exec sleep 2) && exit 7; exit 1"
         wrapper, _ = self.start(f"trap '{cleanup}' TERM; (echo $$ > pid; exec sleep 600) & wait")
         # The job sees the signal first.
         wrapper.send_signal(signal.SIGSTOP)
