@@ -285,6 +285,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     ) {
         lastResignation = reason
         effects.append(.report(.resigned(reason)))
+        // No heartbeat will record it now, and a restart must not forget why a leader was refused.
+        durable.noteCommitted(into: &effects)
         switch reason {
         case .committedMissing, .epochPassed:
             if let leader = phase.learner?.leader { election.refuse(leader, in: phase.epoch) }
