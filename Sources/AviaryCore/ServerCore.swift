@@ -13,6 +13,7 @@ package struct ServerCore: ~Copyable, Sendable {
     package internal(set) var watches: WatchTable
     var connections = ConnectionTable()
     var sessions: SessionTracker
+    var closedSessions = ClosedSessions()
     /// Sessions that cannot go on here for now: what a test asks for, to cut a client off.
     package var barred: Set<SessionID> = []
     var preparer: WritePreparer

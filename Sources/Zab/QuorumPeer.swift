@@ -52,6 +52,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var lookingSince = Instant(milliseconds: 0)
     private var electedAt = Instant(milliseconds: 0)
 
+    /// The longest time, in milliseconds, that a learner can stay connected without catching up.
+    package var maximumLearnerLag: Int64 { settings.initTime + 2 * settings.syncTime }
+
     package init(_ settings: QuorumSettings, _ recovered: Recovered) {
         self.settings = settings
         isAlone = false

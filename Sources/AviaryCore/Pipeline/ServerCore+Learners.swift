@@ -91,7 +91,8 @@ extension ServerCore {
         case .unknown:
             // It may be local to that learner.
             let isOwn = id.rawValue >> 56 & 0xff == settings.server.rawValue & 0xff
-            return settings.localSessions && !isOwn ? nil : .sessionExpired
+            return settings.localSessions && !isOwn && !closedSessions.contains(id)
+                ? nil : .sessionExpired
         }
     }
 

@@ -280,6 +280,9 @@ extension ServerCore {
         into effects: inout StepEffects
     ) {
         sessions.markClosing(id)
+        if settings.localSessions {
+            closedSessions.insert(id, retention: peer.maximumLearnerLag, at: now)
+        }
         let zxid = lastProposed.next
         let txn = preparer.prepareCloseSession(id, zxid: zxid, in: tree)
         propose(
