@@ -25,6 +25,11 @@ func program(
         path: folder + name, exclude: ["README.md"] + files, swiftSettings: settings)
 }
 
+/// A library that other packages can import. It knows nothing of the demo.
+func library(_ name: String, path: String) -> Target {
+    .target(name: name, dependencies: [client, recipes], path: path, swiftSettings: settings)
+}
+
 func tests(_ name: String, of programs: [Target.Dependency]) -> Target {
     .testTarget(
         name: name, dependencies: ["Shared", client, recipes, testing] + programs,
@@ -34,6 +39,11 @@ func tests(_ name: String, of programs: [Target.Dependency]) -> Target {
 let package = Package(
     name: "examples",
     platforms: [.macOS(.v15)],
+    products: [
+        .library(name: "HelixCluster", targets: ["HelixCluster"]),
+        .library(name: "MidoNetStorage", targets: ["MidoNetStorage"]),
+        .library(name: "OpenNetVMDatastore", targets: ["OpenNetVMDatastore"]),
+    ],
     dependencies: [
         .package(name: "aviary", path: ".."),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
@@ -41,13 +51,20 @@ let package = Package(
     ],
     targets: [
         // What a program needs besides its idea: a server of its own, and a screen that changes.
-        .target(name: "Shared", dependencies: [testing], path: "Shared", swiftSettings: settings),
+        .target(
+            name: "Shared", dependencies: [client, recipes, testing, arguments, nio],
+            path: "Shared", swiftSettings: settings),
         tests("SharedTests", of: []),
-        program("Helix"),
-        tests("HelixTests", of: ["Helix"]),
-        program("MidoNet"),
+        library("HelixCluster", path: "Helix/Cluster"),
+        program("Helix", with: ["HelixCluster"], besides: ["Cluster"]),
+        tests("HelixTests", of: ["Helix", "Daemons", "Programs"]),
+        library("MidoNetStorage", path: "MidoNet/Storage"),
+        program("MidoNet", with: ["MidoNetStorage"], besides: ["Storage"]),
         tests("MidoNetTests", of: ["MidoNet", "Programs"]),
-        program("OpenNetVM", besides: ["go", "join", "leave", "settings.sh"]),
+        library("OpenNetVMDatastore", path: "OpenNetVM/Datastore"),
+        program(
+            "OpenNetVM", with: ["OpenNetVMDatastore"],
+            besides: ["Datastore", "go", "join", "leave", "settings.sh"]),
         tests("OpenNetVMTests", of: ["OpenNetVM", "Programs"]),
 
         // What the programs of the next lines have in common: sessions, Ctrl-C, questions in lines.

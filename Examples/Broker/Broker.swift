@@ -8,6 +8,7 @@ import Shared
 @main
 struct Broker: AsyncParsableCommand {
     @OptionGroup var daemon: Daemon
+    @OptionGroup var listen: ListenOption
 
     func run() async throws {
         let isAlone = daemon.server == nil
@@ -16,7 +17,8 @@ struct Broker: AsyncParsableCommand {
         try await daemon.run(copies.count) { zk, number in
             let domain = BrokerDomain(zk)
             if isAlone, number == 4 { return try await chat(domain) }
-            try await BrokerNode(domain, copies[number - 1]).run()
+            try await BrokerNode(domain, copies[number - 1]).run(
+                on: listen.address(ofMember: number))
         } show: { zk in
             var screen = Screen()
             let domain = BrokerDomain(zk)

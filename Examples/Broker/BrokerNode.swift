@@ -15,8 +15,8 @@ struct BrokerNode: Sendable {
         self.topics = topics
     }
 
-    func run() async throws {
-        try await withAnswers(answer) { me in
+    func run(on address: NetworkAddress) async throws {
+        try await withAnswers(on: address, answer) { me in
             try await first(
                 { _ = try await domain.shutdown.whenStored() },
                 {

@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 import Daemons
+import Shared
 
 /// Fetches pages at the pace that the master has given it, and is the master if it comes to that.
 struct FetchServer: Sendable {
@@ -17,8 +18,8 @@ struct FetchServer: Sendable {
         self.system = system
     }
 
-    func run() async throws {
-        try await withAnswers(fetch) { me in
+    func run(on address: NetworkAddress) async throws {
+        try await withAnswers(on: address, fetch) { me in
             try await first(
                 {
                     try await system.servers.withMembership(me, "0") { node in

@@ -8,6 +8,7 @@ import Shared
 @main
 struct Fetcher: AsyncParsableCommand {
     @OptionGroup var daemon: Daemon
+    @OptionGroup var listen: ListenOption
 
     func run() async throws {
         let isAlone = daemon.server == nil
@@ -16,7 +17,7 @@ struct Fetcher: AsyncParsableCommand {
             if isAlone, number == 4 {
                 try await system.crawl()
             } else {
-                try await FetchServer(system).run()
+                try await FetchServer(system).run(on: listen.address(ofMember: number))
             }
         } show: { zk in
             var screen = Screen()

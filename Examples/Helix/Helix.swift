@@ -2,6 +2,7 @@ import ArgumentParser
 import AviaryClient
 import AviaryRecipes
 import Glibc
+import HelixCluster
 import Shared
 
 @main
@@ -15,8 +16,7 @@ struct Helix: AsyncParsableCommand {
 
     private static let instances = (1...3).map { "localhost_890\($0)" }
 
-    @Option(help: "The ZooKeeper servers; if there are none, it brings one.")
-    var server: String?
+    @OptionGroup var client: ClientOptions
 
     @Option(help: "The cluster's node.")
     var cluster = "/helix-demo"
@@ -27,58 +27,73 @@ struct Helix: AsyncParsableCommand {
     @Option(help: "Be this controller.")
     var controller: String?
 
+    /// The demo's pid, in the processes that it starts.
+    @Option(help: .private)
+    var parent: pid_t?
+
     func run() async throws {
-        try await untilInterrupted { try await withServers(server, run) }
+        try await untilInterrupted { try await client.withServers(run) }
     }
 
-    private func run(_ servers: String) async throws {
+    private func run(_ servers: Servers) async throws {
         if let participant {
             try await work(servers) {
-                try await Participant(cluster: $0, name: participant).run()
+                try await Participant(cluster: $0, name: participant).run { partition, old, new in
+                    // A database would open its files here, or start to serve.
+                    if parent == nil { say("\(partition): \(old.rawValue) -> \(new.rawValue)") }
+                }
             }
         } else if let controller {
-            try await work(servers) {
-                try await Controller(cluster: $0, name: controller).run()
-            }
+            try await work(servers) { try await Controller(cluster: $0, name: controller).run() }
         } else {
-            try await ZooKeeper.withSession(servers) { try await demonstrate($0, servers) }
+            try await demonstrate(servers)
         }
     }
 
-    /// Works in one session after the other, until there is no server any more.
-    private func work(
-        _ servers: String, _ body: @escaping @Sendable (Cluster) async throws -> Void
+    private func withCluster(
+        _ servers: Servers, _ body: @escaping @Sendable (Cluster, ZooKeeper) async throws -> Void
     ) async throws {
-        let parent = getppid()
-        Task {
-            // Who started it may be killed before it can stop others.
-            while getppid() == parent { try await Task.sleep(for: .seconds(1)) }
-            Glibc.exit(0)
-        }
-        var configuration = ClientConfiguration()
-        configuration.sessionTimeout = .seconds(2)
-        try await ZooKeeper.withSessionRenewal(servers, configuration: configuration) {
-            [root = Path(cluster)] zk in
-            try await zk.waitUntilConnected()
-            // Who has no server does not know whether others lead by now.
-            try await SessionGuard(zk).run { try await body(Cluster(zk: zk, root: root)) }
+        try await servers.withSessionRenewal {
+            try await body(Cluster(zk: $0, root: Path(cluster), resource: "test-db"), $0)
         }
     }
 
-    private func demonstrate(_ zk: ZooKeeper, _ servers: String) async throws {
+    private func work(
+        _ servers: Servers, _ body: @escaping @Sendable (Cluster) async throws -> Void
+    ) async throws {
+        try await first(
+            {
+                try await withCluster(servers.with(sessionTimeout: .seconds(2))) { cluster, _ in
+                    try await body(cluster)
+                }
+            },
+            {
+                // The demo may be killed before it can stop its children.
+                while parent == nil || getppid() == parent {
+                    try await Task.sleep(for: .seconds(1))
+                }
+            })
+    }
+
+    private func demonstrate(_ servers: Servers) async throws {
         // Nobody waits for the ends of those that are killed.
         signal(SIGCHLD, SIG_IGN)
-        let cluster = Cluster(zk: zk, root: Path(cluster))
-        try await cluster.create(Self.instances, partitionCount: 6)
-        let common = ["--server", servers, "--cluster", cluster.root.description]
+        try await withCluster(servers) { cluster, _ in
+            try await cluster.create(Self.instances, partitionCount: 6)
+        }
+        let common =
+            ["--server", servers.connectString, "--cluster", cluster, "--parent", "\(getpid())"]
+            + client.securityArguments
         for name in ["controller_1", "controller_2"] {
             try startProcess(common + ["--controller", name])
         }
         for name in Self.instances { try startProcess(common + ["--participant", name]) }
-        try await TreeCache.withCache(zk, of: cluster.root) { cache in
-            var screen = Screen()
-            for try await update in cache.updates {
-                screen.show(View(cluster: cluster, nodes: update.snapshot.nodes).lines)
+        try await withCluster(servers) { cluster, zk in
+            try await TreeCache.withCache(zk, of: cluster.root) { cache in
+                var screen = Screen()
+                for try await update in cache.updates {
+                    screen.show(View(cluster: cluster, nodes: update.snapshot.nodes).lines)
+                }
             }
         }
     }
@@ -92,7 +107,7 @@ func startProcess(
     var words = ([program] + arguments).map { strdup($0) } + [nil]
     defer { for word in words { free(word) } }
     var process = pid_t()
-    let code = posix_spawn(&process, program, nil, nil, &words, nil)
+    let code = posix_spawnp(&process, program, nil, nil, &words, nil)
     if code != 0 { throw ValidationError(String(cString: strerror(code))) }
     return process
 }

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import HelixCluster
 import Shared
 
 /// A cluster as a table: what each instance is for each partition, and which processes there are.

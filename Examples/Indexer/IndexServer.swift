@@ -2,6 +2,7 @@ import AviaryClient
 import AviaryRecipes
 import Daemons
 import FoundationEssentials
+import Shared
 
 /// Has the shards that the master gives it, and is the master if it comes to that.
 struct IndexServer: Sendable {
@@ -16,8 +17,8 @@ struct IndexServer: Sendable {
         self.folder = folder
     }
 
-    func run() async throws {
-        try await withAnswers { question in
+    func run(on address: NetworkAddress) async throws {
+        try await withAnswers(on: address) { question in
             let words = question.split(separator: " ")
             guard words.count == 2, let number = Int(words[0]), let shard = shards.value[number]
             else {

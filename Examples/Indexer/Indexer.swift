@@ -8,14 +8,16 @@ import Shared
 @main
 struct Indexer: AsyncParsableCommand {
     @OptionGroup var daemon: Daemon
+    @OptionGroup var listen: ListenOption
     @Option(help: "Where the texts are: files that end in .md.")
     var folder = String(#filePath.dropLast("Examples/Indexer/Indexer.swift".count)) + "docs"
     @Option(help: "What to look for again and again.") var word = "observer"
 
     func run() async throws {
         let (folder, word) = (folder, word)
-        try await daemon.run(3) { zk, _ in
-            try await IndexServer(IndexSystem(zk), folder: folder).run()
+        try await daemon.run(3) { zk, number in
+            try await IndexServer(IndexSystem(zk), folder: folder).run(
+                on: listen.address(ofMember: number))
         } show: { zk in
             var screen = Screen()
             let system = IndexSystem(zk)

@@ -1,5 +1,5 @@
 import AviaryClient
-import AviaryRecipes
+import OpenNetVMDatastore
 import Shared
 
 /// Shows what the tree says of the cluster, and what it costs.
@@ -15,10 +15,10 @@ struct ClusterView {
         self.hosts = hosts
     }
 
-    static func run(_ hosts: [Host], servers: String) async throws {
-        var screen = Screen()
-        screen.show(["waiting for ZooKeeper at \(servers)"])
-        try await ZooKeeper.withEachSession(servers) { zk in
+    static func run(_ hosts: [Host], servers: Servers) async throws {
+        say("waiting for ZooKeeper at \(servers.connectString)")
+        try await servers.withSessionRenewal { zk in
+            var screen = Screen()
             var view = ClusterView(zk, hosts)
             while true {
                 if let lines = try await view.linesIfConnected() { screen.show(lines) }
@@ -36,13 +36,14 @@ struct ClusterView {
     }
 
     mutating func lines() async throws -> [String] {
-        let functions = try await NetworkFunction.all(zk)
+        var skipped: [Path] = []
+        let functions = try await NetworkFunction.all(zk) { skipped.append($0) }
         var lines = [row("manager", "MAC address", "free cores", "services")]
-        let managers = try await MemberGroup(zk, at: "/managers").members()
-        for manager in managers.sorted(by: { $0.text < $1.text }) {
+        let managers = try await Registration.managers(zk) { skipped.append($0) }
+        for manager in managers.sorted(by: { "\($0.address)" < "\($1.address)" }) {
             let own = functions.filter { $0.manager == manager.id }
             let freeCores = own.last.map { "\($0.statistics.freeCores)" } ?? ""
-            lines.append(row(manager.id, manager.text, freeCores, Self.services(own)))
+            lines.append(row(manager.id, "\(manager.address)", freeCores, Self.services(own)))
         }
         zxids = zxids.suffix(10) + [zk.lastZxid]
         let writes = zxids[zxids.count - 1].rawValue - zxids[0].rawValue
@@ -50,7 +51,8 @@ struct ClusterView {
         var packets = Host.Packets()
         for host in hosts { packets.add(host.packets) }
         lines.append("packets: \(packets)")
-        return lines
+        lines.append("received from other hosts: \(packets.received)")
+        return lines + skipped.map { "skipped, cannot be read: \($0)" }
     }
 
     /// How many instances there are of each, and how busy they are.

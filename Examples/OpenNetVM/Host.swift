@@ -1,4 +1,5 @@
 import Glibc
+import OpenNetVMDatastore
 import Synchronization
 
 /// A host, simulated: cores with network functions on them, and packets that come in. It knows nothing
@@ -10,6 +11,8 @@ final class Host: Sendable {
         /// To a host that runs their service.
         var sent = 0
         var dropped = 0
+        /// From other hosts.
+        var received = 0
 
         var description: String {
             "\(handled) handled, \(sent) sent to other hosts, \(dropped) dropped"
@@ -19,6 +22,7 @@ final class Host: Sendable {
             handled += more.handled
             sent += more.sent
             dropped += more.dropped
+            received += more.received
         }
     }
 
@@ -29,11 +33,14 @@ final class Host: Sendable {
     }
 
     let address: MACAddress
+    /// Nil for a host without a network.
+    let wire: Wire?
     private let cores: Int
     private let traffic: Traffic
     private let state = Mutex(State())
 
-    init(_ address: MACAddress, cores: Int = 6, traffic: Traffic = Traffic()) {
+    init(_ address: MACAddress, cores: Int = 6, traffic: Traffic = Traffic(), wire: Wire? = nil) {
+        self.wire = wire
         self.address = address
         self.cores = cores
         self.traffic = traffic
@@ -69,6 +76,18 @@ final class Host: Sendable {
             ringUse: Double(handled) / 100, freeCores: freeCores)
     }
 
+    /// Handles the packets that other hosts send here.
+    func receive(from wire: Wire) async {
+        for await burst in wire.bursts {
+            state.withLock { state in
+                let isHere = state.instances[burst.service] != nil
+                state.packets.received += Int(burst.packets)
+                state.packets[keyPath: isHere ? \Packets.handled : \Packets.dropped] += Int(
+                    burst.packets)
+            }
+        }
+    }
+
     /// Handles the service's packets that come to this host, or sends them where it runs.
     ///
     /// - Parameter route: nil for a host that works alone.
@@ -76,14 +95,20 @@ final class Host: Sendable {
         var route = route
         while true {
             var burst = Packets()
+            var outgoing: [String: UInt16] = [:]
             for _ in 0..<320 {
                 if instances[service] != nil {
                     burst.handled += 1
-                } else if try await route?.address(for: .random(in: 0 ... .max)) != nil {
-                    burst.sent += 1
+                } else if let mac = try await route?.address(for: .random(in: 0 ... .max)) {
+                    outgoing[mac, default: 0] += 1
                 } else {
                     burst.dropped += 1
                 }
+            }
+            for (mac, count) in outgoing {
+                let isSent =
+                    wire?.send(Wire.Burst(service: service, packets: count), to: mac) == true
+                burst[keyPath: isSent ? \Packets.sent : \Packets.dropped] += Int(count)
             }
             state.withLock { [burst] in $0.packets.add(burst) }
             try await Task.sleep(for: .milliseconds(100))

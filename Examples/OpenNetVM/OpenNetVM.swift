@@ -1,6 +1,7 @@
 import ArgumentParser
 import AviaryClient
 import Glibc
+import OpenNetVMDatastore
 import Shared
 
 /// Managers of openNetVM, which find each other and share their work by way of ZooKeeper.
@@ -16,8 +17,8 @@ struct OpenNetVM: AsyncParsableCommand {
     @Option(help: "A service that this host runs from the start; can be repeated.")
     var service: [Int] = [1]
 
-    @Option(help: "host:port of ZooKeeper. Else a manager takes its host's, and a cluster its own.")
-    var server: String?
+    @OptionGroup var client: ClientOptions
+    @OptionGroup var listen: ListenOption
 
     @Flag(
         name: .customShort("x"),
@@ -26,33 +27,41 @@ struct OpenNetVM: AsyncParsableCommand {
 
     func run() async throws {
         try await untilInterrupted { [self] in
-            guard let address else { return try await withServers(server, playCluster) }
-            let host = Host(address)
+            guard let address else { return try await client.withServers(playCluster) }
+            let host = Host(address, wire: try Wire(on: listen.address))
             for service in service { host.start(service) }
-            if isDistributed || server != nil || variable("ONVM_DISTRIBUTED") != nil {
+            if isDistributed || client.server != nil || variable("ONVM_DISTRIBUTED") != nil {
                 let ownServer =
                     "\(variable("ONVM_ZK_IP") ?? "localhost"):\(variable("ONVM_ZK_PORT") ?? "2791")"
-                try await manage([host], server ?? ownServer)
+                try await manage([host], client.servers(at: client.server ?? ownServer))
             } else {
                 try await workAlone(host)
             }
         }
     }
 
-    private func playCluster(_ servers: String) async throws {
+    private func playCluster(_ servers: Servers) async throws {
         let traffic = Traffic()
-        let hosts = Traffic.services.map { number in
-            let host = Host(MACAddress(local: UInt8(number)), traffic: traffic)
+        let hosts = try Traffic.services.map { number in
+            let wire = try Wire(on: listen.address(ofMember: number))
+            let host = Host(MACAddress(local: UInt8(number)), traffic: traffic, wire: wire)
             host.start(number)
             return host
         }
         try await manage(hosts, servers)
     }
 
-    private func manage(_ hosts: [Host], _ servers: String) async throws {
+    private func manage(_ hosts: [Host], _ servers: Servers) async throws {
         try await withThrowingTaskGroup { group in
             for host in hosts {
                 group.addTask { try await Manager.run(host, servers: servers) }
+                guard let wire = host.wire else { continue }
+                group.addTask { await host.receive(from: wire) }
+                group.addTask {
+                    try await servers.withSessionRenewal {
+                        try await wire.run(as: host.address, $0)
+                    }
+                }
             }
             group.addTask { try await ClusterView.run(hosts, servers: servers) }
             for try await _ in group {}
@@ -81,3 +90,5 @@ struct OpenNetVM: AsyncParsableCommand {
         getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 }
+
+extension MACAddress: ExpressibleByArgument {}

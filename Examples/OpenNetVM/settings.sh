@@ -15,6 +15,13 @@ aviary=${AVIARY:-aviary}
 data=${ONVM_ZK_DATA_DIR:-/zookeeper}
 port=${ONVM_ZK_PORT:-2791}
 
+# Runs the calling script again under a lock, so that hosts choose ids and reconfigure one at a time.
+serialize() {
+    [ -z "${ONVM_LOCKED:-}" ] || return 0
+    ONVM_LOCKED=1 exec "$aviary" lock --server "$ONVM_ZK_INIT:$port" --allow-daemons /membership-lock -- \
+        "$BASH" "$0" "$@"
+}
+
 # What this host's server says of itself: leader, follower, observer, or nothing.
 mode() {
     { exec 3<> "/dev/tcp/${ONVM_ZK_IP}/$port"; } 2> /dev/null || return 0

@@ -23,3 +23,14 @@ extension String {
         self + String(repeating: " ", count: max(1, width - count))
     }
 }
+
+/// Prints a line without buffering, even into a pipe.
+public func say(_ line: String) {
+    // `fflush(nil)` would wait for a thread that reads standard input.
+    var rest = Array((line + "\n").utf8)[...]
+    while !rest.isEmpty {
+        let count = rest.withUnsafeBytes { write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+        if count < 0, errno != EINTR { return }
+        rest.removeFirst(max(count, 0))
+    }
+}

@@ -1,12 +1,56 @@
-import AviaryTesting
+public import AviaryClient
+import AviaryRecipes
 
-/// Runs `body` with the servers that were named, or with a server of the program's own if none were.
-public func withServers<Result>(
-    _ named: String?, _ body: (String) async throws -> Result
-) async throws -> Result {
-    if let named { return try await body(named) }
-    return try await TestingServer.withServer { server in
-        print("a server for this program alone: \(server.connectString)")
-        return try await body(server.connectString)
+/// An ensemble's address, with the settings for its sessions.
+public struct Servers: Sendable {
+    public let connectString: String
+    public var configuration: ClientConfiguration
+
+    public init(_ connectString: String, configuration: ClientConfiguration = .init()) {
+        self.connectString = connectString
+        self.configuration = configuration
+    }
+
+    public func with(sessionTimeout: Duration) -> Servers {
+        var servers = self
+        servers.configuration.sessionTimeout = sessionTimeout
+        return servers
+    }
+
+    public func withSession<Result: Sendable>(
+        _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
+    ) async throws -> Result {
+        try await ZooKeeper.withSession(connectString, configuration: configuration) { zk in
+            try await zk.closingOnCancellation { try await body(zk) }
+        }
+    }
+
+    /// Runs `body` with a connected session, and again with a new one after an outage.
+    @discardableResult
+    public func withSessionRenewal<Result: Sendable>(
+        _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
+    ) async throws -> Result {
+        try await ZooKeeper.withSessionRenewal(connectString, configuration: configuration) { zk in
+            try await zk.waitUntilConnected()
+            do {
+                return try await zk.closingOnCancellation { try await body(zk) }
+            } catch RecipeError.outcomeUnknown(let cause) {
+                // Every example can safely start over.
+                throw cause
+            }
+        }
+    }
+}
+
+extension ZooKeeper {
+    /// Closes the session if the task is cancelled. Otherwise recipes would wait for a server to release their nodes.
+    public func closingOnCancellation<Result>(
+        _ body: () async throws -> Result
+    ) async throws -> Result {
+        try await withTaskCancellationHandler {
+            try await body()
+        } onCancel: {
+            Task { await self.close() }
+        }
     }
 }

@@ -1,4 +1,5 @@
 """The example programs, run as a new user would."""
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -130,9 +131,19 @@ class OpenNetVM(unittest.TestCase):
         self.assertEqual(0, left.returncode, left.stderr)
         self.assertEqual({1: 'leader'}, self.members())
 
+    def test_five_hosts_join_and_leave_at_once(self):
+        hosts = range(2, 7)
+        for host in hosts:
+            self.addCleanup(self.run_script, 'leave', host=host)
+        with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
+            for script, observers in (('join', hosts), ('leave', ())):
+                for run in [pool.submit(self.run_script, script, host=host) for host in hosts]:
+                    self.assertEqual(0, run.result().returncode, run.result().stderr)
+                self.assertEqual({1: 'leader'} | dict.fromkeys(observers, 'observer'), self.members())
+
     @unittest.skipUnless(OPEN_NET_VM.exists(), NOT_BUILT)
     def test_managers_on_two_observers_see_each_other(self):
-        """ONVM-02. Each knows only its own host's server."""
+        """Each knows only its own host's server."""
         managers = []
         for host in (2, 3):
             self.addCleanup(self.run_script, 'leave', host=host)
@@ -193,7 +204,7 @@ class OpenNetVMManager(unittest.TestCase):
         shell.expect(rf'\tephemeralOwner = {manager.removeprefix("0x")}\n')
 
     def test_ids_are_the_same_everywhere_whatever_the_number_of_the_server(self):
-        """ONVM-13. From 128 on, a session's id is negative where it is taken for a signed number."""
+        """From 128 on, a session's id is negative where it is taken for a signed number."""
         for number in (1, 127, 128, 200, 255):
             with self.subTest(number=number):
                 line = f'server.{number}=127.0.0.1:{harness.free_port()}:{harness.free_port()}'

@@ -1,166 +1,142 @@
 import AviaryClient
 import AviaryRecipes
-
-/// A packet for a virtual machine.
-struct Delivery: Hashable, Sendable {
-    var packet: Packet
-    var port: Port.ID
-}
+import MidoNetStorage
 
 extension Agent {
-    /// How many packets wait for one thing that is not known yet. The rest is lost, as in any switch.
-    private static let mostWaiting = 100
+    private static let maximumConcurrentSaves = 200
 
-    /// Takes a packet of a virtual machine's, or of the world's.
+    /// Takes a packet from a virtual machine, or from the outside.
     func send(_ packet: Packet, from port: Port.ID) {
         guard isWorking(port) else { return }
-        let key = FlowCache.Key(packet: packet, port: port)
-        if let flow = flows[key] {
-            forward(flow)
-        } else if zk?.state.isConnected == true {
-            simulate(key)
-        } else {
-            // What is known may be old by now, and nobody would tell.
-            postpone(key, until: nil)
-        }
+        let key = PortPacket(packet: packet, port: port)
+        if let flow = flows[key] { forward(key, by: flow) } else { perform(.packet(key)) }
     }
 
-    private func forward(_ flow: Flow) {
+    private func forward(_ key: PortPacket, by flow: Flow) {
         switch flow.action {
         case .drop: break
-        case .deliver: arrive(flow.received, at: flow.port)
-        case .tunnel(let address):
-            underlay.send(.packet(flow.received, flow.port), to: address)
+        case .deliver: if isWorking(flow.received.port) { deliver.yield(flow.received) }
+        case .tunnel(let peer):
+            tunnel.send(.packet(flow.received, origin: key, from: tunnelAddress), to: peer)
         }
     }
 
-    private func arrive(_ packet: Packet, at port: Port.ID) {
-        if isWorking(port) { deliver.yield(Delivery(packet: packet, port: port)) }
-    }
-
-    private func postpone(_ key: FlowCache.Key, until tag: Tag?) {
-        if waiting[tag, default: []].count < Self.mostWaiting {
-            waiting[tag, default: []].append(key)
-        }
-    }
-
-    private func simulate(_ key: FlowCache.Key) {
-        var simulation = Simulation(known: known, connections: connections, host: host)
-        do throws(Simulation.Obstacle) {
-            let (flow, connection) = try simulation.run(key.packet, from: key.port)
-            if let connection {
-                learn(connection)
-                // First, so that the other knows of the connection when its packet is there.
-                if case .tunnel(let address) = flow.action {
-                    underlay.send(.flowState(connection), to: address)
-                }
-                unsaved[connection.sent] = connection
+    func process(_ key: PortPacket, natPort: Int?) throws(Obstacle) {
+        if let flow = flows[key] { return forward(key, by: flow) }
+        var findings = Simulation.Findings()
+        var flow = Flow(action: .drop, received: key, tags: [])
+        do throws(Obstacle) {
+            let (connection, owner, peer) = try simulate(key, natPort, &findings)
+            flow.action = owner == host ? .deliver : .tunnel(to: peer)
+            flow.received = connection.translation(of: key)
+            learn(connection)
+            if owner != host { tunnel.send(.flowState(connection, from: tunnelAddress), to: peer) }
+            if key == connection.sent {
+                unsaved[key] = connection
                 saves.continuation.yield()
             }
-            flows.add(flow, for: key, at: .now)
-            forward(flow)
         } catch {
-            guard case .unknown(let tag) = error else { return }
-            postpone(key, until: tag)
-            if followed.insert(tag).inserted { wanted.continuation.yield(tag) }
+            switch error {
+            case .dropped: break
+            case .needsNATPort(let router, let connection):
+                let leaser: PortLeaser = try known.need(
+                    .natBlocks(router, address: connection.received.packet.source.address))
+                launch(.lease(key)) { await $0.masquerade(connection, with: leaser) }
+                return
+            default: throw error
+            }
         }
+        flow.tags = findings.tags
+        flows.add(flow, for: key, at: .now)
+        forward(key, by: flow)
+        if findings.isSenderUnknown { perform(.announcement(key.port)) }
+        if let stale = findings.staleNeighbour { resolve(stale, .arp(stale.address, stale.device)) }
     }
 
-    private func learn(_ connection: Connection) {
-        connections.learn(connection, at: .now)
-        // What was refused before there was a connection.
-        for packet in [connection.sent, connection.received.reply] {
-            _ = flows.invalidate(.connection(packet))
-        }
+    /// The simulation must be gone before `connections` changes, or the table would be copied.
+    private func simulate(
+        _ key: PortPacket, _ natPort: Int?, _ findings: inout Simulation.Findings
+    ) throws(Obstacle) -> (Connection, Host.ID, String) {
+        var simulation = Simulation(known: known, connections: connections, natPort: natPort)
+        defer { findings = simulation.findings }
+        return try simulation.run(key)
     }
+
+    func learn(_ connection: Connection) {
+        for key in connections.learn(connection, at: .now) { flows.remove(key) }
+    }
+
+    // MARK: Frames from other hosts
 
     func receive() async {
-        for await frame in underlay.frames(to: tunnelAddress) {
+        for await frame in tunnel.messages {
             switch frame {
-            case .flowState(let connection): learn(connection)
-            case .packet(let packet, let port): arrive(packet, at: port)
-            }
-        }
-    }
-
-    // MARK: the topology, as far as packets need it
-
-    func followWanted(_ store: ObjectStore, _ state: OwnedState) async throws {
-        try await withThrowingDiscardingTaskGroup { group in
-            for await tag in wanted.stream {
-                let isGoingOn = group.addTaskUnlessCancelled {
-                    try await self.follow(tag, store, state)
+            case .flowState(let connection, let peer):
+                // A connection can outlive the lease of its NAT port, so the egress host has the last word.
+                if isWorking(connection.received.port),
+                    let rival = connections.rival(of: connection)
+                {
+                    if peer != tunnelAddress {
+                        tunnel.send(.flowState(rival, from: tunnelAddress), to: peer)
+                    }
+                } else {
+                    learn(connection)
                 }
-                if !isGoingOn { return }
+            case .packet(let packet, let origin, let peer):
+                if connections[origin]?.translation(of: origin) != packet {
+                    tunnel.send(.flowStateMissing(origin), to: peer)
+                } else if isWorking(packet.port) {
+                    deliver.yield(packet)
+                }
+            case .flowStateMissing(let key): flows.remove(key)
+            case .broadcast(let broadcast, let network): deliver(broadcast, on: network)
+            case .flood(let packet, let network):
+                report("\(host): floods a VTEP's broadcast")
+                perform(.flood(.packet(packet), network))
             }
         }
     }
 
-    private func follow(_ tag: Tag, _ store: ObjectStore, _ state: OwnedState) async throws {
+    // MARK: NAT ports
+
+    private func masquerade(_ connection: Connection, with leaser: PortLeaser) async {
+        var outside = connection.received
         do {
-            switch tag {
-            case .tunnel(let id):
-                for try await host in store.updates(of: Host.self, id) {
-                    learn(tag, host.tunnelAddress)
-                }
-            case .network(let id):
-                for try await var network in store.updates(of: Network.self, id) {
-                    // One more or less is nothing to the packets of the others.
-                    network.ports = []
-                    learn(tag, network)
-                }
-            case .port(let id):
-                for try await port in store.updates(of: Port.self, id) { learn(tag, port) }
-            case .rule(let id):
-                for try await rule in store.updates(of: NATRule.self, id) { learn(tag, rule) }
-            case .isActive(let id):
-                for try await value in state.activity(of: id, in: store) {
-                    learn(tag, !value.values.isEmpty)
-                }
-            case .connection: break
-            }
-        } catch is ObjectStoreError {
-            // There is no such object.
-        } catch RecipeError.unreadable {
-            // As if there were none: somebody has written something else by hand.
+            defer { running.remove(.lease(connection.sent)) }
+            outside.packet.source.port = try await leaser.takePort(to: outside.packet.destination)
+        } catch {
+            failedLeases += 1
+            return
         }
-        learn(tag, Missing())
-        // The next packet that needs it looks again.
-        known[tag] = nil
-        followed.remove(tag)
+        natPorts[outside] = leaser
+        perform(.packet(connection.sent), natPort: outside.packet.source.port)
     }
 
-    /// Stands for what is not there.
-    private struct Missing: Equatable {}
-
-    /// First the thing, then the flows: what is computed again is computed from the new.
-    private func learn<Thing: Equatable & Sendable>(_ tag: Tag, _ thing: Thing) {
-        if known[tag] as? Thing == thing { return }
-        known[tag] = thing
-        let count = flows.invalidate(tag)
-        if count > 0 { report("\(host): \(tag) is another; flows ended: \(count)") }
-        for key in waiting.removeValue(forKey: tag) ?? [] { send(key.packet, from: key.port) }
-    }
-
-    func resume(after states: SessionStates) async {
-        for await state in states where state.isConnected {
-            for key in waiting.removeValue(forKey: nil) ?? [] { send(key.packet, from: key.port) }
+    /// Forgets idle flows and connections, and frees their NAT ports.
+    func removeExpired(at now: ContinuousClock.Instant) async {
+        flows.removeExpired(at: now)
+        connections.removeExpired(at: now)
+        for (outside, leaser) in natPorts.filter({ connections[$0.key.reply] == nil }) {
+            natPorts[outside] = nil
+            await leaser.giveBack(outside.packet.source.port, to: outside.packet.destination)
         }
     }
 
-    // MARK: connections, for those who have their ports next
+    // MARK: Stored flow state
 
-    /// Writes them whenever there are new ones, many at once. Nobody waits for it, and what fails is only
-    /// counted.
+    /// Stores connections for the next agent of their ports. No packet waits for it, and failures are only counted.
     func save(to saved: ExpiringState) async {
         for await _ in saves.stream {
             let connections = unsaved.values
             unsaved = [:]
-            failedSaves += await withTaskGroup(of: Bool.self) { group in
-                for connection in connections {
+            await withTaskGroup(of: Bool.self) { group in
+                for (index, connection) in connections.enumerated() where !Task.isCancelled {
+                    if index >= Self.maximumConcurrentSaves, await group.next() == false {
+                        failedSaves += 1
+                    }
                     group.addTask { await Self.save(connection, to: saved) }
                 }
-                return await group.reduce(0) { $0 + ($1 ? 0 : 1) }
+                for await isSaved in group where !isSaved { failedSaves += 1 }
             }
         }
     }
@@ -168,7 +144,8 @@ extension Agent {
     private static func save(_ connection: Connection, to saved: ExpiringState) async -> Bool {
         do {
             try await saved.put(
-                "\(connection.sent)", Codec.json.encode(connection), in: connection.ports)
+                "\(connection.sent.packet)", Codec.json.encode(connection),
+                in: connection.keys.map(\.port))
             return true
         } catch {
             return false

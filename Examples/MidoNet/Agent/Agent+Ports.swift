@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
 
 extension Agent {
     /// Follows which ports are bound to this host.
@@ -32,11 +33,11 @@ extension Agent {
             defer { group.cancelAll() }
             return try await group.next() ?? [:]
         }
-        let now = ContinuousClock.now
         for data in found.values {
             // What cannot be read is of another version, and as good as lost.
             guard let connection = try? Codec<Connection>.json.decode(data) else { continue }
-            connections.learn(connection, at: now)
+            // What peers have sent is newer.
+            if connection.keys.allSatisfy({ connections[$0] == nil }) { learn(connection) }
         }
         ports[port]?.isPrepared = true
         changedPorts.continuation.yield(port)
@@ -48,6 +49,12 @@ extension Agent {
         changedPorts.continuation.yield(port)
     }
 
+    func setPeer(of uplink: Port.ID, isUp: Bool) { ports[uplink]?.isPeerUp = isUp }
+
+    func boundPort(_ id: Port.ID) -> Port? { ports[id] == nil ? nil : known[.port(id)] as? Port }
+
+    var workingPorts: [Port] { ports.keys.filter(isWorking).compactMap(boundPort) }
+
     func isWorking(_ port: Port.ID) -> Bool {
         ports[port].map { $0.isPrepared && $0.isInterfaceUp } ?? false
     }
@@ -58,6 +65,8 @@ extension Agent {
         var told: Set<Port.ID> = []
         for await port in changedPorts.stream {
             let isWorking = isWorking(port)
+            // A gratuitous ARP, as a hypervisor sends after a migration.
+            if isWorking { perform(.announcement(port)) }
             if isWorking == told.contains(port) { continue }
             if isWorking {
                 do {

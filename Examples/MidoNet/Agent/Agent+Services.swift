@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
 import Shared
 
 /// What a host does besides moving packets. What runs there is simulated.
@@ -7,10 +8,9 @@ extension Agent {
     /// Runs the containers of this host until their session has expired. It is another one than the
     /// agent's, with a short timeout, since they are soon needed elsewhere.
     func runContainers() async throws {
-        var configuration = ClientConfiguration()
-        configuration.sessionTimeout = settings.failFastTimeout
         do {
-            try await ZooKeeper.withSession(servers, configuration: configuration) { zk in
+            try await servers.with(sessionTimeout: settings.failFastTimeout).withSession {
+                [host, root] zk in
                 try await ContainerHost(zk: zk, host: host, root: root).run { [host] _, report in
                     try await report(ContainerStatus(code: .running, host: host))
                     try await untilCancelled()
@@ -19,17 +19,37 @@ extension Agent {
         } catch let error as ClientError where error.code == .sessionExpired {}
     }
 
-    /// Tells the world the way to the networks whose gateway is here.
+    /// Runs a BGP session on each uplink of this host.
     func runBGP(_ zk: ZooKeeper, _ store: ObjectStore) async throws {
-        let ports = store.updates(of: Host.self, host).map(\.ports)
-        try await forEach(in: ports) { [host, root] port in
-            let uplink = try await patiently {
-                let network = try await store.get(Port.self, port)?.network ?? "-"
-                return try await store.get(Network.self, network)?.uplink
+        let bound = store.updates(of: Host.self, host).map(\.ports)
+        try await forEach(in: bound) { [host, root] id in
+            guard let port = try? await patiently({ try await store.get(Port.self, id) }),
+                let router = port.router
+            else { return }
+            try await BGPSpeaker(zk: zk, host: host, root: root, port: id, period: .seconds(1)).run
+            {
+                try await RoutingTable.withTable(zk, host: host, root: root, router: router) {
+                    try await self.followPeer(of: port, $0)
+                }
+            } status: {
+                await "neighbours: \(self.ports[id]?.isPeerUp == true ? 1 : 0)"
             }
-            guard port == uplink else { return }
-            try await BGPSpeaker(zk: zk, host: host, root: root, port: port)
-                .run(daemon: untilCancelled, status: { "neighbours: 1" })
+        }
+    }
+
+    /// The simulated peer, at 169.254.0.1, announces a default route while it is up.
+    private func followPeer(of uplink: Port, _ table: RoutingTable) async throws {
+        let route = Route(to: .all, gateway: 0xa9fe_0001, port: uplink.uuid)
+        while true {
+            let isUp = ports[uplink.id]?.isPeerUp == true
+            do {
+                if !isUp {
+                    try await table.forget([route])
+                } else if !table.routes.contains(route) {
+                    try await table.learn([route])
+                }
+            } catch let error as ClientError where error.code == .connectionLost {}
+            try await Task.sleep(for: .milliseconds(200))
         }
     }
 

@@ -1,14 +1,14 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
+import Shared
 
 /// The agent of one host: it moves packets between the ports that are bound to the host and those of
 /// others, by what the topology says, and tells the others how it is.
 ///
 /// All that it hears of it keeps up to date by itself. It is over when its session may be.
 actor Agent {
-    /// How long the ensemble waits for an agent that it does not hear.
     struct Settings: Sendable {
-        /// For all that it has.
         var sessionTimeout = Duration.seconds(30)
         /// For its containers, which are soon started elsewhere.
         var failFastTimeout = Duration.seconds(5)
@@ -17,6 +17,9 @@ actor Agent {
         /// How long it waits for another agent of its host to end; nil for twice the session's timeout,
         /// which is enough for one that has crashed.
         var patience: Duration?
+        var listen = NetworkAddress.loopback
+        /// The published address; nil for that of the socket.
+        var tunnelAddress: String?
     }
 
     enum Failure: Error {
@@ -27,32 +30,40 @@ actor Agent {
     /// A port that is bound to this host.
     struct LocalPort {
         var isInterfaceUp = true
+        /// For an uplink: whether the simulated BGP peer is up.
+        var isPeerUp = true
         /// Whether what others have decided about its connections is known here.
         var isPrepared = false
     }
 
     let host: Host.ID
-    let tunnelAddress: String
+    nonisolated let tunnelAddress: String
     let root: Path
-    let underlay: Underlay
-    let servers: String
+    let tunnel: Tunnel<Frame>
+    let servers: Servers
     let settings: Settings
     /// Takes what there is to tell those who watch.
     let report: @Sendable (String) -> Void
     /// Packets for the virtual machines of this host.
-    nonisolated let deliveries: AsyncStream<Delivery>
-    let deliver: AsyncStream<Delivery>.Continuation
+    nonisolated let deliveries: AsyncStream<PortPacket>
+    let deliver: AsyncStream<PortPacket>.Continuation
 
-    // What it knows, and does by it: see Agent+Packets.
+    // See Agent+Work.
     var known: [Tag: any Sendable] = [:]
-    var followed: Set<Tag> = []
-    var waiting: [Tag?: [FlowCache.Key]] = [:]
+    /// Work under nil waits for a connection.
+    var waiting: [Tag?: [Work]] = [:]
+    /// Each job removes itself.
+    var running: Set<Job> = []
+    let jobs = AsyncStream.makeStream(of: (@Sendable (Agent) async throws -> Void).self)
+
+    // See Agent+Packets.
     var flows = FlowCache()
     var connections = Connections()
-    var unsaved: [Packet: Connection] = [:]
-    /// Connections that could not be written, for others to find.
+    /// Masqueraded packets whose source port this agent has leased.
+    var natPorts: [PortPacket: PortLeaser] = [:]
+    var unsaved: [PortPacket: Connection] = [:]
     var failedSaves = 0
-    let wanted = AsyncStream.makeStream(of: Tag.self)
+    var failedLeases = 0
     let saves = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     // What it has: see Agent+Ports.
@@ -60,17 +71,23 @@ actor Agent {
     let changedPorts = AsyncStream.makeStream(of: Port.ID.self)
 
     var zk: ZooKeeper?
+    var store: ObjectStore?
 
     init(
-        _ host: Host.ID, at tunnelAddress: String, servers: String, root: Path = "/midonet",
-        underlay: Underlay = Underlay(), settings: Settings = Settings(),
+        _ host: Host.ID, servers: Servers, root: Path = MidoNet.root,
+        settings: Settings = Settings(),
         report: @escaping @Sendable (String) -> Void = { _ in }
-    ) {
+    ) throws {
+        tunnel = try Tunnel(on: settings.listen)
+        let published = settings.tunnelAddress ?? "\(tunnel.address)"
+        if let address = NetworkAddress(argument: published), address.port == 0 {
+            tunnelAddress = "\(address.with(port: tunnel.address.port))"
+        } else {
+            tunnelAddress = published
+        }
         self.host = host
-        self.tunnelAddress = tunnelAddress
         self.servers = servers
         self.root = root
-        self.underlay = underlay
         self.settings = settings
         self.report = report
         (deliveries, deliver) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1000))
@@ -81,16 +98,10 @@ actor Agent {
     /// - Throws: ``Failure/hostTaken(_:)``; `SessionGuard.Loss`, after which others have taken the
     ///   ports for dead: only a new agent may go on.
     func run() async throws {
-        var configuration = ClientConfiguration()
-        configuration.sessionTimeout = settings.sessionTimeout
-        try await ZooKeeper.withSession(servers, configuration: configuration) { zk in
+        try await servers.with(sessionTimeout: settings.sessionTimeout).withSession {
+            [settings] zk in
             try await SessionGuard(zk, grace: settings.grace).run {
-                try await withTaskCancellationHandler {
-                    try await self.run(with: zk)
-                } onCancel: {
-                    // What it has goes with the session: nothing waits for a server to take it back.
-                    Task { await zk.close() }
-                }
+                try await zk.closingOnCancellation { try await self.run(with: zk) }
             }
         }
     }
@@ -101,7 +112,8 @@ actor Agent {
         // From here on nobody else speaks for the host.
         try await takeHost(zk, patience: settings.patience ?? zk.negotiatedTimeout * 2)
         let store = ObjectStore.topology(zk, root: root)
-        try await register(in: store)
+        self.store = store
+        try await patiently { try await store.register(host: host, tunnelAddress: tunnelAddress) }
         report("\(host) is there")
         let state = OwnedState(
             zk, at: root.store("state"), namespace: host, objects: store.root)
@@ -113,10 +125,12 @@ actor Agent {
             group.addTask { try await self.tellStatus(state) }
             group.addTask { try await self.tellPorts(state) }
             group.addTask { try await self.followPorts(store, self.savedConnections(zk)) }
-            group.addTask { try await self.followWanted(store, state) }
+            group.addTask { try await self.runJobs() }
             group.addTask { await self.receive() }
             group.addTask { await self.save(to: self.savedConnections(zk)) }
-            group.addTask { await self.resume(after: zk.states) }
+            group.addTask {
+                for await state in zk.states where state.isConnected { await self.resume(nil) }
+            }
         }
     }
 
@@ -126,21 +140,6 @@ actor Agent {
     }
 
     // MARK: the host
-
-    /// Tells the others where packets for the host go.
-    private func register(in store: ObjectStore) async throws {
-        try await patiently {
-            try await store.transaction(attempts: 10) { transaction in
-                do {
-                    var known = try await transaction.get(Host.self, host)
-                    known.tunnelAddress = tunnelAddress
-                    try await transaction.update(known)
-                } catch ObjectStoreError.missing {
-                    try await transaction.create(Host(id: host, tunnelAddress: tunnelAddress))
-                }
-            }
-        }
-    }
 
     /// Two agents of one host would fight for its ports. The second waits for the end of the first.
     private func takeHost(_ zk: ZooKeeper, patience: Duration) async throws {
@@ -166,11 +165,10 @@ actor Agent {
     private func tellStatus(_ state: OwnedState) async throws {
         var told: String?
         while true {
-            let now = ContinuousClock.now
-            flows.removeExpired(at: now)
-            connections.removeExpired(at: now)
+            await removeExpired(at: .now)
             var status = "flows: \(flows.count)"
             if failedSaves > 0 { status += ", connections not saved: \(failedSaves)" }
+            if failedLeases > 0 { status += ", packets without a NAT port: \(failedLeases)" }
             if status != told { try await state.set(.host, of: "Host", host, to: status) }
             told = status
             try await Task.sleep(for: .seconds(1))

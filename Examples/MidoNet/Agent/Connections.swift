@@ -1,52 +1,43 @@
-/// What an agent has decided about a connection, and what the next packets depend on wherever they come
-/// by: flow state.
+/// Flow state: the translation of a connection's first packet, which all later packets and replies follow.
 struct Connection: Codable, Hashable, Sendable {
-    enum Kind: String, Codable {
-        /// Nothing was changed. But the reply is let in only because there was a question.
-        case tracked
-        /// It got one of several targets.
-        case balanced
-        /// It got a port of the network's own address.
-        case masqueraded
-    }
+    var sent: PortPacket
+    var received: PortPacket
 
-    var kind: Kind
-    /// A packet as it is sent by who began, and as the other receives it.
-    var sent: Packet
-    var received: Packet
-    /// By which ports it comes in and goes out. Whoever gets one of them has to know of it.
-    var ports: [Port.ID]
+    /// How packets of both directions enter the virtual network.
+    var keys: [PortPacket] { [sent, received.reply] }
+
+    func translation(of key: PortPacket) -> PortPacket { key == sent ? received : sent.reply }
 }
 
-/// The connections that an agent knows of, and what becomes of their packets.
+/// An agent's connection tracking table.
 struct Connections {
-    /// How long one is kept that nobody renews.
+    /// How long a connection is kept without a renewal.
     static let lifetime = Duration.seconds(90)
 
-    private struct Entry {
-        var connection: Connection
-        var end: ContinuousClock.Instant
+    private var entries: [PortPacket: (connection: Connection, end: ContinuousClock.Instant)] = [:]
+
+    subscript(key: PortPacket) -> Connection? { entries[key]?.connection }
+
+    /// Another connection whose replies would be indistinguishable from those of this one.
+    func rival(of connection: Connection) -> Connection? {
+        self[connection.received.reply].flatMap { $0.keys.contains(connection.sent) ? nil : $0 }
     }
 
-    /// By the packets that are sent, in both directions.
-    private var entries: [Packet: Entry] = [:]
-
-    var all: Set<Connection> { Set(entries.values.map(\.connection)) }
-
-    mutating func learn(_ connection: Connection, at now: ContinuousClock.Instant) {
-        let entry = Entry(connection: connection, end: now + Self.lifetime)
-        entries[connection.sent] = entry
-        entries[connection.received.reply] = entry
+    /// Adds or renews a connection, and evicts those that it collides with.
+    ///
+    /// - Returns: the keys whose translation has changed.
+    @discardableResult
+    mutating func learn(_ connection: Connection, at now: ContinuousClock.Instant) -> [PortPacket] {
+        var changed: [PortPacket] = []
+        if self[connection.sent] != connection {
+            changed = connection.keys + connection.keys.flatMap { self[$0]?.keys ?? [] }
+        }
+        for key in changed { entries[key] = nil }
+        for key in connection.keys { entries[key] = (connection, now + Self.lifetime) }
+        return changed
     }
 
     mutating func removeExpired(at now: ContinuousClock.Instant) {
-        entries = entries.filter { $0.value.end > now }
-    }
-
-    /// The connection of a packet, and the packet as it is to be received.
-    subscript(packet: Packet) -> (connection: Connection, received: Packet)? {
-        guard let connection = entries[packet]?.connection else { return nil }
-        let isReply = packet != connection.sent
-        return (connection, isReply ? connection.sent.reply : connection.received)
+        for key in entries.filter({ $0.value.end <= now }).keys { entries[key] = nil }
     }
 }

@@ -1,113 +1,195 @@
-/// Finds out what becomes of a packet in the virtual network. Asks nobody: what the agent does not know
-/// yet ends it, and it is begun again when that is there.
+import MidoNetStorage
+
+/// Computes a packet's path through the virtual network, from memory. If data is lacking, it throws an
+/// ``Obstacle``; the caller removes that, and starts a new simulation.
 struct Simulation {
-    enum Obstacle: Error {
-        case unknown(Tag)
-        /// Something is not there that the packet would need.
-        case missing(Tag)
+    /// Results besides the path itself.
+    struct Findings {
+        var tags: Set<Tag> = []
+        var staleNeighbour: Neighbour?
+        /// The bridge has yet to learn the sender's MAC address.
+        var isSenderUnknown = false
     }
 
-    /// Of the topology, what packets have needed before; an empty optional for what does not exist.
     let known: [Tag: any Sendable]
-    let connections: Connections
-    let host: Host.ID
-    private var tags: Set<Tag> = []
+    var connections = Connections()
+    /// A leased port for masquerading.
+    var natPort: Int?
+    /// For a trace, which sends no ARP requests: the ports that would answer.
+    var assumedPorts: [Neighbour: Port.ID] = [:]
+    /// For a trace: each decision with its data. Nil records nothing.
+    var steps: [(text: String, tag: Tag)]?
+    var findings = Findings()
 
-    init(known: [Tag: any Sendable], connections: Connections, host: Host.ID) {
-        self.known = known
-        self.connections = connections
-        self.host = host
-    }
-
-    private mutating func need<Thing>(
-        _ tag: Tag, _: Thing.Type = Thing.self
-    ) throws(Obstacle) -> Thing {
-        tags.insert(tag)
-        guard let entry = known[tag] else { throw .unknown(tag) }
-        guard let thing = entry as? Thing else { throw .missing(tag) }
-        return thing
-    }
-
-    /// - Returns: what to do with the packet, and the connection that it belongs to.
-    mutating func run(
-        _ packet: Packet, from ingress: Port.ID
-    ) throws(Obstacle) -> (Flow, Connection?) {
-        guard let id = try need(.port(ingress), Port.self).network else {
-            return (flow(.drop, packet, ingress), nil)
+    /// - Returns: the packet's connection, and the host of the port at which it leaves.
+    mutating func run(_ sent: PortPacket) throws(Obstacle) -> (
+        connection: Connection, host: Host.ID, tunnel: String
+    ) {
+        let ingress: Port = try need(.port(sent.port))
+        note("enters at port \(ingress.id)", .port(ingress.id))
+        var network: Network?
+        if let id = ingress.network {
+            guard sent.packet.source.address == ingress.address else {
+                throw .dropped(reason: "spoofed source address")
+            }
+            network = try need(.network(id), Network.self)
+            findings.isSenderUnknown =
+                try need(.macTable(id), Bridge.self).port(of: ingress.mac) != ingress.id
         }
-        let network = try need(.network(id), Network.self)
+        var router: Router?
+        if let id = network?.router ?? ingress.router {
+            router = try need(.router(id), Router.self)
+        }
+
+        let established = connections[sent]
+        var packet = established?.translation(of: sent).packet ?? sent.packet
+        if established == nil, let router {
+            let floating = try apply(.destination, to: packet.destination.address, router)
+            if network == nil, floating == nil {
+                throw .dropped(reason: "no floating IP has this address")
+            }
+            packet.destination.address = try balance(floating ?? packet.destination.address, router)
+        }
+        let egress: Port = try need(
+            .port(findEgress(to: packet.destination.address, from: network, router)))
+        let isActive: Bool = try need(.isActive(egress.id))
+        guard isActive, let host = egress.host else {
+            throw .dropped(reason: "port \(egress.id) is down")
+        }
+        let tunnel: String = try need(.tunnel(host))
         let connection: Connection
-        let received: Packet
-        if let known = connections[packet] {
-            (connection, received) = known
+        if let established {
+            guard established.translation(of: sent).port == egress.id else {
+                throw .dropped(reason: "the address has moved to another port")
+            }
+            connection = established
         } else {
-            connection = try begin(packet, from: ingress, in: network)
-            received = connection.received
-            guard accepts(connection, from: ingress, in: network) else {
-                tags.insert(.connection(packet))
-                return (flow(.drop, packet, ingress), nil)
+            connection = try open(sent, as: packet, to: egress, router)
+        }
+        note("port \(egress.id) is up on \(host)", .isActive(egress.id))
+        if host != ingress.host { note("is tunnelled to \(tunnel)", .tunnel(host)) }
+        return (connection, host, tunnel)
+    }
+
+    private mutating func need<Value>(_ tag: Tag, _: Value.Type = Value.self) throws(Obstacle)
+        -> Value
+    {
+        findings.tags.insert(tag)
+        return try known.need(tag)
+    }
+
+    private mutating func note(_ text: @autoclosure () -> String, _ tag: Tag) {
+        steps?.append((text(), tag))
+    }
+
+    // MARK: Bridging and routing
+
+    /// - Parameter network: nil for a packet from the outside.
+    private mutating func findEgress(to address: String, from network: Network?, _ router: Router?)
+        throws(Obstacle) -> Port.ID
+    {
+        if let network, network.subnet.contains(address) {
+            note("stays on network \(network.id)", .network(network.id))
+            return try resolve(
+                Neighbour(address: address, network: network.id, device: .network(network.id)))
+        }
+        guard let router else { throw .dropped(reason: "the network has no router") }
+        for id in router.networks
+        where try need(.network(id), Network.self).subnet.contains(address) {
+            note("router \(router.id) forwards it to network \(id)", .router(router.id))
+            return try resolve(Neighbour(address: address, network: id, device: .router(router.id)))
+        }
+        guard network != nil, let uplink = router.uplink, let number = UInt32(ipv4: address),
+            let route = try need(.routes(router.id), RoutingTable.self).route(to: number),
+            try need(.port(uplink), Port.self).uuid == route.port
+        else { throw .dropped(reason: "router \(router.id) has no route to \(address)") }
+        note(
+            "router \(router.id) has learned \(route.destination) via \(uplink)", .routes(router.id)
+        )
+        return uplink
+    }
+
+    private mutating func resolve(_ neighbour: Neighbour) throws(Obstacle) -> Port.ID {
+        if let port = assumedPorts[neighbour] {
+            note("\(neighbour.address) is not cached; port \(port) would answer ARP", .port(port))
+            return port
+        }
+        let arpEntry = Tag.arp(neighbour.address, neighbour.device)
+        let broker: ARPBroker = try need(.arpTable(neighbour.device))
+        let bridge: Bridge = try need(.macTable(neighbour.network))
+        guard let (mac, isStale) = broker.cached(neighbour.address) else {
+            throw .unresolved(neighbour, arpEntry)
+        }
+        if isStale { findings.staleNeighbour = neighbour }
+        note("\(neighbour.address) is at \(mac)", arpEntry)
+        let macEntry = Tag.mac(mac, neighbour.network)
+        guard let port = bridge.port(of: mac) else { throw .unresolved(neighbour, macEntry) }
+        // The entries of a deleted port linger, and its name can be used again, even by another tenant.
+        guard try need(.port(port), Port.self).mac == mac else {
+            throw .unresolved(neighbour, arpEntry)
+        }
+        note("bridge \(neighbour.network) has learned \(mac) on port \(port)", macEntry)
+        findings.tags.formUnion([arpEntry, macEntry])
+        return port
+    }
+
+    // MARK: NAT
+
+    private mutating func apply(
+        _ direction: NATRule.Direction, to address: String, _ router: Router
+    ) throws(Obstacle) -> String? {
+        for id in router.rules {
+            let rule: NATRule = try need(.rule(id))
+            guard rule.direction == direction, rule.address == address else { continue }
+            note("\(direction) NAT turns \(address) into \(rule.target)", .rule(id))
+            return rule.target
+        }
+        return nil
+    }
+
+    private mutating func balance(_ address: String, _ router: Router) throws(Obstacle) -> String {
+        for id in router.pools {
+            let pool: Pool = try need(.pool(id))
+            guard pool.address == address else { continue }
+            note("reaches load balancer \(id)", .pool(id))
+            var members: [String: [Port.ID]] = [:]
+            for member in pool.members {
+                members[try need(.health(member)), default: []].append(member)
             }
+            // No member has a status while the health monitor fails over.
+            guard let member = (members["ACTIVE"] ?? members[""])?.randomElement() else {
+                throw .dropped(reason: "all members of \(id) are down")
+            }
+            note("member \(member) is chosen at random", .health(member))
+            return try need(.port(member), Port.self).address
         }
-        let target = egress(of: received, in: network)
-        guard try need(.isActive(target), Bool.self),
-            let owner = try need(.port(target), Port.self).host
-        else {
-            return (flow(.drop, received, target), nil)
-        }
-        let address = try need(.tunnel(owner), String.self)
-        return (flow(owner == host ? .deliver : .tunnel(to: address), received, target), connection)
+        return address
     }
 
-    private func flow(_ action: Flow.Action, _ received: Packet, _ port: Port.ID) -> Flow {
-        Flow(action: action, received: received, port: port, tags: tags)
-    }
-
-    private func egress(of packet: Packet, in network: Network) -> Port.ID {
-        let address = packet.destination.address
-        return network.contains(address) ? address : network.uplink ?? address
-    }
-
-    /// Virtual machines serve on the ports below 1024: the others are for replies. The world is not led
-    /// back to itself.
-    private func accepts(
-        _ connection: Connection, from ingress: Port.ID, in network: Network
-    ) -> Bool {
-        let destination = connection.received.destination
-        if network.contains(destination.address) { return destination.port < 1024 }
-        return ingress != network.uplink
-    }
-
-    private mutating func begin(
-        _ packet: Packet, from ingress: Port.ID, in network: Network
+    private mutating func open(
+        _ sent: PortPacket, as packet: Packet, to egress: Port, _ router: Router?
     ) throws(Obstacle) -> Connection {
-        var received = packet
-        var kind = Connection.Kind.tracked
-        var rules: [NATRule] = []
-        for id in network.rules { rules.append(try need(.rule(id))) }
-        if let rule = rules.first(where: {
-            $0.direction == .destination && $0.address == packet.destination.address
-        }), let target = rule.targets.randomElement() {
-            received.destination.address = target
-            if rule.targets.count > 1 { kind = .balanced }
-        }
-        if let uplink = network.uplink, !network.contains(received.destination.address) {
-            if let rule = rules.first(where: {
-                $0.direction == .source && $0.address == packet.source.address
-            }), let target = rule.targets.first {
-                received.source.address = target
+        var connection = Connection(
+            sent: sent, received: PortPacket(packet: packet, port: egress.id))
+        if let router, router.uplink == egress.id {
+            if let floating = try apply(.source, to: packet.source.address, router) {
+                connection.received.packet.source.address = floating
             } else {
-                received.source = Endpoint(uplink, masqueradingPort(for: packet.source))
-                kind = .masqueraded
+                connection.received.packet.source = Endpoint(egress.address, natPort ?? 0)
+                guard natPort != nil, connections.rival(of: connection) == nil else {
+                    throw .needsNATPort(router.id, connection)
+                }
+                note(
+                    "is masqueraded as \(egress.address), with a leased port",
+                    .natBlocks(router.id, address: egress.address))
             }
+        } else if !Packet.servicePorts.contains(packet.destination.port) {
+            throw .dropped(
+                reason: "ports from \(Packet.servicePorts.upperBound) up accept only replies")
         }
-        return Connection(
-            kind: kind, sent: packet, received: received,
-            ports: [ingress, egress(of: received, in: network)])
-    }
-
-    /// Each address has a hundred of the gateway's ports, so that no two hosts give the same.
-    private func masqueradingPort(for source: Endpoint) -> Int {
-        let last = source.address.split(separator: ".").last.flatMap { Int($0) } ?? 0
-        return 30_000 + 100 * last + source.port % 100
+        guard connections.rival(of: connection) == nil else {
+            throw .dropped(reason: "another connection has these addresses")
+        }
+        return connection
     }
 }

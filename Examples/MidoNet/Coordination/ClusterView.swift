@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
 
 /// All objects, and what is said of them, in memory: for those who decide by the whole, or show it.
 struct ClusterView {

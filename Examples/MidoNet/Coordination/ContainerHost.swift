@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
 import Shared
 
 /// Runs the containers that the scheduler gives to this host.

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
 
 /// Decides which host runs which container. One node of the cluster does it; its successor finds in the
 /// containers themselves what it had decided, and moves nothing that runs.

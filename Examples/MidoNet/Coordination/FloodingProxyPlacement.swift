@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
 
 /// Chooses for each zone the host that takes the VTEPs' broadcasts. One node of the cluster does it.
 ///

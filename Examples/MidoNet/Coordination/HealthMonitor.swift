@@ -1,12 +1,7 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
 import Shared
-
-/// Servers among which a load balancer shares what comes in.
-struct Pool: StoredObject, Hashable {
-    var id: String
-    var members: [String]
-}
 
 /// Tells load balancers which of their servers are well. Of all hosts that could ask them, one does.
 struct HealthMonitor {

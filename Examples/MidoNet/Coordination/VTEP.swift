@@ -5,6 +5,9 @@ struct VTEP: StoredObject, Hashable {
     static let typeName = "Vtep"
     var id: String
     var managementAddress: String
+    var zone: String?
+    /// The virtual network that it is bound to.
+    var network: String?
 }
 
 /// Hosts that share tunnels with VTEPs, which are switches outside of the virtual network.

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
 import Shared
 
 /// Looks after the VTEPs that no other node of the cluster looks after.

@@ -1,137 +1,198 @@
 import AviaryClient
 import AviaryRecipes
+import MidoNetStorage
+import Shared
 
-/// A small cloud in one process: three hosts with their agents, three nodes of the cluster that decides for
-/// all of them, and an API that gives ports to hosts. They know each other by ZooKeeper only.
+/// A small cloud in one process: three hosts, three cluster nodes, and two tenants with the same subnet.
 struct Cloud {
-    static let machines = (2...7).map { "10.0.0.\($0)" }
-    static let balanced = "10.0.0.100"
-    static let gateway = "203.0.113.1"
     static let floating = "203.0.113.80"
-    /// Somebody on the other side of the gateway.
+    /// A machine outside the cloud.
     static let world = "198.51.100.7"
-    /// Where packets go.
-    static let addresses = machines + [balanced, world, floating]
+    /// The destinations of simulated traffic.
+    static let addresses = ["10.0.0.2", "10.0.0.3", "10.0.1.2", "10.0.1.100", world, floating]
 
-    let servers: String
+    private static let machines = [
+        NeutronPort(id: "blue-2", network: "blue-front", address: "10.0.0.2"),
+        NeutronPort(id: "blue-3", network: "blue-front", address: "10.0.0.3"),
+        NeutronPort(id: "web-2", network: "blue-back", address: "10.0.1.2"),
+        NeutronPort(id: "web-3", network: "blue-back", address: "10.0.1.3"),
+        NeutronPort(id: "web-4", network: "blue-back", address: "10.0.1.4"),
+        NeutronPort(id: "red-2", network: "red-front", address: "10.0.0.2"),
+        NeutronPort(id: "red-3", network: "red-front", address: "10.0.0.3"),
+    ]
+
+    let servers: Servers
     let root: Path
     let journal: Journal
+    var settings = Agent.Settings()
 
-    func run(_ zk: ZooKeeper, _ view: ClusterView) async throws {
-        let store = ObjectStore.topology(zk, root: root)
-        let progress = try await store.get(Importer.Progress.self, "neutron")
-        let tasks = NeutronTasks(after: progress?.tasksDone ?? 0)
-        if progress == nil { addNetwork(to: tasks) }
-        if try await store.get(VTEP.self, "vtep-1") == nil { try await addService(to: store) }
-        let underlay = Underlay()
+    func run() async throws {
+        let tasks = try await servers.withSessionRenewal(createTopology)
         try await withThrowingDiscardingTaskGroup { group in
             for number in 1...3 {
-                group.addTask { try await runNode("node-\(number)", tasks) }
-                let agent = Agent(
-                    "host-\(number)", at: "172.16.0.\(number)", servers: servers, root: root,
-                    underlay: underlay, report: journal.add)
-                group.addTask { try await agent.run() }
-                group.addTask { try await VirtualMachines(agent: agent).run() }
+                var settings = settings
+                if number > 1 { settings.listen = settings.listen.with(port: 0) }
+                let host = Hypervisor(
+                    host: "host-\(number)", servers: servers, settings: settings,
+                    restartsAgent: true, report: journal.add)
+                group.addTask { try await host.run { try await VirtualMachines(agent: $0).run() } }
+                group.addTask {
+                    try await servers.withSessionRenewal {
+                        try await runNode("node-\(number)", $0, tasks)
+                    }
+                }
             }
-            group.addTask { try await live(store, view, tasks) }
-        }
-    }
-
-    /// Each node would do everything; for each thing, one does.
-    private func runNode(_ node: String, _ tasks: NeutronTasks) async throws {
-        try await ZooKeeper.withSession(servers) { zk in
-            try await withThrowingDiscardingTaskGroup { group in
-                group.addTask {
-                    try await Importer(zk: zk, root: root, node: node, tasks: tasks).run()
-                }
-                group.addTask {
-                    try await FloodingProxyPlacement(zk: zk, node: node, root: root).run()
-                }
-                group.addTask {
-                    try await ContainerScheduler(zk: zk, node: node, root: root).run()
-                }
-                group.addTask {
-                    try await VTEPController(zk: zk, node: node, root: root).run { vtep, _ in
-                        journal.add("\(node) looks after \(vtep.id)")
-                        try await untilCancelled()
+            group.addTask {
+                try await servers.withSessionRenewal { zk in
+                    try await ClusterView.withView(zk, root: root) {
+                        try await operate(zk, $0, tasks)
                     }
                 }
             }
         }
     }
 
-    /// A switch outside of the virtual network, with hosts that have tunnels to it, and a container.
-    private func addService(to store: ObjectStore) async throws {
-        let hosts = (1...3).map { number in
-            VTEPZone.Host(id: "host-\(number)", tunnelAddress: "172.16.0.\(number)", weight: 1)
+    /// Every node can do every job; each job has one elected owner.
+    private func runNode(_ node: String, _ zk: ZooKeeper, _ tasks: NeutronTasks) async throws {
+        let importer = Importer(zk: zk, root: root, node: node, tasks: tasks) {
+            journal.add("\(node) skips a task of Neutron: \($0)")
         }
-        try await store.transaction { transaction in
-            try await transaction.create(VTEP(id: "vtep-1", managementAddress: "192.0.2.10"))
-            try await transaction.create(VTEPZone(id: "zone-1", hosts: hosts))
-            try await transaction.create(ServiceContainer(id: "vpn-1"))
+        try await first(
+            importer.run, FloodingProxyPlacement(zk: zk, node: node, root: root).run,
+            ContainerScheduler(zk: zk, node: node, root: root).run,
+            {
+                try await VTEPController(zk: zk, node: node, root: root).run { vtep, _ in
+                    journal.add("\(node) looks after \(vtep.id)")
+                    try await simulate(vtep, zk)
+                }
+            })
+    }
+
+    private func simulate(_ vtep: VTEP, _ zk: ZooKeeper) async throws {
+        try await ClusterView.withView(zk, root: root) { view in
+            let device = HardwareSwitch(
+                vtep: vtep, view: view, tunnel: try Tunnel(on: settings.listen.with(port: 0)))
+            while true {
+                try await Task.sleep(for: .seconds(5))
+                device.broadcast(HardwareSwitch.dhcpDiscover)
+            }
         }
     }
 
-    private func addNetwork(to tasks: NeutronTasks) {
-        tasks.add(
-            .create(NeutronNetwork(id: "net-1", prefix: "10.0.0.", gateway: Self.gateway)))
-        for address in Self.machines {
-            tasks.add(
-                .create(NeutronPort(id: "port-\(address)", network: "net-1", address: address)))
+    // MARK: The topology
+
+    /// Creates whatever an earlier run has not left behind.
+    private func createTopology(_ zk: ZooKeeper) async throws -> NeutronTasks {
+        let store = ObjectStore.topology(zk, root: root)
+        try await removeRouterlessDemo(zk, store)
+        let front = Subnet(address: 0x0a00_0000, length: 24)
+        var objects: [any NeutronObject] = [
+            NeutronRouter(id: "blue", gateway: "203.0.113.1"),
+            NeutronRouter(id: "red", gateway: "203.0.113.2"),
+            NeutronNetwork(id: "blue-front", subnet: front, router: "blue"),
+            NeutronNetwork(
+                id: "blue-back", subnet: Subnet(address: 0x0a00_0100, length: 24), router: "blue"),
+            NeutronNetwork(id: "red-front", subnet: front, router: "red"),
+        ]
+        objects += Self.machines
+        objects.append(
+            NeutronLoadBalancer(
+                id: "web", network: "blue-back", address: "10.0.1.100",
+                members: ["web-2", "web-3", "web-4"]))
+        for object in objects {
+            do {
+                try await TopologyAPI(zk, root: root).create(object)
+            } catch ObjectStoreError.exists(let type, _) where type != Reservation.typeName {}
         }
-        tasks.add(
-            .create(
-                NeutronLoadBalancer(
-                    id: "web", network: "net-1", address: Self.balanced,
-                    members: Array(Self.machines.suffix(3)))))
+        if try await store.get(VTEP.self, "vtep-1") == nil {
+            let hosts = (1...3).map {
+                VTEPZone.Host(id: "host-\($0)", tunnelAddress: settings.listen.host, weight: 1)
+            }
+            try await store.transaction { transaction in
+                try await transaction.create(
+                    VTEP(
+                        id: "vtep-1", managementAddress: "192.0.2.10", zone: "zone-1",
+                        network: "blue-front"))
+                try await transaction.create(VTEPZone(id: "zone-1", hosts: hosts))
+                try await transaction.create(ServiceContainer(id: "vpn-1"))
+            }
+        }
+        return NeutronTasks(
+            after: try await store.get(Importer.Progress.self, "neutron")?.tasksDone ?? 0)
     }
 
-    /// Something happens every other second.
-    private func live(
-        _ store: ObjectStore, _ view: ClusterView, _ tasks: NeutronTasks
-    ) async throws {
+    /// Releases without routers generated another demo topology. This removes exactly its objects.
+    private func removeRouterlessDemo(_ zk: ZooKeeper, _ store: ObjectStore) async throws {
+        struct OldNetwork: Codable {
+            var prefix: String
+            var ports: [String]
+            var rules: [String]
+        }
+        guard
+            let data = try await ConfigurationNode(zk, at: store.root / "Network/net-1").load()?
+                .value,
+            let old = try? Codec<OldNetwork>.json.decode(Array(data.utf8))
+        else { return }
+        var names = [
+            "Network/net-1", "NeutronNetwork/net-1", "NeutronLoadBalancer/web", "Pool/web",
+            "Vtep/vtep-1", "TunnelZone/zone-1", "ServiceContainer/vpn-1",
+        ]
+        names += old.ports.flatMap { ["Port/\($0)", "NeutronPort/port-\($0)"] }
+        names += old.rules.map { "NATRule/\($0)" }
+        names += old.rules.filter { $0.hasSuffix("-in") }.map {
+            "NeutronFloatingIP/\($0.dropLast(3))"
+        }
+        var multi = Multi()
+        for name in names where try await zk.exists(store.root / name) != nil {
+            multi.delete(store.root / name)
+        }
+        for var host in try await store.all(Host.self) {
+            host.ports.removeAll(where: old.ports.contains)
+            multi.setData(store.root / Host.typeName / host.id, try Codec.json.encode(host))
+        }
+        try await zk.multi(multi)
+    }
+
+    // MARK: The operator
+
+    /// Changes something every other second. Ports that users have created are left alone.
+    private func operate(_ zk: ZooKeeper, _ view: ClusterView, _ tasks: NeutronTasks) async throws {
+        let own = Set(Self.machines.map(\.id) + ["blue-uplink", "red-uplink"])
         for round in 1... {
             do {
-                let ports = try await store.all(Port.self)
-                // Those that have no host, or whose host is gone.
+                let ports = view.all(Port.self).filter { own.contains($0.id) }
                 for port in ports where !view.isAlive(port.host ?? "-") {
-                    try await move(port, in: store, view)
+                    try await move(port, zk, view)
                 }
                 switch round % 6 {
-                case 2, 4:
-                    if let port = ports.randomElement() { try await move(port, in: store, view) }
-                case 0: try await changeFloatingAddress(in: store, tasks)
+                case 2, 4: if let port = ports.randomElement() { try await move(port, zk, view) }
+                case 0: toggleFloatingIP(view, tasks)
                 default: break
                 }
-            } catch ObjectStoreError.conflict, RecipeError.outcomeUnknown {
-                // Whoever uses an API tries again.
+            } catch is ObjectStoreError, is RecipeError {
+                // The next round tries again.
             } catch let error as ClientError where error.code == .connectionLost {}
             try await Task.sleep(for: .seconds(2))
         }
     }
 
-    private func changeFloatingAddress(
-        in store: ObjectStore, _ tasks: NeutronTasks
-    ) async throws {
-        if let old = try await store.all(NeutronFloatingIP.self).first {
-            tasks.add(.delete(NeutronFloatingIP.self, old.id))
-            journal.add("Neutron: \(old.address) leads nowhere")
-        } else if let port = Self.machines.randomElement() {
-            let id = "floating-\(UInt32.random(in: 0 ... .max))"
+    private func toggleFloatingIP(_ view: ClusterView, _ tasks: NeutronTasks) {
+        if view.all(NeutronFloatingIP.self).contains(where: { $0.id == Self.floating }) {
+            tasks.add(.delete(NeutronFloatingIP.self, Self.floating))
+            journal.add("Neutron: \(Self.floating) leads nowhere")
+        } else if let port = Self.machines.randomElement()?.id {
             tasks.add(
-                .create(
-                    NeutronFloatingIP(
-                        id: id, network: "net-1", address: Self.floating, port: port)))
+                .create(NeutronFloatingIP(id: Self.floating, address: Self.floating, port: port)))
             journal.add("Neutron: \(Self.floating) leads to \(port)")
         }
     }
 
-    /// To the host that lives and has the fewest ports.
-    private func move(_ port: Port, in store: ObjectStore, _ view: ClusterView) async throws {
-        let others = try await store.all(Host.self)
-            .filter { $0.id != port.host && view.isAlive($0.id) }
+    /// Migrates a port to the live host with the fewest ports.
+    private func move(_ port: Port, _ zk: ZooKeeper, _ view: ClusterView) async throws {
+        try await zk.waitUntilConnected()
+        let others = view.all(Host.self).filter { $0.id != port.host && view.isAlive($0.id) }
         guard let host = others.min(by: { $0.ports.count < $1.ports.count }) else { return }
-        try await store.bind(port.id, to: host.id)
+        try await TopologyAPI(zk, root: root).bind(port.id, to: host.id)
         journal.add("API: port \(port.id) moves to \(host.id)")
     }
 }

@@ -1,3 +1,4 @@
+import MidoNetStorage
 import Shared
 import Synchronization
 
@@ -6,11 +7,17 @@ struct Display {
     let view: ClusterView
     let journal: Journal
 
-    func run() async throws {
-        var screen = Screen()
-        while true {
-            screen.show(lines)
-            try await Task.sleep(for: .milliseconds(250))
+    static func run(_ servers: Servers, _ journal: Journal) async throws {
+        try await servers.withSessionRenewal { zk in
+            try await ClusterView.withView(zk, root: MidoNet.root) { view in
+                var screen = Screen()
+                while true {
+                    let display = Display(view: view, journal: journal)
+                    screen.show(
+                        zk.state.isConnected ? display.lines : ["no connection to the ensemble"])
+                    try await Task.sleep(for: .milliseconds(250))
+                }
+            }
         }
     }
 
@@ -56,7 +63,7 @@ struct Display {
     }
 
     private func row(_ columns: String...) -> String {
-        columns.dropLast().map { $0.column(13) }.joined() + (columns.last ?? "")
+        columns.dropLast().map { $0.column(17) }.joined() + (columns.last ?? "")
     }
 }
 

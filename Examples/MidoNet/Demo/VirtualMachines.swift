@@ -1,30 +1,41 @@
-/// The virtual machines of a host, simulated: each asks others now and then, and answers who asks.
+import MidoNetStorage
+import Shared
+
+/// The simulated machines at a host's ports. The one behind an uplink stands for the whole outside.
 struct VirtualMachines {
     let agent: Agent
 
+    static func address(at port: Port) -> String { port.router == nil ? port.address : Cloud.world }
+
+    /// Each machine opens connections now and then, and answers the others.
     func run() async throws {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask {
-                for await delivery in agent.deliveries
-                where delivery.packet.destination.port < 1024 {
-                    await agent.send(delivery.packet.reply, from: delivery.port)
-                }
+        try await first({ await answer { _ in } }, generateTraffic)
+    }
+
+    func answer(_ observe: (PortPacket) -> Void) async {
+        for await delivery in agent.deliveries {
+            observe(delivery)
+            let packet = delivery.packet
+            if Packet.servicePorts.contains(packet.destination.port),
+                !Packet.servicePorts.contains(packet.source.port)
+            {
+                await agent.send(packet.reply, from: delivery.port)
             }
-            group.addTask {
-                while true {
-                    for port in await agent.ports.keys { await ask(from: port) }
-                    try await Task.sleep(for: .milliseconds(500))
-                }
-            }
-            try await group.waitForAll()
         }
     }
 
-    private func ask(from port: Port.ID) async {
-        let destination = Cloud.addresses.randomElement() ?? port
-        if destination == port { return }
-        let source = Endpoint(port == Cloud.gateway ? Cloud.world : port, .random(in: 5000..<5003))
-        await agent.send(
-            Packet(source: source, destination: Endpoint(destination, 80)), from: port)
+    private func generateTraffic() async throws {
+        for round in 0... {
+            for port in await agent.workingPorts {
+                // BGP peers go down for five seconds in each minute.
+                if port.router != nil { await agent.setPeer(of: port.id, isUp: round % 120 < 110) }
+                let choice = Int.random(in: Cloud.addresses.indices)
+                let source = Endpoint(Self.address(at: port), 5000 + choice)
+                await agent.send(
+                    Packet(source: source, destination: Endpoint(Cloud.addresses[choice], 80)),
+                    from: port.id)
+            }
+            try await Task.sleep(for: .milliseconds(500))
+        }
     }
 }

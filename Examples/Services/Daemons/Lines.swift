@@ -1,6 +1,7 @@
 import Glibc
 import NIOCore
 import NIOPosix
+import Shared
 
 /// Answers each line that a client sends with another, for as long as `body` runs: try it with `nc`.
 ///
@@ -8,17 +9,19 @@ import NIOPosix
 ///   - answer: an error breaks the connection.
 ///   - body: is given what others need to ``ask(_:_:)``, and you to kill it: `127.0.0.1:4000 (pid 4711)`.
 public func withAnswers<Result: Sendable>(
+    on address: NetworkAddress = .loopback,
     _ answer: @escaping @Sendable (String) async throws -> String,
     _ body: @escaping @Sendable (String) async throws -> Result
 ) async throws -> Result {
     let (questions, arrivals) = AsyncStream.makeStream(of: (line: String, client: any Channel).self)
     let server = try await ServerBootstrap(group: .singletonMultiThreadedEventLoopGroup)
+        .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
         .childChannelInitializer { client in
             client.readLines { line in
                 if case .terminated = arrivals.yield((line, client)) { client.close(promise: nil) }
             } atEnd: {
             }
-        }.bind(host: "127.0.0.1", port: 0).get()
+        }.bind(to: address.socketAddress).get()
     defer { server.close(promise: nil) }
     let port = server.localAddress?.port ?? 0
     return try await withThrowingTaskGroup(of: Result?.self) { group in
@@ -32,7 +35,7 @@ public func withAnswers<Result: Sendable>(
             }
             return nil
         }
-        group.addTask { try await body("127.0.0.1:\(port) (pid \(getpid()))") }
+        group.addTask { try await body("\(address.with(port: port)) (pid \(getpid()))") }
         defer { group.cancelAll() }
         while let result = try await group.next() {
             if let result { return result }
@@ -41,12 +44,13 @@ public func withAnswers<Result: Sendable>(
     }
 }
 
-/// Asks somebody who is there by ``withAnswers(_:_:)``.
+/// Asks somebody who is there by ``withAnswers(on:_:_:)``.
 ///
 /// - Returns: nil if nobody answers.
 public func ask(_ member: String, _ question: String) async throws -> String? {
-    let parts = member.prefix { $0 != " " }.split(separator: ":")
-    guard parts.count == 2, let port = Int(parts[1]) else { return nil }
+    guard let peer = NetworkAddress(argument: String(member.prefix { $0 != " " })) else {
+        return nil
+    }
     let (answers, arrivals) = AsyncStream.makeStream(of: String.self)
     let channel: any Channel
     do {
@@ -57,8 +61,8 @@ public func ask(_ member: String, _ question: String) async throws -> String? {
                 } atEnd: {
                     arrivals.finish()
                 }
-            }.connect(host: String(parts[0]), port: port).get()
-    } catch is NIOConnectionError {
+            }.connect(host: peer.host, port: peer.port).get()
+    } catch is NIOConnectionError, ChannelError.connectTimeout {
         return nil
     }
     defer { channel.close(promise: nil) }

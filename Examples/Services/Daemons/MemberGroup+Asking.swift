@@ -1,4 +1,5 @@
 public import AviaryRecipes
+import Shared
 
 /// Nobody is there to ask.
 public struct NobodyThere: Error {}

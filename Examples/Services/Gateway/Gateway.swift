@@ -11,6 +11,7 @@ struct Gateway: AsyncParsableCommand {
     static let services = ["mesh", "solver", "plot"]
 
     @OptionGroup var daemon: Daemon
+    @OptionGroup var listen: ListenOption
     @Option(help: "Which service the replica is of.") var service = "solver"
     @Option(help: "The replica's number.") var replica = "4"
     @Option(help: "Of the replica's software.") var version = "2.0"
@@ -20,13 +21,15 @@ struct Gateway: AsyncParsableCommand {
         try await daemon.run(Self.services.count * 3 + 1) { zk, number in
             let system = GatewaySystem(zk)
             if !isAlone {
-                return try await system.runReplica(replica, of: service, version: version)
+                return try await system.runReplica(
+                    replica, of: service, version: version, on: listen.address(ofMember: number))
             }
             guard number <= Self.services.count * 3 else {
                 return try await Self.operate(system)
             }
             try await system.runReplica(
-                "\((number - 1) % 3 + 1)", of: Self.services[(number - 1) / 3], version: "1.0")
+                "\((number - 1) % 3 + 1)", of: Self.services[(number - 1) / 3], version: "1.0",
+                on: listen.address(ofMember: number))
         } show: { zk in
             var screen = Screen()
             let system = GatewaySystem(zk)

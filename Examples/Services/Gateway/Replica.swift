@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 import Daemons
+import Shared
 
 /// What a replica tells of itself.
 struct ReplicaStatus: Codable, CustomStringConvertible {
@@ -42,7 +43,10 @@ struct ServiceConfiguration: Codable {
 
 extension GatewaySystem {
     /// Does calculations for the gateway, until it is cancelled.
-    func runReplica(_ number: String, of service: String, version: String) async throws {
+    func runReplica(
+        _ number: String, of service: String, version: String,
+        on address: NetworkAddress = .loopback
+    ) async throws {
         // Its own configuration, and that of another service, once they are there.
         let own = try await configuration(of: service).whenStored().value
         var writes = "text"
@@ -51,7 +55,7 @@ extension GatewaySystem {
         }
 
         let busy = Newest(0)
-        try await withAnswers { calculation in
+        try await withAnswers(on: address) { calculation in
             busy.withLock { $0 += 1 }
             defer { busy.withLock { $0 -= 1 } }
             return try await resume(calculation)

@@ -22,14 +22,27 @@ struct KeyStore: AsyncParsableCommand {
                 if number.isMultiple(of: 5) { try await owner.revoke("laptop") }
             }
         } show: { zk in
-            try await TreeCache.withCache(zk, of: keysPath) { cache in
-                var screen = Screen()
-                for try await update in cache.updates {
-                    screen.show(
-                        update.snapshot.nodes.values.filter { !$0.data.isEmpty }
-                            .sorted { $0.path < $1.path }
-                            .map { "\($0.path) version \($0.stat.version): \($0.text)" })
+            let ring = KeyRing(zk)
+            try await first({ try await ring.follow() }, { try await show(zk, ring) })
+        }
+    }
+
+    /// Lists the keys as a verifier of signatures gets them.
+    private func show(_ zk: ZooKeeper, _ ring: KeyRing) async throws {
+        try await TreeCache.withCache(zk, of: keysPath) { cache in
+            var screen = Screen()
+            for try await _ in cache.updates {
+                var lines: [String] = []
+                for user in cache.children(of: keysPath).map(\.path) {
+                    for node in cache.children(of: user) {
+                        let key = try await ring.key(
+                            node.path.lastComponent, of: user.lastComponent)
+                        if let key {
+                            lines.append("\(node.path) version \(node.stat.version): \(key)")
+                        }
+                    }
                 }
+                screen.show(lines)
             }
         }
     }

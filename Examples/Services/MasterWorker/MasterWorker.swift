@@ -9,10 +9,11 @@ import Shared
 @main
 struct MasterWorker: AsyncParsableCommand {
     @OptionGroup var daemon: Daemon
+    @OptionGroup var listen: ListenOption
 
     func run() async throws {
-        try await daemon.run(3) { zk, _ in
-            try await Member(zk).run()
+        try await daemon.run(3) { zk, number in
+            try await Member(zk).run(on: listen.address(ofMember: number))
         } show: { zk in
             var screen = Screen()
             let line = LeaderLatch(zk, at: masterPath)
@@ -52,8 +53,8 @@ struct Member: Sendable {
         self.zk = zk
     }
 
-    func run() async throws {
-        try await withAnswers { line in
+    func run(on address: NetworkAddress) async throws {
+        try await withAnswers(on: address) { line in
             try await lead.value?.answer(line) ?? "another is the master"
         } _: { me in
             let latch = LeaderLatch(zk, at: masterPath, id: me)

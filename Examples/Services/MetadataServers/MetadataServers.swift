@@ -8,10 +8,11 @@ import Shared
 @main
 struct MetadataServers: AsyncParsableCommand {
     @OptionGroup var daemon: Daemon
+    @OptionGroup var listen: ListenOption
 
     func run() async throws {
-        try await daemon.run(3) { zk, _ in
-            try await MetadataServer.run(zk)
+        try await daemon.run(3) { zk, number in
+            try await MetadataServer.run(zk, on: listen.address(ofMember: number))
         } show: { zk in
             var screen = Screen()
             for try await leader in LeaderLatch(zk, at: MetadataServer.line).leaders {
@@ -34,11 +35,11 @@ struct MetadataServer: Sendable {
     /// What proves that this one leads.
     let lead = Newest<Grant?>(nil)
 
-    static func run(_ zk: ZooKeeper) async throws {
+    static func run(_ zk: ZooKeeper, on address: NetworkAddress) async throws {
         try await zk.makeFolder(files)
         try await TreeCache.withCache(zk, of: files, extent: .children) { copy in
             let server = MetadataServer(zk: zk, copy: copy)
-            try await withAnswers(server.answer) { me in
+            try await withAnswers(on: address, server.answer) { me in
                 while true {
                     try await LeaderLatch(zk, at: line, id: me).run { grant in
                         server.lead.value = grant

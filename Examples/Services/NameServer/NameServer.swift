@@ -11,18 +11,21 @@ import Shared
 @main
 struct NameServer: AsyncParsableCommand {
     @OptionGroup var daemon: Daemon
-    @Option(help: "Where to take questions, on 127.0.0.1.") var port = 5300
+    @Option(help: "The IP address for queries, with an optional port.") var listen = NetworkAddress
+        .loopback
+    @Option(help: "The UDP port, unless --listen has one.") var port: UInt16 = 5300
     @Argument(help: "The host's name.") var name: String?
     @Argument(help: "The host's address.") var address = "127.0.0.1"
 
     func run() async throws {
-        let (port, host) = (port, name.map { ($0, address) })
+        let listen = listen.port == 0 ? listen.with(port: Int(port)) : listen
+        let host = name.map { ($0, address) }
         let hosts = [("www.example.test", "10.0.0.1"), ("mail.example.test", "10.0.0.2")]
         try await daemon.run(1 + hosts.count) { zk, number in
             if let (name, address) = host ?? (number > 1 ? hosts[number - 2] : nil) {
                 try await haveName(name, address, zk)
             } else {
-                try await Zone.withZone(zk) { try await serve($0, port: port) { _ in } }
+                try await Zone.withZone(zk) { try await serve($0, on: listen) { _ in } }
             }
         } show: { zk in
             try await Zone.withZone(zk) { zone in
@@ -49,18 +52,18 @@ private func haveName(_ name: String, _ address: String, _ zk: ZooKeeper) async 
     }
 }
 
-/// Answers questions from this machine, until it is cancelled.
+/// Answers queries until it is cancelled.
 ///
 /// - Parameter started: is told the port.
-func serve(_ zone: Zone, port: Int, started: (Int) -> Void) async throws {
+func serve(_ zone: Zone, on address: NetworkAddress, started: (Int) -> Void) async throws {
     typealias Datagram = AddressedEnvelope<ByteBuffer>
     let socket = try await DatagramBootstrap(group: .singletonMultiThreadedEventLoopGroup)
-        .bind(host: "127.0.0.1", port: port) { channel in
+        .bind(to: address.socketAddress) { channel in
             channel.eventLoop.makeCompletedFuture {
                 try NIOAsyncChannel<Datagram, Datagram>(wrappingChannelSynchronously: channel)
             }
         }
-    started(socket.channel.localAddress?.port ?? port)
+    started(socket.channel.localAddress?.port ?? address.port)
     try await socket.executeThenClose { questions, answers in
         for try await datagram in questions {
             guard let reply = zone.reply(to: datagram.data) else { continue }

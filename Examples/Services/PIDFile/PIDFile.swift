@@ -8,17 +8,15 @@ import Shared
 /// A daemon that runs once in a cluster, on whatever machine.
 @main
 struct PIDFile: AsyncParsableCommand {
-    @Option(help: "The servers of the cluster; without it the program brings its own.")
-    var server: String?
+    @OptionGroup var client: ClientOptions
     @Option(help: "What is not to run twice.") var name = "reports"
 
     func run() async throws {
-        let (server, name) = (server, name)
         try await untilInterrupted {
-            try await withServers(server) { servers in
+            try await client.withServers { servers in
                 let hasRun = try await start(name, servers) {
                     // So that one sees it without a second terminal.
-                    if server == nil { _ = try await start(name, servers) {} }
+                    if client.server == nil { _ = try await start(name, servers) {} }
                     while true { try await Task.sleep(for: .seconds(3600)) }
                 }
                 if !hasRun { throw ExitCode.failure }
@@ -31,9 +29,9 @@ struct PIDFile: AsyncParsableCommand {
 ///
 /// - Returns: false if it does, or may by now.
 private func start(
-    _ name: String, _ servers: String, _ daemon: @escaping @Sendable () async throws -> Void
+    _ name: String, _ servers: Servers, _ daemon: @escaping @Sendable () async throws -> Void
 ) async throws -> Bool {
-    try await withSession(servers) { zk in
+    try await servers.with(sessionTimeout: Daemon.sessionTimeout).withSession { zk in
         // Holds the host's name and the process's number, as a pid file does.
         let file = Lock(zk, at: "/run" / "\(name).pid")
         do {

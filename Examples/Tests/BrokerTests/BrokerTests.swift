@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Glibc
 import Programs
+import Shared
 import Testing
 
 @testable import Broker

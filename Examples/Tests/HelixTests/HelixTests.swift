@@ -1,10 +1,13 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import Daemons
 import Glibc
+import Programs
 import Testing
 
 @testable import Helix
+@testable import HelixCluster
 
 /// One partition for each of two instances to lead.
 private let instances = ["localhost_8901", "localhost_8902"]
@@ -13,7 +16,7 @@ private let root: Path = "/test-cluster"
 private func withCluster(_ body: (TestingServer, Cluster) async throws -> Void) async throws {
     try await TestingServer.withServer { server in
         try await ZooKeeper.withSession(server.connectString) { zk in
-            let cluster = Cluster(zk: zk, root: root)
+            let cluster = Cluster(zk: zk, root: root, resource: "test-db")
             try await cluster.create(instances, partitionCount: 2)
             try await body(server, cluster)
         }
@@ -71,8 +74,10 @@ struct HelixTests {
             let name = instances[0]
             let states = cluster.currentStates(of: name)
             let old = try await ZooKeeper.withSession(server.connectString) { zk in
-                async let end: Void = Participant(cluster: Cluster(zk: zk, root: root), name: name)
-                    .run()
+                async let end: Void = Participant(
+                    cluster: Cluster(zk: zk, root: root, resource: "test-db"), name: name
+                )
+                .run { _, _, _ in }
                 try await zk.waitUntilConnected()
                 let session = zk.sessionID.bareHex
                 try await cluster.wait(for: states / session / "test-db") { $0 != nil }
@@ -98,8 +103,10 @@ struct HelixTests {
                 return session
             }
             try await ZooKeeper.withSession(server.connectString) { zk in
-                async let end: Void = Participant(cluster: Cluster(zk: zk, root: root), name: name)
-                    .run()
+                async let end: Void = Participant(
+                    cluster: Cluster(zk: zk, root: root, resource: "test-db"), name: name
+                )
+                .run { _, _, _ in }
                 try await zk.waitUntilConnected()
                 let session = zk.sessionID.bareHex
                 #expect(session != old)
@@ -109,6 +116,33 @@ struct HelixTests {
                 #expect(try await cluster.zk.getChildren(states) == [session])
                 await zk.close()
                 _ = try? await end
+            }
+        }
+    }
+
+    @Test func `a participant that is cut off takes its replicas offline`() async throws {
+        try await withCluster { server, cluster in
+            let states = Newest<[ReplicaState]>([])
+            try await cluster.zk.create(cluster.liveInstances / "foreign", "no record")
+            try await cluster.zk.create(cluster.messages(of: instances[0]) / "foreign", "no record")
+            let controller = Task { try await Controller(cluster: cluster, name: "c").run() }
+            defer { controller.cancel() }
+            try await ZooKeeper.withSession(server.connectString) { zk in
+                let own = Cluster(zk: zk, root: root, resource: "test-db")
+                let participant = Task {
+                    try await Participant(cluster: own, name: instances[0]).run {
+                        partition, _, new in
+                        if partition == "test-db_0" { states.withLock { $0.append(new) } }
+                    }
+                }
+                defer { participant.cancel() }
+                try await eventually("it leads") {
+                    try await cluster.leader(of: "test-db_0") == instances[0]
+                }
+                try await server.withSessionCutOff(zk.sessionID) {
+                    try await eventually("it is offline") { states.withLock { $0.count } == 4 }
+                }
+                #expect(states.withLock { $0 } == [.standby, .leader, .standby, .offline])
             }
         }
     }
@@ -172,11 +206,14 @@ struct HelixTests {
             try await ZooKeeper.withSession(
                 server.connectString, configuration: configuration
             ) { zk in
-                var second = Participant(cluster: Cluster(zk: zk, root: root), name: instances[0])
+                var second = Participant(
+                    cluster: Cluster(zk: zk, root: root, resource: "test-db"), name: instances[0])
                 #expect(second.patience == .seconds(5))
                 second.patience = .milliseconds(200)
                 let start = ContinuousClock.now
-                await #expect(throws: RecipeError.nameTaken(live)) { try await second.run() }
+                await #expect(throws: RecipeError.nameTaken(live)) {
+                    try await second.run { _, _, _ in }
+                }
                 #expect(ContinuousClock.now - start >= .milliseconds(500))
             }
         }

@@ -5,6 +5,7 @@ import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 /// Hosts for tests: each has a session of its own, and runs a part of the program beside the test.
 enum Fleet {

@@ -5,40 +5,40 @@ import Programs
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 @Suite(.timeLimit(.minutes(1)))
 struct FlowStateTests {
-    // MN-FS-01, MN-FS-03, MN-FS-06
     @Test
     func `a connection is known to the other host before its first packet, and found by its ports`()
         async throws
     {
         try await Lab.withLab { lab in
-            let balancer = NATRule(
-                id: "web", network: "net", direction: .destination, address: "10.0.0.100",
-                targets: ["10.0.0.3", "10.0.0.4"])
-            try await lab.store.transaction { try await $0.create(balancer) }
-            _ = try await lab.pretend("host-2", ports: ["10.0.0.3", "10.0.0.4", "203.0.113.1"])
+            try await lab.api.create(
+                NeutronLoadBalancer(
+                    id: "web", network: "net", address: "10.0.0.100", members: ["10.0.0.4"]))
+            let peer = try await lab.pretend("host-2", ports: ["10.0.0.3", "10.0.0.4", "r-uplink"])
             let saved = ExpiringState(lab.zk, at: Lab.root / "flow-state", ttl: .seconds(60))
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { agent in
-                var frames = lab.underlay.frames(to: "tunnel-host-2").makeAsyncIterator()
-                let cases: [(String, Connection.Kind)] = [
-                    ("10.0.0.3", .tracked), ("10.0.0.100", .balanced), ("8.8.8.8", .masqueraded),
-                ]
-                for (destination, kind) in cases {
+                var frames = peer.tunnel.messages.makeAsyncIterator()
+                for (destination, egress) in [
+                    ("10.0.0.3", "10.0.0.3"), ("10.0.0.100", "10.0.0.4"), ("192.0.2.1", "r-uplink"),
+                ] {
                     let packet = request("10.0.0.2", destination)
                     await agent.send(packet, from: "10.0.0.2")
                     let first = await frames.next(isolation: #isolation)
-                    guard case .flowState(let connection) = first else {
+                    guard case .flowState(let connection, _) = first else {
                         Issue.record("\(String(describing: first)) came first")
                         return
                     }
-                    #expect(connection.kind == kind && connection.sent == packet)
-                    #expect(connection.received != packet || kind == .tracked)
+                    #expect(connection.received.port == egress && connection.sent.packet == packet)
+                    #expect((connection.received.packet == packet) == (destination == egress))
                     #expect(
                         await frames.next(isolation: #isolation)
-                            == .packet(connection.received, connection.ports[1]))
-                    for port in connection.ports {
+                            == .packet(
+                                connection.received, origin: connection.sent,
+                                from: agent.tunnelAddress))
+                    for port in ["10.0.0.2", egress] {
                         try await eventually("it is found by \(port)") {
                             try await saved.values(in: port).keys.contains("\(packet)")
                         }
@@ -48,7 +48,6 @@ struct FlowStateTests {
         }
     }
 
-    // MN-FS-03, MN-FS-05
     @Test func `packets of known connections go on without the ensemble`() async throws {
         // Such a server refuses what is to expire, as those do that are not told to allow it.
         try await Lab.withLab(settings: ["extendedTypesEnabled": "false"]) { lab in
@@ -59,8 +58,8 @@ struct FlowStateTests {
                     await other.send(packet.reply, from: "10.0.0.3")
                     try await eventually("it is refused") { await other.flows.count == 1 }
                     await one.send(packet, from: "10.0.0.2")
-                    let there = Delivery(packet: packet, port: "10.0.0.3")
-                    let back = Delivery(packet: packet.reply, port: "10.0.0.2")
+                    let there = PortPacket(packet: packet, port: "10.0.0.3")
+                    let back = PortPacket(packet: packet.reply, port: "10.0.0.2")
                     #expect(try await other.deliveries.first() == there)
                     await other.send(packet.reply, from: "10.0.0.3")
                     #expect(try await one.deliveries.first() == back)
@@ -78,7 +77,6 @@ struct FlowStateTests {
         }
     }
 
-    // MN-FS-04
     @Test func `a connection goes on where its port has moved to`() async throws {
         try await Lab.withLab { lab in
             let packet = request("10.0.0.2", "10.0.0.3")
@@ -97,28 +95,30 @@ struct FlowStateTests {
                         request("10.0.0.3", "10.0.0.2", from: 80, to: 6000), from: "10.0.0.3")
                     await successor.send(packet.reply, from: "10.0.0.3")
                     let arrived = try await client.deliveries.first()
-                    #expect(arrived == Delivery(packet: packet.reply, port: "10.0.0.2"))
+                    #expect(arrived == PortPacket(packet: packet.reply, port: "10.0.0.2"))
                 }
             }
         }
     }
 
-    // MN-FS-02; what is saved expires as `state is found by each of its groups until it expires` has it.
+    // What is saved expires as `state is found by each of its groups until it expires` has it.
     @Test func `flows and connections are forgotten unless they are renewed`() {
         let start = ContinuousClock.now
         let packet = request("10.0.0.2", "10.0.0.3")
-        let connection = Connection(kind: .tracked, sent: packet, received: packet, ports: [])
+        let connection = Connection(
+            sent: PortPacket(packet: packet, port: "a"),
+            received: PortPacket(packet: packet, port: "b"))
         var connections = Connections()
         connections.learn(connection, at: start)
         connections.learn(connection, at: start + .seconds(60))
         connections.removeExpired(at: start + .seconds(100))
-        #expect(connections[packet.reply]?.received == packet.reply)
+        #expect(connections[connection.received.reply] == connection)
         connections.removeExpired(at: start + .seconds(150))
-        #expect(connections[packet] == nil)
+        #expect(connections[connection.sent] == nil)
 
         var flows = FlowCache()
-        let key = FlowCache.Key(packet: packet, port: "10.0.0.2")
-        let flow = Flow(action: .drop, received: packet, port: "10.0.0.3", tags: [.network("net")])
+        let key = PortPacket(packet: packet, port: "10.0.0.2")
+        let flow = Flow(action: .drop, received: key, tags: [.network("net")])
         flows.add(flow, for: key, at: start)
         flows.removeExpired(at: start + .seconds(29))
         #expect(flows[key] == flow)

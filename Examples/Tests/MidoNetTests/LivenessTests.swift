@@ -3,13 +3,14 @@ import AviaryRecipes
 import AviaryTesting
 import Glibc
 import Programs
+import Shared
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 @Suite(.timeLimit(.minutes(1)))
 struct LivenessTests {
-    // MN-LIV-01, MN-LIV-02
     @Test func `who looks at a host sees its agent come and go`() async throws {
         try await Lab.withLab { lab in
             let look = OwnedState(lab.zk, at: Lab.states, namespace: "host-1")
@@ -24,7 +25,6 @@ struct LivenessTests {
         }
     }
 
-    // MN-LIV-03
     @Test func `an interface that goes down and up is told once each`() async throws {
         try await Lab.withLab { lab in
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { agent in
@@ -48,7 +48,6 @@ struct LivenessTests {
         }
     }
 
-    // MN-LIV-06
     @Test func `a host whose containers were given up takes others`() async throws {
         try await Lab.withLab { lab in
             try await lab.withAgent("host-1") { _ in
@@ -63,13 +62,12 @@ struct LivenessTests {
         }
     }
 
-    // MN-LIV-05
     @Test func `an agent hears of the ports that its packets go to, not of a thousand others`()
         async throws
     {
         try await Lab.withLab { lab in
             let used = ["10.0.0.3", "10.0.0.4", "10.0.0.5"]
-            let state = try await lab.pretend("host-2", ports: used)
+            let state = try await lab.pretend("host-2", ports: used).state
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { agent in
                 for port in used { await agent.send(request("10.0.0.2", port), from: "10.0.0.2") }
                 try await eventually("all have flows") { await agent.flows.count == 3 }
@@ -90,15 +88,13 @@ struct LivenessTests {
         }
     }
 
-    // MN-LIV-09
     @Test func `a host has one agent, and another only after its end`() async throws {
         try await Lab.withLab { lab in
-            let servers = lab.server.connectString
             var settings = Agent.Settings()
             settings.patience = .milliseconds(100)
-            let first = Agent("host-1", at: "tunnel", servers: servers)
-            let impatient = Agent("host-1", at: "elsewhere", servers: servers, settings: settings)
-            let patient = Agent("host-1", at: "tunnel", servers: servers)
+            let first = try Agent("host-1", servers: lab.servers)
+            let impatient = try Agent("host-1", servers: lab.servers, settings: settings)
+            let patient = try Agent("host-1", servers: lab.servers)
             func has(_ agent: Agent) async throws -> Bool {
                 let alive = try await lab.zk.exists(Lab.states / "host-1/Host/host-1/alive")
                 let session = await agent.zk?.sessionID
@@ -109,11 +105,11 @@ struct LivenessTests {
             func tunnel() async throws -> String? {
                 try await lab.store.get(Host.self, "host-1")?.tunnelAddress
             }
-            try await eventually("the first has it") { try await tunnel() == "tunnel" }
+            try await eventually("the first has it") { try await tunnel() == first.tunnelAddress }
             let patientRun = Task { try await patient.run() }
             defer { patientRun.cancel() }
             await #expect(throws: Agent.Failure.self) { try await impatient.run() }
-            #expect(try await tunnel() == "tunnel")
+            #expect(try await tunnel() == first.tunnelAddress)
             try await lab.server.expireSession(try #require(await first.zk).sessionID)
             await #expect(throws: SessionGuard.Loss.self) { try await firstRun.value }
             try await eventually("the next has taken over") { try await has(patient) }
@@ -122,10 +118,9 @@ struct LivenessTests {
 }
 
 extension LivenessTests {
-    // MN-LIV-10
     @Test func `an agent goes on while each server is restarted, the leader too`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
-            let agent = Agent("host-1", at: "tunnel", servers: ensemble.connectString)
+            let agent = try Agent("host-1", servers: Servers(ensemble.connectString))
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask { try await agent.run() }
                 defer { group.cancelAll() }
@@ -162,7 +157,6 @@ struct AgentProcessTests {
         }
     }
 
-    // MN-LIV-02, MN-LIV-04, MN-LIV-06
     @Test
     func `an agent that is killed is missed: its containers first, then all the rest at once`()
         async throws
@@ -171,11 +165,11 @@ struct AgentProcessTests {
             try await withProcess(lab, "--session-timeout", "3", "--fail-fast-timeout", "0.5") {
                 process in
                 for port in ["10.0.0.3", "10.0.0.4"] {
-                    try await lab.store.bind(port, to: "host-2")
+                    try await lab.api.bind(port, to: "host-2")
                 }
                 try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { agent in
                     let packet = request("10.0.0.2", "10.0.0.3")
-                    let key = FlowCache.Key(packet: packet, port: "10.0.0.2")
+                    let key = PortPacket(packet: packet, port: "10.0.0.2")
                     func leads(_ isToFit: (Flow.Action?) -> Bool) async -> Bool {
                         await agent.send(packet, from: "10.0.0.2")
                         return isToFit(await agent.flows[key]?.action)
@@ -195,13 +189,13 @@ struct AgentProcessTests {
                     let rest = ends.dropFirst()
                     #expect(rest.map(\.name).sorted() == ["active", "active", "alive", "host"])
                     #expect(Set(rest.map(\.zxid)).count == 1)
-                    try await eventually("packets are dropped") { await leads { $0 == .drop } }
+                    // Its ARP entries are gone too, so packets wait for a reply in vain.
+                    try await eventually("packets go nowhere") { await leads { $0 == nil } }
                 }
             }
         }
     }
 
-    // MN-LIV-10
     @Test func `an agent that was paused for too long ends, and says why`() async throws {
         try await Lab.withLab { lab in
             try await withProcess(lab, "--session-timeout", "1", "--grace", "60") { process in
@@ -217,7 +211,6 @@ struct AgentProcessTests {
         }
     }
 
-    // MN-LIV-10
     @Test func `an agent without an ensemble ends when its time is over`() async throws {
         try await Lab.withLab { lab in
             try await withProcess(lab, "--session-timeout", "1") { process in

@@ -2,19 +2,26 @@ import AviaryClient
 import AviaryRecipes
 import AviaryTesting
 import Programs
+import Shared
+import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
-/// A server, a session, and a network whose ports are to be given to hosts: 10.0.0.2 to 10.0.0.5.
+/// A server, a session, and the router "r" with a network whose ports are named 10.0.0.2 to 10.0.0.5.
 struct Lab {
     static let root: Path = "/midonet"
+    static let subnet = Subnet(address: 0x0a00_0000, length: 24)
     static let states = root.store("state")
 
     let server: TestingServer
     let zk: ZooKeeper
     let store: ObjectStore
-    let underlay = Underlay()
+    let tunnels = Tunnels()
+
+    var api: TopologyAPI { TopologyAPI(zk) }
+    var servers: Servers { Servers(server.connectString) }
 
     static func withLab(
         settings: [String: String] = [:], _ body: (Lab) async throws -> Void
@@ -22,12 +29,10 @@ struct Lab {
         try await TestingServer.withServer(settings: settings) { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
                 let lab = Lab(server: server, zk: zk, store: .topology(zk, root: root))
-                try await lab.store.transaction { transaction in
-                    try await transaction.create(
-                        Network(id: "net", prefix: "10.0.0.", uplink: "203.0.113.1"))
-                    for id in ["10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.5", "203.0.113.1"] {
-                        try await transaction.create(Port(id: id, network: "net"))
-                    }
+                try await lab.api.create(NeutronRouter(id: "r", gateway: "203.0.113.1"))
+                try await lab.api.create(NeutronNetwork(id: "net", subnet: subnet, router: "r"))
+                for id in ["10.0.0.2", "10.0.0.3", "10.0.0.4", "10.0.0.5"] {
+                    try await lab.api.create(NeutronPort(id: id, network: "net", address: id))
                 }
                 try await body(lab)
             }
@@ -39,9 +44,9 @@ struct Lab {
         _ host: Host.ID, ports: [Port.ID] = [], settings: Agent.Settings = Agent.Settings(),
         _ body: (Agent) async throws -> Result
     ) async throws -> Result {
-        let agent = Agent(
-            host, at: "tunnel-\(host)", servers: server.connectString, underlay: underlay,
-            settings: settings)
+        let agent = try Agent(host, servers: servers, settings: settings)
+        let tunnel = await agent.tunnel
+        tunnels.all.withLock { $0.append(tunnel) }
         return try await withThrowingDiscardingTaskGroup { group in
             group.addTask {
                 do {
@@ -55,27 +60,66 @@ struct Lab {
                 try await zk.said(.host, of: "Host", host, by: host) != nil
             }
             for port in ports {
-                try await store.bind(port, to: host)
+                try await api.bind(port, to: host)
                 try await eventually("the port works") {
                     try await zk.said(.active, of: "Port", port, by: host) != nil
                 }
+                try await waitUntilAnnounced(port)
             }
             return try await body(agent)
         }
     }
 
-    /// A host without an agent: the test is what others take for it.
-    func pretend(_ host: Host.ID, ports: [Port.ID]) async throws -> OwnedState {
-        try await store.transaction { transaction in
-            try await transaction.create(Host(id: host, tunnelAddress: "tunnel-\(host)"))
+    /// Waits for a port's ARP entry in its router, which comes last, or for an uplink's route.
+    private func waitUntilAnnounced(_ id: Port.ID) async throws {
+        let port = try #require(try await store.get(Port.self, id))
+        let router = try await store.get(Network.self, port.network ?? "-")?.router
+        let table =
+            port.router.map(Self.root.routingTable)
+            ?? Self.root.arpTable(of: .router(router ?? "-"))
+        try await ReplicatedMap<String, String>.withMap(zk, at: table) { map in
+            try await eventually("\(id) is announced") {
+                port.router == nil ? map[port.address] != nil : !map.entries.isEmpty
+            }
         }
-        let state = OwnedState(zk, at: Self.states, namespace: host)
-        for port in ports {
-            try await store.bind(port, to: host)
-            try await state.set(.active, of: "Port", port, to: host)
-        }
-        return state
     }
+
+    /// A host without an agent, played by the test.
+    func pretend(_ host: Host.ID, ports: [Port.ID]) async throws -> (
+        state: OwnedState, tunnel: Tunnel<Frame>
+    ) {
+        let tunnel = try Tunnel<Frame>()
+        tunnels.all.withLock { $0.append(tunnel) }
+        try await store.register(host: host, tunnelAddress: "\(tunnel.address)")
+        let state = OwnedState(zk, at: Self.states, namespace: host)
+        for id in ports {
+            try await api.bind(id, to: host)
+            try await state.set(.active, of: "Port", id, to: host)
+            let port = try #require(try await store.get(Port.self, id))
+            if port.router == nil {
+                try await put(port.mac, id, in: Self.root.macTable(of: "net"))
+                try await put(
+                    id, "\(ARPEntry(mac: port.mac, at: 1 << 60))",
+                    in: Self.root.arpTable(of: .network("net")))
+            } else {
+                try await put(
+                    "\(Route(to: .all, gateway: 1, port: port.uuid))", host,
+                    in: Self.root.routingTable(of: "r"))
+            }
+        }
+        return (state, tunnel)
+    }
+
+    private func put(_ key: String, _ value: String, in table: Path) async throws {
+        try await ReplicatedMap<String, String>.withMap(zk, at: table) {
+            try await $0.putPersistent(key, value)
+        }
+    }
+}
+
+/// Keeps sockets open, so that no other test gets their ports and frames.
+final class Tunnels: Sendable {
+    let all = Mutex<[Tunnel<Frame>]>([])
 }
 
 extension ZooKeeper {

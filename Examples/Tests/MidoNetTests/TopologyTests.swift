@@ -2,27 +2,44 @@ import AviaryClient
 import AviaryRecipes
 import AviaryTesting
 import Programs
+import Shared
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 @Suite(.timeLimit(.minutes(1)))
 struct TopologyTests {
-    // MN-00
-    @Test func `topology, state and coordination lie side by side, and the cloud lives by them`()
+    /// A sample of the demo as it was released without routers.
+    private static let released = [
+        "Network/net-1": #"{"id":"net-1","prefix":"10.0.0.","ports":["10.0.0.5"],"rules":["web"]}"#,
+        "Port/10.0.0.5": #"{"id":"10.0.0.5","network":"net-1","host":"host-1"}"#,
+        "Host/host-1": #"{"id":"host-1","tunnelAddress":"172.16.0.1","ports":["10.0.0.5"]}"#,
+        "Pool/web": #"{"id":"web","members":["10.0.0.5"]}"#,
+        "Progress/neutron": #"{"id":"neutron","tasksDone":8}"#,
+    ]
+
+    @Test(arguments: [[:], released])
+    func `topology, state and coordination lie side by side, and the cloud lives by them`(
+        existing: [String: String]
+    )
         async throws
     {
         try await TestingServer.withServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
+                for (name, text) in existing {
+                    try await ConfigurationNode(zk, at: zk.topology.root / name).store(text)
+                }
                 try await ClusterView.withView(zk, root: "/midonet") { view in
                     try await withThrowingTaskGroup(of: Void.self) { group in
                         let cloud = Cloud(
-                            servers: server.connectString, root: "/midonet", journal: Journal())
-                        group.addTask { try await cloud.run(zk, view) }
+                            servers: Servers(server.connectString), root: "/midonet",
+                            journal: Journal())
+                        group.addTask { try await cloud.run() }
                         defer { group.cancelAll() }
                         try await eventually("all ports work") {
                             let ports = view.all(Port.self)
-                            return ports.count == 7 && ports.allSatisfy(view.isActive)
+                            return ports.count == 9 && ports.allSatisfy(view.isActive)
                         }
                         try await eventually("all that is there once has its host") {
                             let containers = view.all(ServiceContainer.self)
@@ -38,7 +55,7 @@ struct TopologyTests {
                                 "containers", "flow-state", "lb", "leader-latch", "nat", "vxgw",
                                 "zoom",
                             ]
-                                && shared.sorted() == ["models", "state"]
+                                && shared.sorted() == ["locks", "models", "state", "tables"]
                         }
                     }
                 }
@@ -46,7 +63,6 @@ struct TopologyTests {
         }
     }
 
-    // MN-TOP-01
     @Test func `a network comes whole or not at all, also when the leader dies`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             try await ZooKeeper.withSession(ensemble.connectString) { zk in
@@ -77,22 +93,21 @@ struct TopologyTests {
 
     private func addNetwork(_ id: String, to store: ObjectStore) async throws {
         try await store.transaction { transaction in
-            try await transaction.create(Network(id: id, prefix: id))
+            try await transaction.create(Network(id: id, subnet: Lab.subnet))
             for port in ["\(id).1", "\(id).2"] {
                 try await transaction.create(
-                    Port(id: port, network: id, host: "h", interface: "eth0"))
+                    Port(id: port, address: port, network: id, host: "h", interface: "eth0"))
             }
         }
     }
 
-    // MN-TOP-03
     @Test func `a change of an object ends the flows made from it, and no others`() async throws {
         try await Lab.withLab { lab in
-            _ = try await lab.pretend("host-2", ports: ["10.0.0.3", "10.0.0.4"])
+            let peer = try await lab.pretend("host-2", ports: ["10.0.0.3", "10.0.0.4"])
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { agent in
-                let frames = lab.underlay.frames(to: "tunnel-host-2")
+                let frames = peer.tunnel.messages
                 let keys = ["10.0.0.3", "10.0.0.4"].map { destination in
-                    FlowCache.Key(packet: request("10.0.0.2", destination), port: "10.0.0.2")
+                    PortPacket(packet: request("10.0.0.2", destination), port: "10.0.0.2")
                 }
                 for key in keys { await agent.send(key.packet, from: key.port) }
                 try await eventually("both have a flow") { await agent.flows.count == 2 }
@@ -123,25 +138,28 @@ struct TopologyTests {
         }
     }
 
-    // MN-TOP-04, MN-LIV-08
     @Test func `packets follow a port from host to host, and end with its binding`() async throws {
         try await Lab.withLab { lab in
-            _ = try await lab.pretend("host-2", ports: ["10.0.0.3"])
+            let one = try await lab.pretend("host-2", ports: ["10.0.0.3"])
             let other = try await lab.pretend("host-3", ports: [])
             try await lab.withAgent("host-1", ports: ["10.0.0.2"]) { agent in
                 let packet = request("10.0.0.2", "10.0.0.3")
-                let key = FlowCache.Key(packet: packet, port: "10.0.0.2")
+                let key = PortPacket(packet: packet, port: "10.0.0.2")
                 func leads(_ action: Flow.Action) async -> Bool {
                     await agent.send(packet, from: "10.0.0.2")
                     return await agent.flows[key]?.action == action
                 }
-                try await eventually("to the first") { await leads(.tunnel(to: "tunnel-host-2")) }
-                try await lab.store.bind("10.0.0.3", to: "host-3")
+                try await eventually("to the first") {
+                    await leads(.tunnel(to: "\(one.tunnel.address)"))
+                }
+                try await lab.api.bind("10.0.0.3", to: "host-3")
                 // The new host has not said yet that the port works, whatever the old one says.
                 try await eventually("nowhere") { await leads(.drop) }
-                try await other.set(.active, of: "Port", "10.0.0.3", to: "host-3")
-                try await eventually("to the second") { await leads(.tunnel(to: "tunnel-host-3")) }
-                try await lab.store.bind("10.0.0.3", to: nil)
+                try await other.state.set(.active, of: "Port", "10.0.0.3", to: "host-3")
+                try await eventually("to the second") {
+                    await leads(.tunnel(to: "\(other.tunnel.address)"))
+                }
+                try await lab.api.bind("10.0.0.3", to: nil)
                 try await eventually("nowhere") { await leads(.drop) }
                 #expect(try await lab.store.get(Host.self, "host-3")?.ports == [])
             }
@@ -151,11 +169,10 @@ struct TopologyTests {
 
 @Suite(.timeLimit(.minutes(1)))
 struct NeutronTests {
-    // MN-TOP-05
     @Test func `a floating address is stored with its rules, and goes with them`() async throws {
         try await Lab.withLab { lab in
             let floating = NeutronFloatingIP(
-                id: "f", network: "net", address: "203.0.113.5", port: "10.0.0.2")
+                id: "f", address: "203.0.113.5", port: "10.0.0.2")
             try await lab.store.transaction { try await floating.store(in: $0) }
             let models = lab.store.root
             var made: Set<Zxid?> = []
@@ -168,18 +185,17 @@ struct NeutronTests {
             try await lab.store.transaction { try await NeutronFloatingIP.remove("f", in: $0) }
             #expect(try await lab.store.all(NATRule.self).isEmpty)
             #expect(try await lab.store.all(NeutronFloatingIP.self).isEmpty)
-            #expect(try await lab.store.get(Network.self, "net")?.rules == [])
+            #expect(try await lab.store.get(Router.self, "r")?.rules == [])
         }
     }
 
-    // MN-TOP-05
     @Test func `an importer goes on where another has ended, and does nothing twice`() async throws
     {
         try await TestingEnsemble.withEnsemble { ensemble in
             let tasks = NeutronTasks()
             for number in 0..<40 {
                 let id = "\(number)"
-                tasks.add(.create(NeutronNetwork(id: id, prefix: id)))
+                tasks.add(.create(NeutronNetwork(id: id, subnet: Lab.subnet)))
                 // If one were done twice it would fail: there would be nothing to delete.
                 if number % 2 == 0 { tasks.add(.delete(NeutronNetwork.self, id)) }
             }

@@ -1,10 +1,11 @@
 import AviaryClient
 import AviaryTesting
+import Shared
 import Testing
 
 @testable import OpenNetVM
+@testable import OpenNetVMDatastore
 
-/// ONVM-10.
 @Suite(.timeLimit(.minutes(1)))
 struct CostTests {
     @Test func `a manager costs a write, and its session another`() async throws {
@@ -15,7 +16,9 @@ struct CostTests {
                 let host = Host(MACAddress(local: 1))
                 try await withThrowingTaskGroup { group in
                     let writes = try await zk.countTransactions {
-                        group.addTask { try await Manager.run(host, servers: server.connectString) }
+                        group.addTask {
+                            try await Manager.run(host, servers: Servers(server.connectString))
+                        }
                         try await zk.waitForMembers("/managers") { !$0.isEmpty }
                     }
                     #expect(writes == 2)

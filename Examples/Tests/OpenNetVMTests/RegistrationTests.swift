@@ -3,9 +3,11 @@ import AviaryRecipes
 import AviaryTesting
 import Foundation
 import Programs
+import Shared
 import Testing
 
 @testable import OpenNetVM
+@testable import OpenNetVMDatastore
 
 @Suite(.timeLimit(.minutes(1)))
 struct RegistrationTests {
@@ -13,7 +15,7 @@ struct RegistrationTests {
         ["02:00:00:00:00:01", "--server", server.connectString]
     }
 
-    /// ONVM-01. An empty value is none, as in openNetVM's own script; any other is one.
+    /// An empty value is none, as in openNetVM's own script; any other is one.
     @Test(arguments: [(nil, false), ("", false), ("0", true), ("no", true)])
     func `a manager connects only if ONVM_DISTRIBUTED says something`(
         value: String?, connects: Bool
@@ -33,14 +35,13 @@ struct RegistrationTests {
         }
     }
 
-    /// ONVM-02.
     @Test func `managers on two servers see each other`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             let servers = ensemble.members.suffix(2).map(\.connectString)
             let hosts = [1, 2].map { Host(MACAddress(local: $0)) }
             try await withThrowingTaskGroup { group in
                 for (host, server) in zip(hosts, servers) {
-                    group.addTask { try await Manager.run(host, servers: server) }
+                    group.addTask { try await Manager.run(host, servers: Servers(server)) }
                 }
                 for server in servers {
                     try await ZooKeeper.withSession(server) { zk in
@@ -55,14 +56,14 @@ struct RegistrationTests {
         }
     }
 
-    /// ONVM-03, with all of them making the parents at once.
+    /// With all of them making the parents at once.
     @Test func `a manager's node has its session's id and its address`() async throws {
         try await TestingServer.withServer { server in
             try await withThrowingTaskGroup { group in
                 for number in 10..<15 {
                     let address = try #require(MACAddress(argument: "A:1b:2C:3d:4e:\(number)"))
                     group.addTask {
-                        try await Manager.run(Host(address), servers: server.connectString)
+                        try await Manager.run(Host(address), servers: Servers(server.connectString))
                     }
                 }
                 try await ZooKeeper.withSession(server.connectString) { zk in
@@ -77,7 +78,6 @@ struct RegistrationTests {
         }
     }
 
-    /// ONVM-04.
     @Test func `a manager that ends leaves nothing`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
@@ -94,7 +94,6 @@ struct RegistrationTests {
         }
     }
 
-    /// ONVM-04.
     @Test func `all of a killed manager goes in one transaction`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
@@ -119,7 +118,6 @@ struct RegistrationTests {
         }
     }
 
-    /// ONVM-08.
     @Test func `a manager that was away too long registers anew`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
@@ -127,7 +125,9 @@ struct RegistrationTests {
                 let host = Host(MACAddress(local: 1), traffic: Traffic { _ in 0.5 })
                 for _ in 1...2 { host.start(5) }
                 try await withThrowingTaskGroup { group in
-                    group.addTask { try await Manager.run(host, servers: server.connectString) }
+                    group.addTask {
+                        try await Manager.run(host, servers: Servers(server.connectString))
+                    }
                     let old = try await zk.waitForMembers("/nf/5") { $0.count == 2 }[0].session
                     var route = Route(zk, to: 5)
                     #expect(try await route.address(for: 0) == "\(host.address)")
@@ -148,7 +148,7 @@ struct RegistrationTests {
         }
     }
 
-    /// ONVM-08, as it is for one that was paused.
+    /// As it is for one that was paused.
     @Test func `a manager that was paused too long registers anew`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 1) { sessions in
@@ -174,7 +174,7 @@ struct RegistrationTests {
                 for number: UInt8 in 1...2 {
                     let host = Host(MACAddress(local: number), traffic: load.traffic)
                     host.start(5)
-                    group.addTask { try await Manager.run(host, servers: servers) }
+                    group.addTask { try await Manager.run(host, servers: Servers(servers)) }
                 }
                 try await ZooKeeper.withSession(servers) { zk in
                     let before = try await zk.waitForMembers("/nf/5") { $0.count == 2 }
@@ -203,7 +203,9 @@ struct RegistrationTests {
                 let host = Host(MACAddress(local: 1), traffic: load.traffic)
                 host.start(5)
                 try await withThrowingTaskGroup { group in
-                    group.addTask { try await Manager.run(host, servers: server.connectString) }
+                    group.addTask {
+                        try await Manager.run(host, servers: Servers(server.connectString))
+                    }
                     let manager = try await zk.waitForMembers("/managers") { !$0.isEmpty }[0]
                     try await zk.delete(manager.node)
                     try await zk.waitForMembers("/managers") { $0.map(\.id) == [manager.id] }

@@ -3,8 +3,8 @@ import AviaryTesting
 import Testing
 
 @testable import OpenNetVM
+@testable import OpenNetVMDatastore
 
-/// ONVM-11.
 @Suite(.timeLimit(.minutes(1)))
 struct RouteTests {
     @Test func `flows go to the managers that run their service`() async throws {

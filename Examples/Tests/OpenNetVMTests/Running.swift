@@ -5,6 +5,7 @@ import Synchronization
 import Testing
 
 @testable import OpenNetVM
+@testable import OpenNetVMDatastore
 
 /// Sessions of one server, connected. They are long, so that a busy machine ends none, and a test that
 /// counts requests sees no ping.
@@ -68,4 +69,12 @@ extension ZooKeeper {
         try await sync()
         return lastZxid.rawValue - before
     }
+}
+
+extension Manager {
+    init(_ zk: ZooKeeper, _ host: Host, pause: Duration = .seconds(10)) {
+        self.init(registration: Registration(zk), host: host, pause: pause)
+    }
+
+    var id: String { registration.id }
 }

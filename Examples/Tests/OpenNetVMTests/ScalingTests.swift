@@ -4,10 +4,10 @@ import AviaryTesting
 import Testing
 
 @testable import OpenNetVM
+@testable import OpenNetVMDatastore
 
 @Suite(.timeLimit(.minutes(1)))
 struct ScalingTests {
-    /// ONVM-09.
     @Test func `of three busy managers one starts an instance in each period`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 4) { sessions in
@@ -49,7 +49,6 @@ struct ScalingTests {
         }
     }
 
-    /// ONVM-09.
     @Test func `a full host asks the one with the most free cores`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 4) { sessions in

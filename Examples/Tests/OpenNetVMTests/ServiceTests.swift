@@ -4,10 +4,10 @@ import AviaryTesting
 import Testing
 
 @testable import OpenNetVM
+@testable import OpenNetVMDatastore
 
 @Suite(.timeLimit(.minutes(1)))
 struct ServiceTests {
-    /// ONVM-05 and ONVM-06.
     @Test func `a service's node tells how many instances run where`() async throws {
         try await TestingServer.withServer { server in
             try await withSessions(server, 3) { sessions in
@@ -41,7 +41,6 @@ struct ServiceTests {
         }
     }
 
-    /// ONVM-07.
     @Test func `a function's node has its statistics, and a number that never comes again`()
         async throws
     {
@@ -74,7 +73,6 @@ struct ServiceTests {
         }
     }
 
-    /// ONVM-12.
     @Test(arguments: [1, 5, 16])
     func `all functions' statistics are written in each round`(count: Int) async throws {
         try await TestingServer.withServer { server in
@@ -93,6 +91,35 @@ struct ServiceTests {
                         functions.map(\.statistics)
                             == (1...count).map { host.statistics(of: 5, instance: $0) })
                     #expect(functions[0].statistics.ringUse == Double(round) / 10)
+                }
+            }
+        }
+    }
+
+    @Test func `nodes that cannot be read are skipped and reported`() async throws {
+        try await TestingServer.withServer { server in
+            try await withSessions(server, 1) { sessions in
+                let zk = sessions[0]
+                try await Registration.withManager(zk, address: MACAddress(local: 1)) { manager in
+                    try await manager.register([1: 1])
+                    let foreign: [Path: String] = [
+                        "/nf/1/nf9": #"{"RX":1,"TX":1}"#, "/nf/1/huge": "1e300", "/nf/1/empty": "",
+                        "/managers/text": "\u{1B}[2J",
+                    ]
+                    let closed: [Path] = ["/nf/1/closed", "/nf/2", "/managers/closed"]
+                    let acl = [ACL.digest(.all, user: "other", password: "secret")]
+                    for (path, text) in foreign { try await zk.create(path, text) }
+                    try await zk.create("/scale")
+                    for path in closed + ["/scale/closed"] { try await zk.create(path, acl: acl) }
+
+                    var view = ClusterView(zk, [])
+                    let lines = try await view.lines()
+                    #expect(lines[1].hasSuffix("1: 1 at 0 %"))
+                    for path in closed + foreign.keys {
+                        #expect(lines.contains("skipped, cannot be read: \(path)"))
+                    }
+                    try await manager.requestInstance(of: 1)
+                    try await manager.takeRequests { _ in Issue.record("nothing was requested") }
                 }
             }
         }

@@ -27,7 +27,6 @@ struct GatewayTests {
         ["--server", server.connectString, "--service", "solver", "--replica", "\(replica)"]
     }
 
-    /// SYS-01, SYS-02, SYS-03
     @Test func `which replica is up, with which version, and whether any is, can be asked`()
         async throws
     {
@@ -59,7 +58,7 @@ struct GatewayTests {
         }
     }
 
-    /// SYS-05, GRP-03: with a replica that is killed, and with one that is paused and goes on too late.
+    /// With a replica that is killed, and with one that is paused and goes on too late.
     @Test(arguments: [false, true])
     func `a successor goes on with a calculation where it stands, and no step is done twice`(
         isPaused: Bool
@@ -94,7 +93,6 @@ struct GatewayTests {
         }
     }
 
-    /// GRP-03
     @Test func `the least busy replica of the service is asked; without one it waits or fails`()
         async throws
     {
@@ -133,7 +131,6 @@ struct GatewayTests {
         }
     }
 
-    /// CFG-03
     @Test func `a replica waits for its own configuration and for that of the next service`()
         async throws
     {

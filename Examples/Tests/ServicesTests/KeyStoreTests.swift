@@ -5,7 +5,6 @@ import Testing
 
 @testable import KeyStore
 
-/// PKS-01
 struct KeyStoreTests {
     @Test func `only the owner writes, all read, and a revoked key is in no memory`() async throws {
         try await TestingServer.withServer { server in

@@ -8,7 +8,6 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1)))
 struct MasterWorkerTests {
-    /// LDR-01
     @Test func `when the master is killed another goes on, and the workers find it`() async throws {
         try await withServer { server, zk in
             let arguments = Array(repeating: ["--server", server.connectString], count: 3)

@@ -31,7 +31,6 @@ struct MetadataServersTests {
         }
     }
 
-    /// LDR-02
     @Test func `all answer and the leader writes; when it is killed another does`() async throws {
         try await withServers { zk, line, programs in
             let servers = try await line.participants()
@@ -57,7 +56,6 @@ struct MetadataServersTests {
         }
     }
 
-    /// LDR-03, LDR-04
     @Test func `a leader that was paused while another took over writes nothing`() async throws {
         try await withServers { zk, line, programs in
             let old = try #require(try await line.participants().first)

@@ -5,11 +5,11 @@ import Daemons
 import Foundation
 import NIOCore
 import Programs
+import Shared
 import Testing
 
 @testable import NameServer
 
-/// DNS-01
 struct NameServerTests {
     private static let dig = "/usr/bin/dig"
 
@@ -20,7 +20,7 @@ struct NameServerTests {
             try await first(
                 {
                     try await Zone.withZone(zk) { zone in
-                        try await serve(zone, port: 0) { port.value = $0 }
+                        try await serve(zone, on: .loopback) { port.value = $0 }
                     }
                 },
                 {

@@ -6,7 +6,6 @@ import Programs
 import Testing
 
 struct PIDFileTests {
-    /// PID-01
     @Test func `a daemon that runs is not started again, until it has crashed`() async throws {
         try await withServer { server, zk in
             let file = Lock(zk, at: "/run/reports.pid")

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 /// The scheduler's decisions for one container, without servers and without waiting.
 struct ContainerPlacementTests {
@@ -17,7 +18,6 @@ struct ContainerPlacementTests {
         ) { excluded in hosts.first { !excluded.contains($0) } }
     }
 
-    // MN-SC-03
     @Test func `a host on which it does not run in time is left out for a while`() {
         var placement = ContainerPlacement(limits: .init())
         #expect(placement.look(sight(["a", "b"]), at: at(0)) == "a")
@@ -31,7 +31,6 @@ struct ContainerPlacementTests {
         #expect(placement.look(sight(["a"]), at: at(40)) == "a")
     }
 
-    // MN-SC-04
     @Test func `without a host it is tried ten times more, and then when something changes`() {
         var placement = ContainerPlacement(limits: .init())
         var times: [Int] = []
@@ -44,7 +43,6 @@ struct ContainerPlacementTests {
         #expect(placement.look(sight(["a"]), at: at(1000)) == "a")
     }
 
-    // MN-SC-05
     @Test func `when its host is gone it has another at once`() {
         var placement = ContainerPlacement(limits: .init())
         #expect(placement.look(sight(["a", "b"], host: "a", isRunning: true), at: at(0)) == "a")
@@ -52,7 +50,6 @@ struct ContainerPlacementTests {
         #expect(placement.look(sight(["b"], host: "a", isRunning: true), at: at(1)) == "b")
     }
 
-    // MN-SC-02, MN-SC-06
     @Test func `where somebody else has put it, it stays`() {
         var placement = ContainerPlacement(limits: .init())
         #expect(placement.look(sight(["a", "b"], host: "b", isRunning: true), at: at(0)) == "b")

@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 struct ContainerSchedulerTests {
     /// Hosts with these capacities, and two nodes of the cluster that could be the scheduler.
@@ -71,7 +72,6 @@ struct ContainerSchedulerTests {
         return found
     }
 
-    // MN-SC-01, MN-SC-07
     @Test func `containers run where there is room for them, and where they may`() async throws {
         let capacities = [
             ContainerCapacity(), ContainerCapacity(weight: 0), ContainerCapacity(quota: 0),
@@ -103,7 +103,6 @@ struct ContainerSchedulerTests {
         }
     }
 
-    // MN-SC-02, MN-SC-05, MN-SC-06
     @Test func `a new scheduler moves nothing but what has lost its host`() async throws {
         let capacities = [ContainerCapacity(), ContainerCapacity(), ContainerCapacity()]
         try await withHosts(capacities, container: run) { server, hosts, nodes in
@@ -136,7 +135,6 @@ struct ContainerSchedulerTests {
         }
     }
 
-    // MN-SC-03
     @Test func `one that does not start is given to the next host`() async throws {
         let limits = ContainerPlacement.Limits(
             start: .milliseconds(300), exclusion: .seconds(3), pause: .milliseconds(500))

@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 /// Who has acted on what. Once another has, nobody may who had it before.
 private final class History: Sendable {
@@ -46,7 +47,7 @@ private final class History: Sendable {
     var lastOwners: [String: Owner] { owners.withLock { $0.compactMapValues(\.last) } }
 }
 
-/// What only one host or node may have: MN-COORD-01.
+/// What only one host or node may have.
 struct ExclusiveResourcesTests {
     private static let things = ["block", "switch", "monitor", "proxy", "scheduler"]
 

@@ -5,6 +5,7 @@ import Programs
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 @Suite(.timeLimit(.minutes(1)))
 struct FloodingProxyPlacementTests {
@@ -48,7 +49,6 @@ struct FloodingProxyPlacementTests {
         where fits(value.values.first) { return }
     }
 
-    // MN-FP-02
     @Test func `a host that fails is replaced, and one that may not be chosen never is`()
         async throws
     {
@@ -71,7 +71,6 @@ struct FloodingProxyPlacementTests {
         }
     }
 
-    // MN-FP-03
     @Test func `who takes over the choice keeps it`() async throws {
         try await withZone([host(0), host(1), host(2)]) { server, sessions, nodes in
             let reader = sessions[2]

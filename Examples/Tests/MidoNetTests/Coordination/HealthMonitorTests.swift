@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 struct HealthMonitorTests {
     /// Members that are well, by name, and who has asked them.
@@ -42,7 +43,6 @@ struct HealthMonitorTests {
         try await zk.said(.status, of: "PoolMember", member)
     }
 
-    // MN-LB-01, MN-HM-03
     @Test func `a member that is ill is said to be, and nothing is said without a monitor`()
         async throws
     {
@@ -79,7 +79,6 @@ struct HealthMonitorTests {
         }
     }
 
-    // MN-HM-01
     @Test func `each pool can have a host of its own`() async throws {
         try await withMonitors(hasHostForEachPool: true) { server, sessions, members in
             for _ in 0..<2 {

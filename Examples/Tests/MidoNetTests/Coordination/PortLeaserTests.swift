@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 /// Those that there are, on all hosts.
 private final class Flows: Sendable {
@@ -61,7 +62,6 @@ struct PortLeaserTests {
         return taken
     }
 
-    // MN-NAT-01
     @Test func `no two flows to one destination have the same port, on whichever hosts`()
         async throws
     {
@@ -76,7 +76,6 @@ struct PortLeaserTests {
         }
     }
 
-    // MN-NAT-02
     @Test func `a range has as many blocks as it touches, and no port outside of it`()
         async throws
     {
@@ -96,7 +95,6 @@ struct PortLeaserTests {
         }
     }
 
-    // MN-NAT-03
     @Test func `the blocks of a host that fails are there for others`() async throws {
         try await withLeasers(2, ports: 64...127) { server, hosts in
             _ = try await hosts[0].part.takePort(to: web)
@@ -113,7 +111,6 @@ struct PortLeaserTests {
         }
     }
 
-    // MN-NAT-07
     @Test func `a block without flows is kept for a while, and then given back`() async throws {
         try await withLeasers(1, ports: 64...127) { server, hosts in
             let (zk, leaser) = hosts[0]
@@ -132,7 +129,6 @@ struct PortLeaserTests {
         }
     }
 
-    // MN-NAT-08
     @Test func `once in a period one host removes the addresses that nobody uses`() async throws {
         try await withLeasers(1, ports: 64...127) { server, hosts in
             _ = try await hosts[0].part.takePort(to: web)

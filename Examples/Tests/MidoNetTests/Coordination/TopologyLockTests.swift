@@ -5,6 +5,7 @@ import Programs
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 struct TopologyLockTests {
     /// A session in which the lock's node is there.
@@ -31,7 +32,6 @@ struct TopologyLockTests {
         try await zk.multi(multi)
     }
 
-    // MN-LOCK-01
     @Test func `many changes by three instances are done one after the other`() async throws {
         try await withLock { server, zk in
             try await Fleet.withParts(3, server.connectString) { zk, _, use in
@@ -54,7 +54,6 @@ struct TopologyLockTests {
         }
     }
 
-    // MN-LOCK-01, MN-LOCK-03
     @Test func `instances lock from when the node is there, and give up in time`() async throws {
         try await withLock { server, zk in
             let lock = TopologyLock(zk: zk, root: "/", timeout: .milliseconds(50))
@@ -77,7 +76,6 @@ struct TopologyLockTests {
         }
     }
 
-    // MN-LOCK-02
     @Test func `who had the lock and was out of reach for too long commits nothing`() async throws {
         try await withLock { server, zk in
             let (begun, begin) = AsyncStream<Void>.makeStream()
@@ -107,7 +105,6 @@ struct TopologyLockTests {
         }
     }
 
-    // MN-LOCK-04
     @Test func `a lease of Curator's is waited for`() async throws {
         try await withLock { _, zk in
             var lock = TopologyLock(zk: zk, root: "/", timeout: .milliseconds(50))

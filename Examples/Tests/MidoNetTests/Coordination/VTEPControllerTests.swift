@@ -6,30 +6,31 @@ import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 /// Who works on what at this moment.
 private final class Work: Sendable {
-    private let workers = Mutex<[String: String]>([:])
+    private let workers = Mutex<[String: (name: String, grant: Grant)]>([:])
 
-    /// Until the task is cancelled; the test fails if another works on it too.
-    func work(on thing: String, _ worker: String) async throws {
-        let other = workers.withLock { $0.updateValue(worker, forKey: thing) }
-        #expect(other == nil, "\(thing) has two")
-        defer { workers.withLock { $0[thing] = nil } }
+    /// Until the task is cancelled; the test fails if another's grant is still valid. That one's task may
+    /// end a moment later, since closing a session does not wait for it.
+    func work(on thing: String, _ worker: String, _ grant: Grant) async throws {
+        let other = workers.withLock { $0.updateValue((worker, grant), forKey: thing) }
+        #expect(other?.grant.isValid != true, "\(thing) has two")
+        defer { workers.withLock { if $0[thing]?.name == worker { $0[thing] = nil } } }
         try await untilCancelled()
     }
 
-    var now: [String: String] { workers.withLock { $0 } }
+    var now: [String: String] { workers.withLock { $0.mapValues(\.name) } }
 }
 
 struct VTEPControllerTests {
-    // MN-FP-04
     @Test func `each of nine switches has one of three nodes`() async throws {
         try await TestingServer.withServer { server in
             let work = Work()
             try await Fleet.withHosts(3, server.connectString) { zk, node in
-                try await VTEPController(zk: zk, node: node, root: "/midonet").run { vtep, _ in
-                    try await work.work(on: vtep.id, node)
+                try await VTEPController(zk: zk, node: node, root: "/midonet").run { vtep, grant in
+                    try await work.work(on: vtep.id, node, grant)
                 }
             } _: { sessions in
                 let store = sessions[2].topology

@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 struct ARPBrokerTests {
     /// Neighbours that answer, and a clock that the test sets.
@@ -23,7 +24,7 @@ struct ARPBrokerTests {
         try await TestingServer.withServer { server in
             try await Fleet.withParts(count, server.connectString) { zk, _, use in
                 try await ARPBroker.withBroker(
-                    zk, root: "/midonet", router: "r1", period: period,
+                    zk, root: "/midonet", device: .router("r1"), period: period,
                     now: { neighbours.now.load(ordering: .relaxed) },
                     ask: { address in neighbours.requests.withLock { $0.append(address) } }, use)
             } _: {
@@ -34,7 +35,6 @@ struct ARPBrokerTests {
 
     private let table: Path = "/midonet/zoom/0/tables/Router/r1/arp_table"
 
-    // MN-ARP-02
     @Test func `a hundred packets to an unknown address take one request and one write`()
         async throws
     {
@@ -57,7 +57,6 @@ struct ARPBrokerTests {
         }
     }
 
-    // MN-ARP-01
     @Test func `an entry is written again when it is stale, and by one host`() async throws {
         let neighbours = Neighbours()
         try await withBrokers(2, neighbours) { hosts in
@@ -81,7 +80,6 @@ struct ARPBrokerTests {
         Set(try await zk.getChildren(table))
     }
 
-    // MN-ARP-01
     @Test func `what has expired is removed by the host that wrote it`() async throws {
         let neighbours = Neighbours()
         try await withBrokers(2, neighbours, period: .milliseconds(20)) { hosts in

@@ -5,6 +5,7 @@ import Synchronization
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 /// A BGP daemon that tells whether it runs.
 private final class Daemon: Sendable {
@@ -55,7 +56,6 @@ struct BGPSpeakerTests {
         }
     }
 
-    // MN-BGP-01, MN-BGP-02
     @Test func `a status is written when it changes, or each time for those who ask for that`()
         async throws
     {
@@ -79,7 +79,6 @@ struct BGPSpeakerTests {
         }
     }
 
-    // MN-BGP-03
     @Test func `neighbours are kept over a short break, and let go in a long one`() async throws {
         try await withSpeaker(grace: .seconds(1)) { server, zk, daemon in
             try server.cutOff(zk.sessionID)

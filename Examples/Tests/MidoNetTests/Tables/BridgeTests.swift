@@ -5,6 +5,7 @@ import Programs
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 struct BridgeTests {
     private func withBridges(
@@ -24,7 +25,6 @@ struct BridgeTests {
         try await Bridge.withBridge(zk, root: "/midonet", "b1", use)
     }
 
-    // MN-MAP-02
     @Test func `where one host has seen an address, all send to it, and ask nobody`() async throws {
         try await withBridges(3) { server, hosts in
             let (first, second, third) = (hosts[0].part, hosts[1].part, hosts[2].part)
@@ -41,7 +41,6 @@ struct BridgeTests {
         }
     }
 
-    // MN-MAP-03
     @Test func `two hosts that claim one address come to agree`() async throws {
         try await withBridges(3) { server, hosts in
             for round in 0..<10 {
@@ -59,7 +58,6 @@ struct BridgeTests {
         }
     }
 
-    // MN-MAP-04
     @Test func `who changes servers never goes back`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             try await Fleet.withParts(2, ensemble.connectString, open) { hosts in
@@ -87,7 +85,6 @@ struct BridgeTests {
         }
     }
 
-    // MN-MAP-06
     @Test func `what a host has learned goes with it, and the rest stays`() async throws {
         try await withBridges(3) { server, hosts in
             let (first, second, third) = (hosts[0].part, hosts[1].part, hosts[2].part)
@@ -100,5 +97,14 @@ struct BridgeTests {
             try await eventually("half is gone") { third.port(of: "aa") == nil }
             #expect(third.port(of: "bb") == "2")
         }
+    }
+}
+
+extension Bridge {
+    fileprivate func forward(from source: String, on port: String, to destination: String)
+        async throws -> String?
+    {
+        try await learn(source, on: port)
+        return self.port(of: destination)
     }
 }

@@ -6,6 +6,7 @@ import Programs
 import Testing
 
 @testable import MidoNet
+@testable import MidoNetStorage
 
 struct RoutingTests {
     private let port = UUID()
@@ -25,7 +26,6 @@ struct RoutingTests {
         }
     }
 
-    // MN-RT-01
     @Test func `what one host's neighbours announce, all hosts route by`() async throws {
         try await TestingServer.withServer { server in
             try await Fleet.withParts(2, server.connectString) { zk, host, use in

@@ -20,7 +20,6 @@ struct TableTests {
         }
     }
 
-    // MN-MAP-05
     @Test func `a number near that of persistent entries is not believed`() async throws {
         try await TestingServer.withServer { server in
             try await ZooKeeper.withSession(server.connectString) { zk in
@@ -34,7 +33,7 @@ struct TableTests {
         }
     }
 
-    // MN-MAP-06: the newest value is gone before the owner of the one before has heard of it.
+    // The newest value is gone before the owner of the one before has heard of it.
     @Test func `an older value may come to light again, until its owner hears of the newer`()
         async throws
     {
@@ -56,7 +55,6 @@ struct TableTests {
         }
     }
 
-    // MN-MAP-09
     @Test func `what is removed while the connection is broken goes after it`() async throws {
         try await withTables(2) { server, hosts in
             let (own, reader) = (hosts[0], hosts[1].part)
@@ -71,7 +69,6 @@ struct TableTests {
         }
     }
 
-    // MN-MAP-09
     @Test func `who follows a table learns that the session is over`() async throws {
         try await withTables(1) { server, hosts in
             var changes = hosts[0].part.updates.makeAsyncIterator()

@@ -1,0 +1,97 @@
+import AviaryClient
+import AviaryRecipes
+import MidoNetStorage
+
+/// Runs work from memory, and holds it back while data is being fetched.
+extension Agent {
+    enum Work: Hashable, Sendable {
+        case packet(PortPacket)
+        /// A virtual machine tells the network its addresses, as in an ARP reply.
+        case announcement(Port.ID)
+        case arpRequest(String, Device)
+        case flood(Broadcast, Network.ID)
+    }
+
+    /// A background task, of which one runs at a time.
+    enum Job: Hashable, Sendable {
+        case fetch(Tag)
+        case announce(Port.ID)
+        case lease(PortPacket)
+    }
+
+    /// Beyond these limits packets are dropped, as in any switch.
+    private static let maximumWaitingPerTag = 1000
+    private static let maximumJobs = 100_000
+
+    func perform(_ work: Work, natPort: Int? = nil) {
+        // Without a connection, the cached topology may be out of date.
+        guard zk?.state.isConnected == true else { return postpone(work, until: nil) }
+        do throws(Obstacle) {
+            switch work {
+            case .packet(let packet): try process(packet, natPort: natPort)
+            case .announcement(let port): try announce(port)
+            case .arpRequest(let address, let device): try askFor(address, from: device)
+            case .flood(let broadcast, let network):
+                for peer in try known.need(.allTunnels, Set<String>.self) {
+                    tunnel.send(.broadcast(broadcast, network), to: peer)
+                }
+            }
+        } catch {
+            switch error {
+            case .unknown(let tag):
+                if launch(.fetch(tag), { try await $0.follow(tag) }) { postpone(work, until: tag) }
+            case .unresolved(let neighbour, let tag):
+                if resolve(neighbour, tag) { postpone(work, until: tag) }
+            case .missing, .dropped, .needsNATPort: break
+            }
+        }
+    }
+
+    /// Starts a job unless it is running. An error ends the agent.
+    ///
+    /// - Returns: false if there are too many.
+    @discardableResult
+    func launch(_ job: Job, _ body: @escaping @Sendable (Agent) async throws -> Void) -> Bool {
+        if running.count < Self.maximumJobs, running.insert(job).inserted {
+            jobs.continuation.yield(body)
+        }
+        return running.contains(job)
+    }
+
+    func runJobs() async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            for await job in jobs.stream { group.addTask { try await job(self) } }
+        }
+    }
+
+    private func postpone(_ work: Work, until tag: Tag?) {
+        if waiting[tag, default: []].count < Self.maximumWaitingPerTag {
+            waiting[tag, default: []].append(work)
+        }
+    }
+
+    func resume(_ tag: Tag?) {
+        for work in waiting.removeValue(forKey: tag) ?? [] { perform(work) }
+    }
+
+    private func follow(_ tag: Tag) async throws {
+        guard let zk, let store else { return }
+        let reader = TopologyReader(
+            zk: zk, store: store, root: root, host: host,
+            askARP: { await self.perform(.arpRequest($0, $1)) },
+            changed: { await self.update(tag: $0, to: $1) })
+        try await reader.follow(tag)
+        try Task.checkCancellation()
+        update(tag: tag, to: TopologyReader.Missing())
+        // The next packet that needs it looks again.
+        known[tag] = nil
+        running.remove(.fetch(tag))
+    }
+
+    private func update(tag: Tag, to value: (any Sendable)?) {
+        known[tag] = value
+        let count = flows.invalidate(tag)
+        if count > 0 { report("\(host): \(tag) changed; flows ended: \(count)") }
+        resume(tag)
+    }
+}

@@ -1,0 +1,112 @@
+import ArgumentParser
+import AviaryClient
+import AviaryRecipes
+import MidoNetStorage
+import Shared
+
+struct Trace: APICommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Show the path of a new connection, with the nodes that decide it.",
+        discussion:
+            "Sends no packet and changes nothing. Exits with 1 if the packet would be dropped.")
+
+    @OptionGroup var client: ClientOptions
+    @Argument(help: "The port at which the packet enters.") var port: String
+    @Argument(help: "As in 10.0.0.3:80.") var destination: Endpoint
+
+    func run(_ zk: ZooKeeper) async throws {
+        let store = ObjectStore.topology(zk, root: MidoNet.root)
+        guard let ingress = try await store.get(Port.self, port) else {
+            throw ObjectStoreError.missing(type: Port.typeName, id: port)
+        }
+        let packet = Packet(
+            source: Endpoint(VirtualMachines.address(at: ingress), 5000), destination: destination)
+        let (simulation, drop) = try await simulate(
+            PortPacket(packet: packet, port: port), zk, store)
+        for (text, tag) in simulation.steps ?? [] {
+            say("\(text)\n    \(try await node(of: tag, simulation, zk, store))")
+        }
+        say(drop.map { "dropped: \($0)" } ?? "delivered")
+        if drop != nil { throw ExitCode.failure }
+    }
+
+    /// - Returns: the final simulation, and why it dropped the packet.
+    private func simulate(_ packet: PortPacket, _ zk: ZooKeeper, _ store: ObjectStore) async throws
+        -> (Simulation, String?)
+    {
+        let (values, feed) = AsyncThrowingStream.makeStream(of: (Tag, (any Sendable)?).self)
+        let reader = TopologyReader(
+            zk: zk, store: store, root: MidoNet.root, host: "trace", askARP: { _, _ in },
+            changed: { feed.yield(($0, $1)) })
+        return try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { group.cancelAll() }
+            var known: [Tag: any Sendable] = [:]
+            var assumed: [Neighbour: Port.ID] = [:]
+            while true {
+                try Task.checkCancellation()
+                var simulation = Simulation(
+                    known: known, natPort: 0, assumedPorts: assumed, steps: [])
+                do {
+                    guard try known.need(.isActive(port), Bool.self) else {
+                        return (simulation, "port \(port) is down")
+                    }
+                    _ = try simulation.run(packet)
+                    return (simulation, nil)
+                } catch Obstacle.unknown(let tag) {
+                    group.addTask {
+                        do {
+                            try await reader.follow(tag)
+                            feed.yield((tag, TopologyReader.Missing()))
+                        } catch {
+                            feed.finish(throwing: error)
+                        }
+                    }
+                    for try await (changed, value) in values where changed == tag {
+                        known[tag] = value
+                        break
+                    }
+                } catch Obstacle.unresolved(let neighbour, _) {
+                    let id = Reservation.id(of: neighbour.address, in: neighbour.network)
+                    assumed[neighbour] = try await store.get(Reservation.self, id)?.owner
+                    if assumed[neighbour] == nil {
+                        return (simulation, "no port has the address \(neighbour.address)")
+                    }
+                } catch Obstacle.missing(let tag) {
+                    return (simulation, "\(tag) is missing or unreadable")
+                } catch Obstacle.dropped(let reason) {
+                    return (simulation, reason)
+                }
+            }
+        }
+    }
+
+    private func node(of tag: Tag, _ simulation: Simulation, _ zk: ZooKeeper, _ store: ObjectStore)
+        async throws -> Path
+    {
+        let root = MidoNet.root
+        func entry(_ key: String, in table: Path) async throws -> Path {
+            let names = try await zk.getChildren(table).filter { $0.hasPrefix(key + ",") }
+            return names.max { $0.suffix(10) < $1.suffix(10) }.map { table / $0 } ?? table
+        }
+        return switch tag {
+        case .port(let id): store.root / Port.typeName / id
+        case .network(let id): store.root / Network.typeName / id
+        case .router(let id): store.root / Router.typeName / id
+        case .rule(let id): store.root / NATRule.typeName / id
+        case .pool(let id): store.root / Pool.typeName / id
+        case .tunnel(let id): store.root / Host.typeName / id
+        case .allTunnels: store.root / Host.typeName
+        case .isActive(let id):
+            root.state(
+                .active, of: Port.typeName, id,
+                by: try simulation.known.need(.port(id), Port.self).host ?? "-")
+        case .health(let id): root.state(.status, of: "PoolMember", id, by: ClusterView.namespace)
+        case .macTable(let id): root.macTable(of: id)
+        case .mac(let mac, let id): try await entry(mac, in: root.macTable(of: id))
+        case .arpTable(let device): root.arpTable(of: device)
+        case .arp(let address, let device): try await entry(address, in: root.arpTable(of: device))
+        case .routes(let id): root.routingTable(of: id)
+        case .natBlocks(let router, let address): root / "nat" / router / address
+        }
+    }
+}

@@ -1,0 +1,21 @@
+import AviaryClient
+import MidoNetStorage
+import Shared
+
+/// A simulated VTEP. It cannot replicate a broadcast, so it sends it to its zone's flooding proxy.
+struct HardwareSwitch {
+    static let dhcpDiscover = Packet(
+        source: Endpoint("0.0.0.0", 68), destination: Endpoint("255.255.255.255", 67))
+
+    let vtep: VTEP
+    let view: ClusterView
+    let tunnel: Tunnel<Frame>
+
+    func broadcast(_ packet: Packet) {
+        guard let zone = vtep.zone, let network = vtep.network,
+            let proxy = view.proxy(of: zone)?.text.prefix(while: { $0 != "#" }),
+            let host = view.all(Host.self).first(where: { $0.id == proxy })
+        else { return }
+        tunnel.send(.flood(packet, network), to: host.tunnelAddress)
+    }
+}

@@ -1,0 +1,28 @@
+import AviaryRecipes
+import MidoNetStorage
+import Shared
+
+/// Runs a host's agent, as its service manager would.
+struct Hypervisor {
+    let host: Host.ID
+    let servers: Servers
+    let settings: Agent.Settings
+    let restartsAgent: Bool
+    let report: @Sendable (String) -> Void
+
+    func run(beside machines: @escaping @Sendable (Agent) async throws -> Void) async throws {
+        var isRestart = false
+        while true {
+            do {
+                let agent = try Agent(host, servers: servers, settings: settings, report: report)
+                return try await first({ try await agent.run() }, { try await machines(agent) })
+            } catch is SessionGuard.Loss where restartsAgent {
+                report("\(host): the agent has lost its session, and starts again")
+            } catch Agent.Failure.hostTaken where isRestart {
+                // The ensemble still has the previous session.
+            }
+            isRestart = true
+            try await Task.sleep(for: .seconds(1))
+        }
+    }
+}

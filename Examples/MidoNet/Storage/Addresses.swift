@@ -1,0 +1,73 @@
+/// An IPv4 address and a TCP port.
+public struct Endpoint: Codable, Hashable, Sendable, LosslessStringConvertible {
+    public var address: String
+    public var port: Int
+
+    public init(_ address: String, _ port: Int) {
+        self.address = address
+        self.port = port
+    }
+
+    public init?(_ text: String) {
+        let parts = text.split(separator: ":", omittingEmptySubsequences: false)
+        guard parts.count == 2, UInt32(ipv4: parts[0]) != nil, let port = UInt16(parts[1]) else {
+            return nil
+        }
+        self.init(String(parts[0]), Int(port))
+    }
+
+    public var description: String { "\(address):\(port)" }
+}
+
+/// An IPv4 prefix, written as `10.0.0.0/24`.
+public struct Subnet: Codable, Hashable, Sendable, LosslessStringConvertible {
+    public static let all = Subnet(address: 0, length: 0)
+
+    public let address: UInt32
+    public let length: UInt8
+
+    public init(address: UInt32, length: UInt8) {
+        self.length = min(length, 32)
+        self.address = address & ~(.max >> length)
+    }
+
+    public init?(_ text: String) {
+        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        guard parts.count == 2, let address = UInt32(ipv4: parts[0]), let length = UInt8(parts[1]),
+            length <= 32
+        else { return nil }
+        self.init(address: address, length: length)
+    }
+
+    public init(from decoder: any Decoder) throws {
+        guard let subnet = Subnet(try String(from: decoder)) else {
+            throw DecodingError.dataCorrupted(
+                .init(codingPath: decoder.codingPath, debugDescription: "not a subnet"))
+        }
+        self = subnet
+    }
+
+    public func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
+
+    public func contains(_ other: UInt32) -> Bool { (address ^ other) >> (32 - length) == 0 }
+
+    public func contains(_ other: String) -> Bool { UInt32(ipv4: other).map(contains) ?? false }
+
+    public var description: String {
+        [24, 16, 8, 0].map { (shift: UInt32) in String(address >> shift & 255) }.joined(
+            separator: ".") + "/\(length)"
+    }
+}
+
+extension UInt32 {
+    /// Accepts only the canonical form, so that equal addresses are equal strings.
+    package init?(ipv4 text: some StringProtocol) {
+        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count == 4 else { return nil }
+        self = 0
+        for part in parts {
+            guard let byte = UInt8(part), String(byte) == part else { return nil }
+            self = self << 8 | UInt32(byte)
+        }
+    }
+}

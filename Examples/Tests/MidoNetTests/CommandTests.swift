@@ -1,0 +1,67 @@
+import AviaryClient
+import Programs
+import Testing
+
+@testable import MidoNet
+@testable import MidoNetStorage
+
+@Suite(.timeLimit(.minutes(1)))
+struct CommandTests {
+    @Test func `the API refuses invalid changes, and stores nothing of them`() async throws {
+        try await Lab.withLab { lab in
+            try await lab.api.create(
+                NeutronFloatingIP(id: "f", address: "203.0.113.5", port: "10.0.0.2"))
+            let invalid: [any NeutronObject] = [
+                NeutronRouter(id: "a/b"), NeutronRouter(id: "a,b"), NeutronRouter(id: ""),
+                NeutronRouter(id: "x", gateway: "203.0.113.5"),
+                NeutronNetwork(id: "x", subnet: .all, router: "r"),
+                NeutronPort(id: "x", network: "net", address: "10.0.0.2"),
+                NeutronPort(id: "x", network: "net", address: "10.0.0.02"),
+                NeutronPort(id: "x", network: "net", address: "10.0.1.2"),
+                NeutronFloatingIP(id: "x", address: "203.0.113.6", port: "10.0.0.2"),
+                NeutronLoadBalancer(
+                    id: "x", network: "net", address: "10.0.0.9", members: ["r-uplink"]),
+            ]
+            let changes = try await lab.zk.addWatch(lab.store.root, mode: .persistentRecursive)
+            for object in invalid {
+                await #expect(throws: (any Error).self, "\(object)") {
+                    try await lab.api.create(object)
+                }
+            }
+            await #expect(throws: (any Error).self) {
+                try await lab.api.delete(NeutronPort.self, "10.0.0.2")
+            }
+            await #expect(throws: (any Error).self) {
+                try await lab.api.delete(NeutronRouter.self, "r")
+            }
+            try await lab.zk.create(lab.store.root / "marker")
+            #expect(try await changes.first { _ in true }?.path.lastComponent == "marker")
+        }
+    }
+
+    @Test func `trace names the nodes behind each step`() async throws {
+        try await Lab.withLab { lab in
+            func run(_ words: String...) async throws -> (code: Int32, output: String) {
+                try await Program.run("MidoNet", words + ["--server", lab.server.connectString])
+            }
+            #expect(try await run("create-floating-ip", "203.0.113.5", "10.0.0.3").code == 0)
+            try await lab.withAgent("host-1", ports: ["10.0.0.3", "r-uplink"]) { _ in
+                let trace = try await run("trace", "r-uplink", "203.0.113.5:80")
+                #expect(trace.code == 0)
+                let nodes = trace.output.split(separator: "\n").filter { $0.hasPrefix("    /") }
+                for part in [
+                    "NATRule/", "Router/r", "arp_table/10.0.0.3,", "mac_table/0/02:", "/active",
+                ] {
+                    #expect(nodes.contains { $0.contains(part) }, "\(part)")
+                }
+                for node in nodes {
+                    #expect(try await lab.zk.exists(Path(String(node.dropFirst(4)))) != nil)
+                }
+                let dropped = try await run("trace", "10.0.0.3", "10.0.0.4:80")
+                #expect(
+                    dropped.code == 1
+                        && dropped.output.hasSuffix("dropped: port 10.0.0.4 is down\n"))
+            }
+        }
+    }
+}
