@@ -237,6 +237,8 @@ package struct FastLeaderElection: Hashable, Sendable {
         if finalizeAt != nil {
             // Only a better vote makes a decision wait that is as good as made.
             let isBetter = cast.vote.isBetter(than: vote, in: membership.verifier)
+            // Apache's servers restart the wait at each vote, and this one keeps step with them.
+            if heard.past == nil { finalizeAt = now.adding(milliseconds: settings.finalizeWait) }
             guard isBetter || cast.agrees(with: ownCast) else { return }
         }
         switch heard.state {
