@@ -139,6 +139,9 @@ public final class ZooKeeper: Sendable {
         try await driver.waitUntilConnected(timeout, givesUp: true)
     }
 
+    /// True from before the ensemble learns that the session is closed.
+    package var isClosing: Bool { driver.isClosing.load(ordering: .acquiring) }
+
     /// Where the session stands.
     public var state: SessionState { driver.state.withLock { $0.toldState } }
 

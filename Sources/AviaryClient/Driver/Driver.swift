@@ -35,6 +35,7 @@ final class Driver: Sendable {
     }
 
     let state: Mutex<State>
+    let isClosing = Atomic(false)
     let loop: any EventLoop
     let chroot: Path?
     let logger: Logger
@@ -66,6 +67,7 @@ final class Driver: Sendable {
     }
 
     func close() {
+        isClosing.store(true, ordering: .releasing)
         enter { $0.close(at: .now()) }
     }
 

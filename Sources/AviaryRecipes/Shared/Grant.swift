@@ -20,7 +20,7 @@ public struct Grant: Sendable {
     public var node: Path { hold.nodes[0].path }
 
     /// Whether it is still held, judged by the time since the last confirmation. Sends no request.
-    public var isValid: Bool { hold.isValid }
+    public var isValid: Bool { hold.isValid && !hold.zk.isClosing }
 
     /// Call this before each effect. Sends no request.
     ///

@@ -38,6 +38,19 @@ struct HoldTests {
         }
     }
 
+    @Test func `a grant is invalid once its session is closed`() async throws {
+        try await LockBench.run { bench in
+            for _ in 0..<20 {
+                try await bench.withSession { zk in
+                    _ = try? await Lock(zk, at: "/lock").withLock { grant in
+                        await zk.close()
+                        #expect(!grant.isValid)
+                    }
+                }
+            }
+        }
+    }
+
     @Test func `the body is cancelled when the session has expired`() async throws {
         try await LockBench.run { bench in
             guard let server = bench.server else { return }
