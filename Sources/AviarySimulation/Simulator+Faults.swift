@@ -205,7 +205,7 @@ extension Simulator {
         switch ending {
         case .faults, .done: break
         case .healed(let limit):
-            if isServing, clients.contains(where: \.hasWrittenSince) {
+            if isServing, !hasFollowerOfFormerLeader, clients.contains(where: \.hasWrittenSince) {
                 note("the ensemble serves again")
                 ending = .quiet(limit: now + knobs.recoveryLimit)
             } else if now > limit {
@@ -236,6 +236,13 @@ extension Simulator {
     var isServing: Bool {
         let leading = members.filter { $0.role == .leading }
         return leading.count == 1 && members.allSatisfy { $0.role.map { $0 != .looking } ?? false }
+    }
+
+    private var hasFollowerOfFormerLeader: Bool {
+        members.contains { member in
+            guard case .following(let id) = member.role else { return false }
+            return !members.contains { $0.id == id && $0.role == .leading }
+        }
     }
 
     private var isEqual: Bool {

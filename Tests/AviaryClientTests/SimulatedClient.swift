@@ -3,6 +3,7 @@ import AviaryWire
 import NIOCore
 
 @testable import AviaryClient
+@testable import AviaryCore
 
 /// A session in a `SimulatedWorld`, what it asked for, and what it must be told.
 final class SimulatedClient {
@@ -222,7 +223,9 @@ final class SimulatedClient {
         case .expired:
             world.count("expiries")
             // Without a server it counts by itself, and a server that stood still may have counted less.
+            // A server refuses writes from when it proposes the expiry.
             if session.cutOffSince == nil,
+                world.server.core.sessions[session.sessionID]?.isClosing != true,
                 world.server.core.tree.sessions[session.sessionID] != nil
             {
                 world.fail("client \(index) is told that a session expired which lives")

@@ -50,7 +50,8 @@ import Testing
 
     @Test(arguments: [
         ("loses-events", "lock", "waits for ever"), ("loses-events", "barrier", "waits for ever"),
-        ("loses-events", "map", "waits for ever"), ("looks-once", "lock", "hold it together"),
+        ("loses-events", "map", "waits for ever"),
+        ("looks-once", "lock", "hold it together|holds after"),
         ("trusts-session", "lock", "hold it together"), ("has-no-line", "lock", "holds after"),
         ("leaves-node", "lock", "is left by a session that lives"),
         ("counts-short", "barrier", "enters with"), ("leaves-early", "barrier", "leaves after"),
@@ -58,6 +59,6 @@ import Testing
     ])
     func `a mistake is found`(_ mistake: String, _ recipe: String, _ words: String) async throws {
         let (text, _) = try await simulate(recipe, "--mistake", mistake, "--count", "500")
-        #expect(text.contains(words), "\(text)")
+        #expect(text.contains(try Regex(words)), "\(text)")
     }
 }
