@@ -30,7 +30,11 @@ final class Wire: Sendable {
     func run(as mac: MACAddress, _ zk: ZooKeeper) async throws {
         try await ReplicatedMap<String, String>.withMap(zk, at: "/wire") { map in
             try await map.put("\(mac)", "\(tunnel.address)")
-            for try await _ in map.updates { peers.withLock { $0 = map.entries } }
+            for try await _ in map.updates {
+                peers.withLock { $0 = map.entries }
+                // Another host with this address has replaced the entry, and left.
+                if map["\(mac)"] == nil { try await map.put("\(mac)", "\(tunnel.address)") }
+            }
         }
     }
 }

@@ -53,7 +53,9 @@ public struct ClientOptions: ParsableArguments, Sendable {
         }
         let others = try allow.map { text in
             let (scheme, id) = try split(text, of: "--allow")
-            return ACL(.all, ByteString(scheme), ByteString(id))
+            guard scheme == "digest" else { return ACL(.all, ByteString(scheme), ByteString(id)) }
+            let (user, password) = try split(id, of: "--allow")
+            return ACL.digest(.all, user: user, password: password)
         }
         if cert != nil || auth != nil {
             configuration.defaultACL = ACL.creatorOnly + others
@@ -77,7 +79,7 @@ public struct ClientOptions: ParsableArguments, Sendable {
     private func split(_ text: String, of option: String) throws -> (String, String) {
         let parts = text.split(separator: ":", maxSplits: 1)
         guard parts.count == 2 else {
-            throw ValidationError("\(option) needs a scheme and a colon")
+            throw ValidationError("\(option) takes a value such as digest:user:password")
         }
         return (String(parts[0]), String(parts[1]))
     }

@@ -1,3 +1,4 @@
+import ArgumentParser
 import AviaryRecipes
 import Dispatch
 import Glibc
@@ -60,7 +61,8 @@ private func openSocket(_ address: NetworkAddress) throws -> (descriptor: Int32,
         address.socketAddress.withSockAddr({ bind(descriptor, $0, socklen_t($1)) }) == 0
     else {
         defer { close(descriptor) }
-        throw IOError(errnoCode: errno, reason: "cannot listen on \(address)")
+        let reason = String(cString: strerror(errno))
+        throw ValidationError("cannot listen on \(address): \(reason)")
     }
     // The port has the same offset in both address families.
     var bound = sockaddr_in6()

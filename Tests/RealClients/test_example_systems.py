@@ -1,8 +1,10 @@
 """The examples as whole systems: on separate hosts, with TLS and ACLs, and through an outage."""
 
+import contextlib
 import json
 import os
 import re
+import socket
 import subprocess
 import tempfile
 import time
@@ -14,7 +16,7 @@ from deployment import DeploymentCase, Host, wait
 from ensembles import FULL
 from private_network import private_network
 
-# Longer than every session of the examples.
+# Long enough for every session in this test to expire.
 OUTAGE_SECONDS = int(os.environ.get("AVIARY_OUTAGE") or (60 if FULL else 16))
 needs_examples = unittest.skipUnless(
     (harness.EXAMPLES / "MidoNet").exists(), "not built: Scripts/build --package-path Examples")
@@ -23,14 +25,14 @@ needs_examples = unittest.skipUnless(
 class Process:
     def __init__(self, case, *words, host=None):
         enter = ["nsenter", "--net", "--target", str(host.keeper.pid)] if host else []
-        self.log = case.enterContext(tempfile.NamedTemporaryFile())
-        self.process = subprocess.Popen(
-            [*enter, *words], stdin=subprocess.PIPE, stdout=self.log, stderr=self.log, text=True)
+        descriptor, self.log = tempfile.mkstemp(dir=case.folder)
+        with open(descriptor, "wb") as log:
+            self.process = subprocess.Popen([*enter, *words], stdin=subprocess.PIPE, stdout=log, stderr=log, text=True)
         case.addCleanup(self.process.communicate)
         case.addCleanup(self.process.kill)
 
     def output(self):
-        with open(self.log.name, encoding="utf-8") as log:
+        with open(self.log, encoding="utf-8", errors="replace") as log:
             return log.read()
 
     def type(self, line):
@@ -109,8 +111,10 @@ class SeparateHosts(DeploymentCase):
         managers = [self.run_on(n, "OpenNetVM", f"02:00:00:00:00:0{n}", "--service", str(n + 1)) for n in range(3)]
         for manager in managers:
             manager.wait_for("received from other hosts: [1-9]")
-        self.run_on(0, "MasterWorker").wait_for(f"master: {self.observers[0].ip}:")
-        self.run_on(1, "MasterWorker").wait_for(r"\n[1-9]\d* primes")
+        port = self.run_on(0, "MetadataServers").wait_for(rf"writes: {self.observers[0].ip}:(\d+)")[1]
+        with socket.create_connection((self.observers[0].ip, int(port)), 60) as connection:
+            connection.sendall(b"get report\n")
+            self.assertEqual(b"there is none\n", connection.recv(100))
 
 
 def shell(*words):
@@ -154,12 +158,15 @@ class Secured(unittest.TestCase):
 
     def newest(self, parent):
         """The zxid at which the newest child was created."""
-        stats = [shell(*self.options("app"), "stat", f"{parent}/{name}") for name in names(parent, *self.options("app"))]
+        options = self.options("app")
+        stats = [shell(*options, "stat", f"{parent}/{name}") for name in names(parent, *options)]
         return max((int(zxid, 16) for run in stats for zxid in re.findall(r"cZxid = (\w+)", run.stdout)), default=0)
 
     def test_all_programs_use_tls_and_acls_and_recover_from_an_outage(self):
-        self.enterContext(private_network())
-        self.folder = self.enterContext(tempfile.TemporaryDirectory()) + "/trial"
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        stack.enter_context(private_network())
+        self.folder = stack.enter_context(tempfile.TemporaryDirectory()) + "/trial"
         subprocess.run(
             [harness.BIN / "aviary", "init", self.folder, "--clients", "app,other"], check=True, capture_output=True)
         server = self.start_server()

@@ -74,6 +74,9 @@ extension Agent {
                 } catch RecipeError.gone {
                     // The port was deleted, and its binding with it.
                     continue
+                } catch let error as ClientError where error.refusal == .noAuth {
+                    report("\(host): port \(port) stays down, because its ACL excludes this agent")
+                    continue
                 }
                 told.insert(port)
             } else {

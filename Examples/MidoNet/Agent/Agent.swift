@@ -144,10 +144,13 @@ actor Agent {
     /// Two agents of one host would fight for its ports. The second waits for the end of the first.
     private func takeHost(_ zk: ZooKeeper, patience: Duration) async throws {
         let state = OwnedState(zk, at: root.store("state"), namespace: host)
-        try await withThrowingTaskGroup(of: Void.self) { [host] group in
+        try await withThrowingTaskGroup(of: Void.self) { [host, report] group in
             group.addTask {
-                for try await value in state.updates(.alive, of: "Host", host)
-                where value.values.isEmpty {
+                for try await value in state.updates(.alive, of: "Host", host) {
+                    guard value.values.isEmpty else {
+                        report("\(host): waiting for the session of another agent to end")
+                        continue
+                    }
                     do {
                         return try await state.set(.alive, of: "Host", host, to: "alive")
                     } catch RecipeError.nameTaken { continue }

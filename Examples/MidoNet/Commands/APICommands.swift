@@ -3,6 +3,7 @@ import AviaryClient
 import AviaryRecipes
 import MidoNetStorage
 import Shared
+import Synchronization
 
 /// A subcommand that runs once against an existing ensemble.
 protocol APICommand: AsyncParsableCommand, Sendable {
@@ -13,36 +14,50 @@ protocol APICommand: AsyncParsableCommand, Sendable {
 extension APICommand {
     func run() async throws {
         guard let server = client.server else { throw ValidationError("--server is required") }
+        let isDone = Mutex(false)
         do {
-            try await client.servers(at: server).withSession { zk in
-                // The previous command may have used another server.
-                try await zk.sync()
-                try await run(zk)
+            try await untilInterrupted {
+                try await client.servers(at: server).withSession { zk in
+                    // The previous command may have used another server.
+                    try await zk.sync()
+                    try await run(zk)
+                    isDone.withLock { $0 = true }
+                }
             }
         } catch let error as ObjectStoreError {
-            throw Refusal(cause: error)
+            throw Failure(description: explain(error))
+        } catch RecipeError.timedOut {
+            throw Failure(description: "another client holds the API lock; nothing was changed")
+        } catch RecipeError.unreadable(let path, let reason) {
+            throw Failure(
+                description: "\(path) is damaged (\(reason)); restore its data with aviary shell")
+        }
+        guard isDone.withLock({ $0 }) else {
+            throw Failure(description: "interrupted; the outcome is unknown")
         }
     }
 }
 
-private struct Refusal: Error, CustomStringConvertible {
-    let cause: ObjectStoreError
+private struct Failure: Error, CustomStringConvertible {
+    let description: String
+}
 
-    var description: String {
-        func name(_ type: String, _ id: String) -> String {
-            "\(type.trimmingPrefix("Neutron")) \(id.debugDescription)"
-        }
-        return switch cause {
-        case .exists(Reservation.typeName, let id): "the address \(id) is in use"
-        case .exists(let type, let id): "\(name(type, id)) already exists"
-        case .missing(Host.typeName, let id):
-            "no agent has registered the host \(id.debugDescription)"
-        case .missing(let type, let id): "\(name(type, id)) does not exist"
-        case .inUse(let type, let id):
-            "\(name(type, id)) is in use; delete what depends on it first"
-        case .taken(let type, let id): "\(name(type, id)) already has a floating IP"
-        case .conflict: "the topology kept changing; try again"
-        }
+private func explain(_ error: ObjectStoreError) -> String {
+    func name(_ type: String, _ id: String) -> String {
+        "\(type.trimmingPrefix("Neutron")) \(id.debugDescription)"
+    }
+    return switch error {
+    case .exists(Reservation.typeName, let id): "the address \(id) is in use"
+    case .exists(let type, let id): "\(name(type, id)) already exists"
+    case .missing(Host.typeName, let id):
+        "no agent has registered the host \(id.debugDescription)"
+    case .missing(NeutronPort.typeName, let id) where id.hasSuffix("-uplink"):
+        "an uplink is part of its router"
+    case .missing(let type, let id): "\(name(type, id)) does not exist"
+    case .inUse(let type, let id):
+        "\(name(type, id)) is in use; delete what depends on it first"
+    case .taken(let type, let id): "\(name(type, id)) already has a floating IP"
+    case .conflict: "the topology kept changing; try again"
     }
 }
 

@@ -38,6 +38,9 @@ struct Run: AsyncParsableCommand {
         if host != nil, client.server == nil {
             throw ValidationError("--host needs --server: the ensemble of the other agents")
         }
+        if sessionTimeout == 0 || failFastTimeout == 0 {
+            throw ValidationError("a timeout must be positive")
+        }
         if interactive, host == nil { throw ValidationError("--interactive needs --host") }
         if let host, host.isEmpty || host.contains(where: ",/".contains) {
             throw ValidationError("--host must be a name without commas and slashes")

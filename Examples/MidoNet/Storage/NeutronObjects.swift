@@ -65,6 +65,10 @@ public struct NeutronNetwork: NeutronObject, Hashable {
 
     public func translation(in transaction: ObjectTransaction) async throws -> [any StoredObject] {
         if let router {
+            for address in try await transaction.publicAddresses(of: router)
+            where subnet.contains(address) {
+                throw TopologyError("\(subnet) contains the public address \(address)")
+            }
             for sibling in try await transaction.get(Router.self, router).networks
             where sibling != id {
                 let other = try await transaction.get(Network.self, sibling).subnet
@@ -119,6 +123,10 @@ public struct NeutronFloatingIP: NeutronObject, Hashable {
         guard let port else { return [reservation] }
         let inside = try await transaction.get(NeutronPort.self, port)
         let router = try await transaction.router(of: inside.network)
+        for network in try await transaction.get(Router.self, router).networks
+        where try await transaction.get(Network.self, network).subnet.contains(address) {
+            throw TopologyError("\(address) belongs to network \(network)")
+        }
         return [
             reservation,
             NATRule(
@@ -163,6 +171,17 @@ public struct NeutronLoadBalancer: NeutronObject, Hashable {
 }
 
 extension ObjectTransaction {
+    fileprivate func publicAddresses(of id: Router.ID) async throws -> [String] {
+        let router = try await get(Router.self, id)
+        var addresses: [String] = []
+        if let uplink = router.uplink { addresses.append(try await get(Port.self, uplink).address) }
+        for id in router.rules {
+            let rule = try await get(NATRule.self, id)
+            if rule.direction == .destination { addresses.append(rule.address) }
+        }
+        return addresses
+    }
+
     fileprivate func router(of network: Network.ID) async throws -> Router.ID {
         guard let router = try await get(Network.self, network).router else {
             throw TopologyError("network \(network) has no router")

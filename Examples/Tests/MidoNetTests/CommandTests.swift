@@ -14,7 +14,11 @@ struct CommandTests {
             let invalid: [any NeutronObject] = [
                 NeutronRouter(id: "a/b"), NeutronRouter(id: "a,b"), NeutronRouter(id: ""),
                 NeutronRouter(id: "x", gateway: "203.0.113.5"),
-                NeutronNetwork(id: "x", subnet: .all, router: "r"),
+                NeutronNetwork(id: "x", subnet: Lab.subnet, router: "r"),
+                NeutronNetwork(
+                    id: "x", subnet: try #require(Subnet("203.0.113.4/30")), router: "r"),
+                NeutronFloatingIP(id: "x", address: "10.0.0.4", port: "10.0.0.3"),
+                NeutronPort(id: "x", network: "net", address: "10.0.0.255"),
                 NeutronPort(id: "x", network: "net", address: "10.0.0.2"),
                 NeutronPort(id: "x", network: "net", address: "10.0.0.02"),
                 NeutronPort(id: "x", network: "net", address: "10.0.1.2"),
@@ -36,6 +40,23 @@ struct CommandTests {
             }
             try await lab.zk.create(lab.store.root / "marker")
             #expect(try await changes.first { _ in true }?.path.lastComponent == "marker")
+        }
+    }
+
+    @Test func `a port that the agent may not read leaves its other ports working`() async throws {
+        try await Lab.withLab { lab in
+            try await lab.withAgent("host-1") { _ in
+                let options = ["--server", lab.server.connectString, "--auth", "digest:u:p"]
+                for words in [
+                    ["create-port", "private", "net", "10.0.0.9"], ["bind", "private", "host-1"],
+                    ["bind", "10.0.0.2", "host-1"],
+                ] {
+                    #expect(try await Program.run("MidoNet", words + options).code == 0)
+                }
+                try await eventually("the other port works") {
+                    try await lab.zk.said(.active, of: "Port", "10.0.0.2", by: "host-1") != nil
+                }
+            }
         }
     }
 

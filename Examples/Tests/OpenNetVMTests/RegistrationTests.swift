@@ -100,11 +100,15 @@ struct RegistrationTests {
                 let zk = sessions[0]
                 let watch = try await zk.addWatch("/", mode: .persistentRecursive)
                 try await Program.withProgram("OpenNetVM", arguments(server)) { program in
-                    let session = try await zk.waitForMembers("/nf/1") { !$0.isEmpty }[0].session
+                    let function = try await zk.waitForMembers("/nf/1") { !$0.isEmpty }[0]
+                    let session = function.session
+                    // A scaling decision creates and deletes a node too.
+                    let names = ["\(session)", function.id]
                     program.kill()
                     try await server.expireSession(session)
                     var deleted: [WatchEvent] = []
-                    for try await event in watch where event.kind == .deleted {
+                    for try await event in watch
+                    where event.kind == .deleted && names.contains(event.path.lastComponent) {
                         deleted.append(event)
                         if deleted.count == 3 { break }
                     }

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryTesting
+import Shared
 import Testing
 
 @testable import OpenNetVM
@@ -32,6 +33,22 @@ struct RouteTests {
 
                 try await zk.delete("/managers/a")
                 #expect(try await route.address(for: 0, at: .now + .seconds(10)) == "at b")
+            }
+        }
+    }
+
+    @Test func `a host is reachable again after another has used its address`() async throws {
+        try await TestingServer.withServer { server in
+            try await withSessions(server, 1) { sessions in
+                let (zk, mac) = (sessions[0], MACAddress(local: 1))
+                let host = Task { try await Wire(on: .loopback).run(as: mac, zk) }
+                defer { host.cancel() }
+                try await zk.waitForMembers("/wire") { $0.count == 1 }
+                let twin = try await zk.create(
+                    "/wire/\(mac),127.0.0.1:0,", mode: .ephemeralSequential)
+                try await zk.waitForMembers("/wire") { $0.map(\.node) == [twin.path] }
+                try await zk.delete(twin.path)
+                #expect(try await zk.waitForMembers("/wire") { !$0.isEmpty }[0].node != twin.path)
             }
         }
     }

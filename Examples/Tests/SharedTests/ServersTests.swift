@@ -12,15 +12,19 @@ import Testing
 }
 
 @Test func `a login makes new nodes private`() async throws {
-    try await ClientOptions.parse(["--auth", "digest:app:secret"]).withServers { servers in
-        _ = try await servers.withSession { try await $0.create("/private") }
-        let error = await #expect(throws: ClientError.self) {
-            try await Servers(servers.connectString).withSession {
-                try await $0.getData("/private")
+    try await ClientOptions.parse(["--auth", "digest:app:secret", "--allow", "digest:bob:pw"])
+        .withServers { servers in
+            _ = try await servers.withSession { try await $0.create("/private") }
+            let error = await #expect(throws: ClientError.self) {
+                try await Servers(servers.connectString).withSession {
+                    try await $0.getData("/private")
+                }
             }
+            #expect(error?.refusal == .noAuth)
+            let bob = try ClientOptions.parse(["--auth", "digest:bob:pw"]).servers(
+                at: servers.connectString)
+            _ = try await bob.withSession { try await $0.getData("/private") }
         }
-        #expect(error?.refusal == .noAuth)
-    }
 }
 
 @Test func `an address has an optional port`() {
