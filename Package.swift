@@ -156,7 +156,7 @@ let package = Package(
         .executableTarget(
             name: "Presence", dependencies: ["AviaryClient"], path: "Examples/Presence",
             swiftSettings: relaxed),
-        // Takes part in recipes beside Curator and kazoo, for Tests/RealClients.
+        // Takes part in recipes beside Curator and kazoo, for Tests/Live.
         .executableTarget(
             name: "RecipePeer", dependencies: ["AviaryRecipes", "AviaryClient"],
             path: "Tests/RecipePeer", swiftSettings: relaxed),

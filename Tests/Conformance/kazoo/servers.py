@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / 'RealClients'))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / 'Live'))
 import harness  # noqa: E402  (found through the line above)
 
 SYSTEM_PROPERTY = '-Dzookeeper.'

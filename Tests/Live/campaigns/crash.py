@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kills a server under load again and again, and checks that no acknowledged write is lost.
 
 Each writer has a connection and a subtree of its own and keeps a few requests in flight. Its
@@ -11,17 +10,14 @@ tests the order of writing and answering and the start on what was left, not fsy
 """
 import argparse
 import collections
-import pathlib
 import random
 import shutil
 import sys
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / 'Tests' / 'RealClients'))
-import harness  # noqa: E402  (found through the line above)
-import rawclient  # noqa: E402
+import harness
+from harness import rawclient
 
 DEPTH = 8
 MOST_NODES = 200
@@ -391,6 +387,3 @@ def main():
     else:
         shutil.rmtree(test.server.directory, ignore_errors=True)
     sys.exit(0 if well else 1)
-
-
-main()

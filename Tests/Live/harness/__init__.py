@@ -21,9 +21,9 @@ import time
 import traceback
 import unittest
 
-import rawclient
+from harness import rawclient
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / 'Scripts' / 'support'))
 import dependencies  # noqa: E402  (found through the line above)
 

@@ -6,8 +6,8 @@ import ssl
 from collections.abc import Iterator
 from typing import Any
 
-import ensembles
 import harness
+from harness import ensembles
 
 ADMIN_SETTINGS = ('admin.enableServer=true', 'admin.serverAddress=127.0.0.1')
 SAMPLE = re.compile(r'^(\w+)(?:\{(.*)\})? (\S+)$')

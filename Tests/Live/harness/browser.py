@@ -9,8 +9,8 @@ import sys
 import unittest
 import urllib.parse
 
-import admin
 import harness
+from harness import admin
 
 SYSTEM_PYTHON = '/usr/bin/python3'
 webdriver = harness.optional('selenium.webdriver')

@@ -13,7 +13,7 @@ import time
 import unittest
 
 import harness
-import rawclient
+from harness import rawclient
 
 CA = "basicConstraints=critical,CA:true\nkeyUsage=keyCertSign,cRLSign\n"
 LEAF = "basicConstraints=CA:false\n"

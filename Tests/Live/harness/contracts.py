@@ -15,11 +15,10 @@ import socket
 import subprocess
 import tempfile
 
-import admin
 import harness
-import rawclient
-from ensembles import AVIARY
-from test_reconfig import Changing
+from harness import admin, rawclient
+from harness.ensembles import AVIARY
+from harness.reconfig import Changing
 
 JSON_TYPES = {str: "string", bool: "boolean", int: "number", float: "number", list: "array", dict: "object"}
 VARIABLE = re.compile(r"\b(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun) [A-Z][a-z]{2}\b|0x[0-9a-f]+|(?:(?<!\w)-)?\d+(?:\.\d+)*")

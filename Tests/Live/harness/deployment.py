@@ -12,9 +12,8 @@ import tempfile
 import unittest
 
 import harness
-import process_faults
-import rawclient
-from private_network import ADDRESS, private_network
+from harness import process_faults, rawclient
+from harness.private_network import ADDRESS, private_network
 
 SYNC, RECONFIG = 9, 16
 WAIT_SECONDS = 60

@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 from collections.abc import Callable
 
-import ensembles
 import harness
+from harness import ensembles
 
 PROGRAM = harness.command_line(harness.DEFAULT, '{cfg}')[0]
 SECONDS_BETWEEN_LOOKS = '0.3'

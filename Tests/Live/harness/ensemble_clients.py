@@ -6,10 +6,8 @@ import threading
 from kazoo import exceptions
 from kazoo.client import KazooClient, KazooState
 
-import ensembles
 import harness
-import rawclient
-import roundtrip
+from harness import ensembles, rawclient, roundtrip
 
 KAZOO_TIMEOUT_SECONDS = 40.0
 BETWEEN_WRITES_SECONDS = 0.01

@@ -4,27 +4,22 @@ A member's kind is `aviary` (the server under test), `apache` (Debian's Apache Z
 `apache-3.9` (that of ZOOKEEPER_JARS); it can change between a stop and a start, on the same data.
 With `--server apache` no member is Aviary.
 """
-import os
 import pathlib
 import re
 import shutil
 import signal
 import tempfile
 import time
-import unittest
 
 import harness
-import rawclient
-from ensemble_ports import Ports
+from harness import rawclient
+from harness.ensemble_ports import Ports
 
 if harness.optional('kazoo'):
-    import history
-    import roundtrip
+    from harness import history, roundtrip
 
 # Tests are left out by it while their files are read.
 harness.take_server_option()
-# Whether to take the time for all of it.
-FULL = os.environ.get('AVIARY_ENSEMBLES') == 'full'
 AVIARY, APACHE, APACHE_39 = 'aviary', 'apache', 'apache-3.9'
 # Apache takes the interval of its reaper from the command line, and Aviary from the file.
 REAPER = 'znode.container.checkIntervalMs'
@@ -53,14 +48,6 @@ ZXIDS_BETWEEN_DIGESTS = 130
 # about once in fifteen minutes of these tests; a thread dump showed it. In use somebody pings soon.
 WAKES_APACHE_SECONDS = 2.0
 NOT_SERVING = 'This ZooKeeper instance is not currently serving requests'
-
-needs_kazoo = unittest.skipUnless(
-    harness.optional('kazoo'), 'the Python package kazoo is not installed')
-needs_apache = unittest.skipUnless(
-    harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
-needs_apache_39 = unittest.skipUnless(
-    harness.has_other_jars(), "ZOOKEEPER_JARS does not name a directory with the jars of ZooKeeper 3.9")
-only_in_full = unittest.skipUnless(FULL, 'runs with Scripts/test --full')
 
 
 class Member(harness.Server):

@@ -4,7 +4,7 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
 import harness
-import rawclient
+from harness import rawclient
 
 # The time at which a server started is the mtime of this node: it differs at every start.
 NOT_COMPARED = {'/zookeeper/config': {'mtime'}}

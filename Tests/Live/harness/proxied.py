@@ -5,9 +5,9 @@ import re
 import subprocess
 import sys
 
-import ensembles
 import harness
-import rawclient
+import peers
+from harness import ensembles, rawclient
 
 TICK_MILLISECONDS = 500
 SETTINGS = (f'tickTime={TICK_MILLISECONDS}', 'initLimit=10', 'syncLimit=4', 'minSessionTimeout=1000',
@@ -36,11 +36,11 @@ class ManyPorts:
 
 
 class Proxy:
-    """The process of torture_proxy.py."""
+    """The process of peers/proxy.py."""
 
     def __init__(self, listeners, log):
         self.process = subprocess.Popen(
-            [sys.executable, str(pathlib.Path(__file__).with_name('torture_proxy.py'))],
+            [sys.executable, str(peers.FOLDER / 'proxy.py')],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=open(log, 'ab'), text=True)
         self.exchange(listeners)
 

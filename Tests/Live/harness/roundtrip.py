@@ -5,9 +5,8 @@ import struct
 import threading
 
 import harness
-import history
-import rawclient
-from rawclient import CHECK, CREATE, DELETE, EPHEMERAL, GET_CHILDREN2, GET_DATA, MULTI, SEQUENCE, SET_DATA
+from harness import history, rawclient
+from harness.rawclient import CHECK, CREATE, DELETE, EPHEMERAL, GET_CHILDREN2, GET_DATA, MULTI, SEQUENCE, SET_DATA
 
 GET_ACL, SET_ACL, CREATE2, CREATE_CONTAINER, CREATE_TTL = 6, 7, 15, 19, 21
 CONTAINER, WITH_TTL, SEQUENTIAL_WITH_TTL = 4, 5, 6

@@ -5,7 +5,7 @@ import threading
 import time
 
 import harness
-import rawclient
+from harness import rawclient
 
 SYNC = 9
 BURSTS_PER_CONNECTION = 10

@@ -5,9 +5,9 @@ import contextlib
 import struct
 import unittest
 
-import ensembles
 import harness
-import rawclient
+from harness import ensembles, rawclient
+from harness.marks import FULL, needs_apache_39
 
 AUDIT = ("audit.enable=true", "audit.file=audit.log")
 
@@ -67,7 +67,7 @@ class Failover(unittest.TestCase):
 
     def test_leaders_die(self):
         self.start()
-        for number in range(20 if ensembles.FULL else 4):
+        for number in range(20 if FULL else 4):
             leader = self.ensemble.wait_for_leader()
             self.kill_under_writes(leader, f"/round{number}", self.ensemble.members)
             leader.spawn()
@@ -77,7 +77,7 @@ class Failover(unittest.TestCase):
         self.start()
         self.kill_under_writes(self.ensemble.followers()[0], "/app", self.ensemble.members)
 
-    @ensembles.needs_apache_39
+    @needs_apache_39
     def test_apache_follows_and_reads_an_audited_log(self):
         self.start()
         self.ensemble[1].write_many("/before", 200)

@@ -1,35 +1,15 @@
-"""Replays the transcript of the slides against `aviary cshell`, and compares it with cli_mt."""
+"""Replays an introductory session against `aviary cshell`, and compares it with cli_mt."""
 import re
 import subprocess
 import unittest
 
 import harness
-import rawclient
-from shell import Shell
-from test_cshell import CLI, DATE, needs_cli
+from harness import rawclient
+from harness.cshell import CLI, CSHELL, DATE, TRANSCRIPT, needs_cli
+from harness.shell import Shell
 
-CSHELL = [str(harness.BIN / 'aviary'), 'cshell']
 STAT = (rf'\tctime = {DATE}', r'\tczxid={created}', rf'\tmtime={DATE}', r'\tmzxid={changed}',
         r'\tversion={version}\taversion=0', r'\tephemeralOwner = 0')
-
-# What is typed, and the lines that answer, in order and nothing between; the numbers of the slides
-# are of their server, so zxids are compared with each other below.
-SLIDES = (
-    ('ls /', (r'time = \d+ msec', '/: rc = 0', '\tzookeeper', r'time = \d+ msec')),
-    ('create /foo', (r'Creating \[/foo\] node',
-                     'Watcher CHILD_EVENT state = CONNECTED_STATE for path /',
-                     r'\[/foo\]: rc = 0', '\tname = /foo')),
-    ('ls /', (r'time = \d+ msec', '/: rc = 0', '\tfoo', '\tzookeeper', r'time = \d+ msec')),
-    ('get /foo', (r'time = \d+ msec', '/foo: rc = 0', ' value_len = 3', 'new', 'Stat:',
-                  rf'\tctime = {DATE}', r'\tczxid=(?P<created>[0-9a-f]+)', rf'\tmtime={DATE}',
-                  r'\tmzxid=(?P<unchanged>[0-9a-f]+)', '\tversion=0\taversion=0',
-                  '\tephemeralOwner = 0')),
-    ('set /foo bar', ('Watcher CHANGED_EVENT state = CONNECTED_STATE for path /foo',
-                      '/foo: rc = 0 Stat:',
-                      rf'\tctime = {DATE}', r'\tczxid=(?P<still>[0-9a-f]+)', rf'\tmtime={DATE}',
-                      r'\tmzxid=(?P<changed>[0-9a-f]+)', '\tversion=1\taversion=0',
-                      '\tephemeralOwner = 0')),
-)
 
 
 class Slides(harness.ServerCase):
@@ -50,12 +30,12 @@ class Slides(harness.ServerCase):
 
     def test_the_transcript_line_by_line(self):
         found = {}
-        for typed, patterns in SLIDES:
+        for typed, patterns in TRANSCRIPT:
             found |= self.lines(typed, patterns)
         self.assertEqual(found['created'], found['unchanged'])
         self.assertEqual(found['created'], found['still'])
         self.assertGreater(int(found['changed'], 16), int(found['created'], 16))
-        # SH-06: no get since, no event.
+        # The watch has fired and no get has set it again, so there is no event.
         self.lines('set /foo again', ('/foo: rc = 0 Stat:',))
         body = self.own.client().call(rawclient.GET_DATA, rawclient.watch_record('/foo')).body
         self.assertEqual(body.buffer(), b'again')

@@ -12,7 +12,7 @@ import unittest
 import xml.etree.ElementTree
 
 import harness
-import rawclient
+from harness import rawclient
 
 LONGEST_RUN_SECONDS = 60
 WORKLOADS = ('get', 'exists', 'children', 'set', 'create', 'ephemeral', 'multi', 'mixed', 'watch', 'connect')

@@ -6,12 +6,9 @@ import ssl
 import subprocess
 import time
 
-import admin
-import certificates
-import ensembles
 import harness
-import test_member_security as members
-from certificates import CA, DAY, HOST, LEAF, aviary, gets_session
+from harness import admin, certificates, ensembles, quorum_ports
+from harness.certificates import CA, DAY, HOST, LEAF, aviary, gets_session
 
 SERVER_ONLY, CLIENT_ONLY = HOST + "extendedKeyUsage=serverAuth", HOST + "extendedKeyUsage=clientAuth"
 
@@ -131,7 +128,7 @@ class Members(certificates.CertificateCase):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3, settings=lines)
         self.addCleanup(ensemble.stop)
         for member in ensemble.members:
-            members.set_lines(member, *own(member))
+            quorum_ports.set_lines(member, *own(member))
         ensemble.start().wait_until_in_step()
         return ensemble
 
@@ -157,8 +154,8 @@ class Members(certificates.CertificateCase):
                                    f"ssl.quorum.allowUnlistedServers={allowed}").leader()
             port = int(re.search(r"quorumPort=(\d+)", leader.words("conf"))[1])
             for name, expected in {"app": allowed, "neighbour": False, "server": True}.items():
-                with members.encrypted(port, self.folder / f"{name}.pem") as connection:
-                    self.assertEqual(expected, members.asks_for_the_tree(connection, 9) is not None, name)
+                with quorum_ports.encrypted(port, self.folder / f"{name}.pem") as connection:
+                    self.assertEqual(expected, quorum_ports.asks_for_the_tree(connection, 9) is not None, name)
             self.assertIn("ssl.quorum.allowUnlistedServers=true", leader.log_text())
 
     def test_a_renewal_that_would_break_the_next_election_is_refused(self):

@@ -7,11 +7,10 @@ import ssl
 import struct
 import subprocess
 
-import admin
-import certificates
-import ensembles
 import harness
-from certificates import CA, DAY, LEAF, curve, rsa
+from harness import admin, certificates, ensembles
+from harness.certificates import CA, DAY, LEAF, curve, rsa
+from harness.marks import needs_apache_39
 
 PSS = "-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
 NO_IDS = "authorityKeyIdentifier=none\nsubjectKeyIdentifier=none\n"
@@ -183,7 +182,7 @@ class Table:
         return (Row(name, "is revoked", documented="crlFile") for name in names)
 
 
-@ensembles.needs_apache_39
+@needs_apache_39
 class Chains(certificates.CertificateCase):
     def test_each_chain_gets_its_verdict(self):
         rows = Table(self.folder).rows

@@ -1,9 +1,7 @@
 """The console in a browser: it shows what is there, as it happens, and takes nothing for markup."""
-import admin
-import browser
-import rawclient
-from browser import DATA, KEPT_MILLISECONDS, MARKUP, TOO_WIDE, TURNED, WIDTHS
-from rawclient import DELETE, EPHEMERAL, GET_DATA, SET_DATA
+from harness import admin, browser, rawclient
+from harness.browser import DATA, KEPT_MILLISECONDS, MARKUP, TOO_WIDE, TURNED, WIDTHS
+from harness.rawclient import DELETE, EPHEMERAL, GET_DATA, SET_DATA
 
 PAGES = ('ensemble', 'tree', 'sessions', 'watches')
 

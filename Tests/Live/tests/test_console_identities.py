@@ -13,12 +13,10 @@ import threading
 import time
 import unittest
 
-import admin
-import browser
 import harness
-import rawclient
-from browser import KEPT_MILLISECONDS
-from test_tls_clients import KEYS, LONGEST_RELOAD_SECONDS, tls
+from harness import admin, browser, rawclient
+from harness.browser import KEPT_MILLISECONDS
+from harness.tls import KEYS, LONGEST_RELOAD_SECONDS, tls
 
 ALICE = 'CN=alice,O=Aviary Test'
 STORES = (f'ssl.quorum.keyStore.location={KEYS}/server.pem', f'ssl.quorum.trustStore.location={KEYS}/ca.pem')

@@ -2,11 +2,10 @@
 import json
 import struct
 
-import browser
 import harness
-import rawclient
-from browser import DATA, KEPT_MILLISECONDS, MARKUP, TOO_WIDE, WIDTHS
-from rawclient import DELETE, SET_DATA
+from harness import browser, rawclient
+from harness.browser import DATA, KEPT_MILLISECONDS, MARKUP, TOO_WIDE, WIDTHS
+from harness.rawclient import DELETE, SET_DATA
 
 SET_ACL = 7
 PAGES = ('activity', 'storage', 'compare', 'settings')

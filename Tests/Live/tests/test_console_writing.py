@@ -2,12 +2,10 @@
 import base64
 import unittest
 
-import admin
-import browser
 import harness
-import rawclient
-from browser import KEPT_MILLISECONDS, MARKUP, TOO_WIDE, WIDTHS
-from rawclient import ANYONE, EPHEMERAL, GET_DATA, SET_DATA
+from harness import admin, browser, rawclient
+from harness.browser import KEPT_MILLISECONDS, MARKUP, TOO_WIDE, WIDTHS
+from harness.rawclient import EPHEMERAL, GET_DATA, SET_DATA
 
 JSON = {'Content-Type': 'application/json'}
 BOB = {'user': 'bob', 'password': 'secret'}

@@ -1,26 +1,16 @@
 """Drives a live server with cli_mt, the shell of Apache's C client."""
 import base64
 import hashlib
-import os
-import shutil
-import unittest
 
 import harness
-import rawclient
-from shell import Shell
-
-PLACES = ('/usr/lib/zookeeper/bin/cli_mt', '/usr/bin/cli_mt', '/usr/local/bin/cli_mt')
-CLI = shutil.which('cli_mt') or next(filter(os.path.exists, PLACES), None)
-
-DATE = r'\w{3} \w{3} [ \d]\d \d\d:\d\d:\d\d \d{4}'
+from harness import rawclient
+from harness.cshell import CLI, DATE, needs_cli
+from harness.shell import Shell
 
 
 def stat_pattern(version, owner='0'):
     return (rf'\tctime = {DATE}\n\tczxid=\w+\n\tmtime={DATE}\n\tmzxid=\w+\n'
             rf'\tversion={version:x}\taversion=0\n\tephemeralOwner = {owner}\n')
-
-
-needs_cli = unittest.skipUnless(CLI, 'cli_mt is not installed (Debian package zookeeper-bin)')
 
 
 class ShellCase(harness.ServerCase):

@@ -11,9 +11,9 @@ import threading
 import time
 import unittest
 
-import ensembles
 import harness
-import rawclient
+from harness import ensembles, rawclient
+from harness.marks import needs_apache
 
 ROOM = 12 << 20
 NOBODY = '65534'
@@ -183,7 +183,7 @@ class RefusedCalls(OwnDirectory):
         self.serve('preAllocSize=0', template=self.traced('-e', 'trace=fdatasync'))
         self.assertRegex(self.trace.read_text(), rf'fdatasync\(\d+<{log}>')
 
-    @ensembles.needs_apache
+    @needs_apache
     def test_apache_starts_where_a_member_had_not_saved_its_new_epoch(self):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
         self.addCleanup(ensemble.stop)

@@ -9,13 +9,10 @@ import socket
 import unittest
 from collections.abc import Iterator
 
-import doctor
-import ensembles
 import harness
-import private_network
-import process_faults
-import rawclient
-import torture_ensemble
+import peers
+from harness import doctor, ensembles, private_network, process_faults, proxied, rawclient
+from harness.marks import needs_apache_39
 
 OBSERVER = 4
 MOST_CONNECTIONS = 60
@@ -49,7 +46,7 @@ class Faults(Doctored):
     @classmethod
     def setUpClass(cls):
         directory = doctor.directory_in_memory(cls.addClassCleanup)
-        cls.ensemble = torture_ensemble.TorturedEnsemble([cls.kind] * 4, SETTINGS, directory, observers=[OBSERVER])
+        cls.ensemble = proxied.TorturedEnsemble([cls.kind] * 4, SETTINGS, directory, observers=[OBSERVER])
         cls.addClassCleanup(cls.ensemble.stop)
         library = process_faults.build(directory)
         cls.conditions = {}
@@ -340,7 +337,7 @@ class FaultsOfOneAviary(FaultsOfOne, unittest.TestCase):
             self.assert_finds(address, 'open-to-all')
 
 
-@ensembles.needs_apache_39
+@needs_apache_39
 @needs_compiler
 class FaultsOfApache(Faults, unittest.TestCase):
     kind = ensembles.APACHE_39
@@ -352,7 +349,7 @@ class FaultsOfApache(Faults, unittest.TestCase):
                           f'{self.observer.hosts} says it is server {OBSERVER}, and so does {other.hosts}.')
 
 
-@ensembles.needs_apache_39
+@needs_apache_39
 @needs_compiler
 class FaultsOfOneApache(FaultsOfOne, unittest.TestCase):
     kind = ensembles.APACHE_39
@@ -371,7 +368,7 @@ class FaultsOfOneApache(FaultsOfOne, unittest.TestCase):
         ensemble = ensembles.Ensemble([ensembles.APACHE_39, ensembles.AVIARY, ensembles.APACHE_39],
                                       directory=doctor.directory_in_memory(self.addCleanup))
         self.addCleanup(ensemble.stop)
-        main = pathlib.Path(__file__).with_name('LateQuorumPeerMain.java')
+        main = peers.FOLDER / 'LateQuorumPeerMain.java'
         ensemble[3].template = ensembles.APACHE_39_COMMAND.replace(
             'org.apache.zookeeper.server.quorum.QuorumPeerMain', str(main))
         ensemble.start_some(1, 3)

@@ -4,12 +4,11 @@ import threading
 import unittest
 from collections.abc import Iterator
 
-import doctor
-import ensembles
 import harness
-import rawclient
-from ensembles import APACHE_39, AVIARY
-from test_tls_clients import KEYS, SecureServer
+from harness import doctor, ensembles, rawclient
+from harness.ensembles import APACHE_39, AVIARY
+from harness.marks import needs_apache_39
+from harness.tls import KEYS, SecureServer
 
 PIPELINED = 10
 # A busy machine that keeps a server waiting for a shorter tick would be worth a finding.
@@ -86,7 +85,7 @@ class HealthyAviary(Healthy):
         self.assert_healthy_under_load(self.ensemble(*[AVIARY] * 5, observers=(4, 5)))
 
 
-@ensembles.needs_apache_39
+@needs_apache_39
 class HealthyApache(Healthy):
 
     def test_a_server_that_is_asked_for_the_first_time(self) -> None:

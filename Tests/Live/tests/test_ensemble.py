@@ -8,15 +8,15 @@ import threading
 import time
 import unittest
 
-import ensembles
 import harness
-import rawclient
-from ensembles import AVIARY, needs_kazoo, only_in_full
-from rawclient import CHECK, CREATE, DELETE, EPHEMERAL, GET_CHILDREN2, GET_DATA, MULTI, SEQUENCE, SET_DATA
+from harness import ensembles, rawclient
+from harness.ensembles import AVIARY
+from harness.marks import needs_kazoo, only_in_full
+from harness.rawclient import CHECK, CREATE, DELETE, EPHEMERAL, GET_CHILDREN2, GET_DATA, MULTI, SEQUENCE, SET_DATA
 
 if harness.optional('kazoo'):
-    import roundtrip
-    from roundtrip import done
+    from harness import roundtrip
+    from harness.roundtrip import done
 
 EXISTS, SYNC, ADD_WATCH = 3, 9, 106
 PERSISTENT_RECURSIVE = 1

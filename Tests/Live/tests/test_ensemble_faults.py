@@ -5,16 +5,15 @@ ZooKeeper does in the same places.
 """
 import unittest
 
-import ensembles
 import harness
-import rawclient
-from ensembles import AVIARY, needs_kazoo, only_in_full
-from rawclient import CREATE, EPHEMERAL, GET_DATA, SEQUENCE
+from harness import ensembles, rawclient
+from harness.ensembles import AVIARY
+from harness.marks import FULL, needs_kazoo, only_in_full
+from harness.rawclient import CREATE, EPHEMERAL, GET_DATA, SEQUENCE
 
 if harness.optional('kazoo'):
-    import ensemble_clients
-    import roundtrip
-    from roundtrip import done
+    from harness import ensemble_clients, roundtrip
+    from harness.roundtrip import done
 
 # More than the leader keeps in memory for those that come back.
 MANY = 700
@@ -224,9 +223,9 @@ class Faults(unittest.TestCase):
     # Clients that live through it
 
     def test_no_kill_of_one_loses_a_write_or_a_session(self):
-        ensemble = self.ensemble(5 if ensembles.FULL else 3)
+        ensemble = self.ensemble(5 if FULL else 3)
         writers = ensemble_clients.Writers(ensemble)
-        for member in (*ensemble.members, *([None] * (6 if ensembles.FULL else 1))):
+        for member in (*ensemble.members, *([None] * (6 if FULL else 1))):
             member = member or ensemble.wait_for_leader()
             writers.start()
             writers.wait_for_more()
@@ -246,7 +245,7 @@ class Faults(unittest.TestCase):
     def test_a_kill_of_all_loses_no_acknowledged_write_and_no_session(self):
         ensemble = self.ensemble(settings=('snapCount=300',))
         writers = ensemble_clients.Writers(ensemble)
-        for _ in range(8 if ensembles.FULL else 2):
+        for _ in range(8 if FULL else 2):
             writers.start()
             writers.wait_for_more(200)
             ensemble.kill_all()
@@ -293,6 +292,6 @@ class Faults(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if ensembles.FULL:
+    if FULL:
         harness.LONGEST_TEST_SECONDS = 600
     harness.main()

@@ -5,67 +5,15 @@ By default a part of it; all of it with AVIARY_ENSEMBLES=full.
 """
 import unittest
 
-import ensembles
 import harness
-import mixed_run
-import rawclient
-from ensembles import APACHE, APACHE_39, AVIARY, needs_apache, needs_apache_39, needs_kazoo, only_in_full
+from campaigns.mixed.run import MixedRun
+from harness import ensembles, rawclient
+from harness.continuity import GoesOn
+from harness.ensembles import APACHE, APACHE_39, AVIARY
+from harness.marks import FULL, needs_apache, needs_apache_39, needs_kazoo, only_in_full
 
 if harness.optional('kazoo'):
-    import ensemble_clients
-    import roundtrip
-
-
-class GoesOn(unittest.TestCase):
-    """What must go on, and be the same at all members, whatever is done to one of them."""
-
-    def start(self, kinds, observer=None, **options):
-        observers = (len(kinds) + 1,) if observer else ()
-        ensemble = ensembles.Ensemble([*kinds, *([observer] if observer else [])], observers, **options)
-        self.addCleanup(ensemble.stop)
-        return ensemble.start()
-
-    def holders(self, ensemble):
-        ensemble_clients.prepare_holders(ensemble)
-        holders = [ensemble_clients.Holder(ensemble.hosts, n) for n in range(2)]
-        for holder in holders:
-            self.addCleanup(holder.stop)
-        return holders
-
-    def assert_nothing_lost(self, ensemble, writers, holders):
-        """Looks at what there is, and lets all write on."""
-        writers.stop()
-        self.assertEqual([], writers.losses()[:20])
-        for holder in holders:
-            holder.wait_for_more()
-            self.assertEqual([], holder.complaints())
-        self.assert_agreed_while_held(ensemble, holders)
-        writers.start()
-
-    def assert_agreed_while_held(self, ensemble, holders):
-        for holder in holders:
-            holder.pause()
-        self.assert_agreed(ensemble)
-        lost = [line for member in ensemble.running for holder in holders for line in holder.losses(member)]
-        self.assertEqual([], lost)
-        for holder in holders:
-            holder.go_on()
-
-    def assert_agreed(self, ensemble):
-        self.assertEqual([], ensemble.disagreements()[:20])
-
-    def sessions_go_on(self, ensemble, kept):
-        """Each session goes on at the next member, with its ephemerals."""
-        for n, client in enumerate(kept):
-            client.abandon()
-            members = [*ensemble.members[n + 1:], *ensemble.members[:n + 1]]
-            again = ensemble_clients.attach(members, client.session, f'the session opened at member {n + 1}')
-            path = f'/by-{n + 1}/eph/open'
-            owner = roundtrip.done(again.call(roundtrip.GET_DATA, rawclient.watch_record(path))).body
-            owner.buffer()
-            self.assertEqual(client.session[0], owner.stat()['ephemeralOwner'])
-            roundtrip.done(again.call(roundtrip.SET_DATA, rawclient.set_record(path, b'goes on')))
-            kept[n] = again
+    from harness import ensemble_clients, roundtrip
 
 
 @needs_kazoo
@@ -197,7 +145,7 @@ class Failover(unittest.TestCase):
     def fails_over(self, *kinds):
         for has_reconfig in (True, False):
             with self.subTest(reconfigEnabled=has_reconfig):
-                run = mixed_run.MixedRun(kinds, has_reconfig)
+                run = MixedRun(kinds, has_reconfig)
                 self.addCleanup(run.stop)
                 run.run(2)
                 run.stop()
@@ -299,7 +247,7 @@ class Replacement(GoesOn):
         writers = ensemble_clients.Writers(ensemble)
         holders = self.holders(ensemble)
         writers.start()
-        for kind in (AVIARY, APACHE) * (2 if ensembles.FULL else 1):
+        for kind in (AVIARY, APACHE) * (2 if FULL else 1):
             # Followers first, the leader last.
             for member in sorted(ensemble.members, key=lambda member: member.mode() == 'leader'):
                 writers.wait_for_more()
@@ -314,6 +262,6 @@ class Replacement(GoesOn):
 
 
 if __name__ == '__main__':
-    if ensembles.FULL:
+    if FULL:
         harness.LONGEST_TEST_SECONDS = 900
     harness.main()

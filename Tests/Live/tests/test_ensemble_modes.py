@@ -4,14 +4,14 @@ By default all of it. `--server apache` shows what Apache ZooKeeper does in the 
 """
 import unittest
 
-import ensembles
 import harness
-import rawclient
-from ensembles import AVIARY, needs_kazoo
-from rawclient import CREATE, EPHEMERAL, GET_DATA, SET_DATA
+from harness import ensembles, rawclient
+from harness.ensembles import AVIARY
+from harness.marks import needs_kazoo
+from harness.rawclient import CREATE, EPHEMERAL, GET_DATA, SET_DATA
 
 if harness.optional('kazoo'):
-    from roundtrip import done
+    from harness.roundtrip import done
 
 NOT_READ_ONLY = -119
 READ_ONLY = b'\1'

@@ -11,10 +11,10 @@ import time
 import unittest
 
 import harness
-import process_faults
-from deployment import DeploymentCase, Host, wait
-from ensembles import FULL
-from private_network import private_network
+from harness import process_faults
+from harness.deployment import DeploymentCase, Host, wait
+from harness.marks import FULL
+from harness.private_network import private_network
 
 # Long enough for every session in this test to expire.
 OUTAGE_SECONDS = int(os.environ.get("AVIARY_OUTAGE") or (60 if FULL else 16))

@@ -11,10 +11,10 @@ import threading
 import unittest
 
 import harness
-from shell import Shell
-from test_aviary_cshell import CSHELL, SLIDES
+from harness.cshell import CSHELL, TRANSCRIPT
+from harness.shell import Shell
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = harness.ROOT
 PRESENCE = harness.BIN / 'Presence'
 OPEN_NET_VM = harness.EXAMPLES / 'OpenNetVM'
 NOT_BUILT = 'not built: Scripts/build --package-path Examples --product OpenNetVM'
@@ -185,11 +185,11 @@ class OpenNetVMManager(unittest.TestCase):
         server = self.start()
         shell = Shell(self, [*CSHELL, server.hosts])
         shell.expect(r'Got a new session id: 0x\w+\n')
-        (list_root, lines), _, _, get, change = SLIDES
+        (list_root, lines), _, _, get, change = TRANSCRIPT
         self.expect_lines(shell, list_root, lines)
         self.manage(server)
         shell.expect(r'\AWatcher CHILD_EVENT state = CONNECTED_STATE for path /\n')
-        # While it registers, the slides' node is made, read and changed, and looks as it does there.
+        # While it registers, the transcript's node is created, read and changed, with the same output.
         self.expect_lines(shell, 'create /foo', (
             r'Creating \[/foo\] node', r'\[/foo\]: rc = 0', '\tname = /foo'))
         found = self.expect_lines(shell, *get) | self.expect_lines(shell, *change)

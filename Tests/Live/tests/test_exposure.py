@@ -11,12 +11,9 @@ import socket
 import subprocess
 import unittest
 
-import admin
-import certificates
-import contracts
 import harness
-import rawclient
-from certificates import aviary
+from harness import admin, certificates, contracts, rawclient
+from harness.certificates import aviary
 
 MARKER = "PloverMarker"
 SUPERUSER = {"Authorization": f"digest {harness.SUPER_USER}"}

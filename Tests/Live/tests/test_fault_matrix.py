@@ -4,10 +4,10 @@ import random
 import unittest
 
 import harness
-import matrix_run
-import process_faults
-from matrix_faults import FAULTS
-from matrix_systems import SYSTEMS
+from campaigns.matrix.faults import FAULTS
+from campaigns.matrix.run import MatrixRun
+from campaigns.matrix.systems import SYSTEMS
+from harness import process_faults
 
 # What takes a machine of its own, or minutes.
 FOR_THE_WHOLE_MATRIX = ('slow disks', 'late packets', 'wrong clocks')
@@ -32,7 +32,7 @@ class FaultMatrix(unittest.TestCase):
                   if name not in befall_programs and name not in FOR_THE_WHOLE_MATRIX]
         faults = [choice.choice(befall_programs), choice.choice(others)]
         systems = choice.sample(list(SYSTEMS), 3)
-        run = matrix_run.MatrixRun(systems, number, print)
+        run = MatrixRun(systems, number, print)
         self.addCleanup(run.stop)
         run.start()
         run.until_well()

@@ -10,10 +10,11 @@ import subprocess
 import time
 
 import harness
-import rawclient
-from deployment import WAIT_SECONDS, DeploymentCase, children, wait
-from ensembles import FULL, needs_kazoo
-from test_tls_clients import CURATOR_JARS, JAVA, needs_curator
+import peers
+from harness import rawclient
+from harness.deployment import WAIT_SECONDS, DeploymentCase, children, wait
+from harness.marks import CURATOR_JARS, FULL, needs_curator, needs_kazoo
+from harness.tls import JAVA
 
 kazoo = harness.optional("kazoo.client")
 # For each tickTime.
@@ -48,7 +49,7 @@ class Partitions(DeploymentCase):
 
     def partition_repeatedly(self, tick):
         self.deploy(f"tickTime={tick}")
-        curator = self.spawn(*JAVA, "-cp", f"{CURATOR_JARS}/*", pathlib.Path(__file__).with_name("CuratorHolder.java"))
+        curator = self.spawn(*JAVA, "-cp", f"{CURATOR_JARS}/*", peers.FOLDER / "CuratorHolder.java")
         for number in range(PARTITIONS):
             self.partition(number, curator, timeout=max(4, 2 * tick // 1000))
 

@@ -2,8 +2,8 @@
 import unittest
 
 import harness
-import histories_choices
-import histories_series
+from campaigns.histories import choices
+from campaigns.histories.series import Series
 
 SIZES = (100, 10_000, 100_000)
 SEEDS = range(6)
@@ -13,7 +13,7 @@ SEEDS = range(6)
 class Histories(unittest.TestCase):
 
     def assert_nothing_is_lost(self, kind):
-        series = histories_series.Series(sizes=SIZES)
+        series = Series(sizes=SIZES)
         self.addCleanup(series.stop)
         for seed in SEEDS:
             complaints, line = series.run(kind, seed)
@@ -22,10 +22,10 @@ class Histories(unittest.TestCase):
                     self.fail('\n'.join((*complaints, line, f'logs and data: {series.directory}')))
 
     def test_a_standalone_server_with_data_becomes_an_ensemble(self):
-        self.assert_nothing_is_lost(histories_choices.GROWTH)
+        self.assert_nothing_is_lost(choices.GROWTH)
 
     def test_members_come_back_with_empty_disks(self):
-        self.assert_nothing_is_lost(histories_choices.LOSS)
+        self.assert_nothing_is_lost(choices.LOSS)
 
 
 if __name__ == '__main__':

@@ -6,9 +6,8 @@ import resource
 import socket
 import unittest
 
-import admin
 import harness
-import rawclient
+from harness import admin, rawclient
 
 SUPERUSER = {"Authorization": f"digest {harness.SUPER_USER}"}
 HOST = " HTTP/1.1\r\nHost: localhost\r\n"

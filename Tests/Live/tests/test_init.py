@@ -1,117 +1,23 @@
 """The short path to an encrypted ensemble: what `aviary init` makes serves on Aviary and on Apache's servers,
 clients get in with its certificates and nobody else does, and `aviary certificates` finds what is wrong."""
 import os
-import pathlib
 import re
 import shutil
-import ssl
 import stat
-import subprocess
 import unittest
 
-import admin
 import harness
-from test_tools import ToolCase, binary
+from harness import admin
+from harness.initialized import NETTY, InitCase
+from harness.marks import needs_kazoo, needs_openssl
 
 kazoo = harness.optional('kazoo')
 if kazoo:
     from kazoo.client import KazooClient
-    from kazoo.exceptions import NoAuthError
     from kazoo.security import make_acl
 
-needs_kazoo = unittest.skipUnless(kazoo, 'kazoo is not installed')
-needs_openssl = unittest.skipUnless(shutil.which('openssl'), 'openssl is not installed')
 APACHE = f"java -Xmx512m -cp '{harness.OTHER_JARS}/*' org.apache.zookeeper.server.quorum.QuorumPeerMain {{cfg}}"
 THREE = ('127.0.0.1', '127.0.0.2', '127.0.0.3')
-PORTS = re.compile(r'\b(?:218|228|288|388|808)\d\b')
-NETTY = 'org.apache.zookeeper.ClientCnxnSocketNetty'
-
-
-class InitCase(ToolCase):
-
-    def init(self, *words, name='orders'):
-        """Makes an ensemble on free ports, and returns its directory."""
-        self.ends(0, 'init', name, *words)
-        folder = self.folder / name
-        ports = {}
-        for file in [*folder.rglob('zoo.cfg'), *folder.rglob('servers.txt')]:
-            text = PORTS.sub(lambda match: str(ports.setdefault(match[0], harness.free_port())), file.read_text())
-            file.write_text(text)
-        return folder
-
-    def serve(self, configuration, template=None, folder=None):
-        """Starts a server as a user would, by default from another directory than its own."""
-        words = harness.command_line(template or harness.DEFAULT, configuration)
-        log = open(self.folder / f'{configuration.parent.name}.log', 'ab')
-        self.addCleanup(log.close)
-        server = subprocess.Popen(words, cwd=folder or self.folder, stdin=subprocess.DEVNULL, stdout=log,
-                                  stderr=log)
-        self.addCleanup(server.wait, 30)
-        self.addCleanup(server.kill)
-        return server
-
-    def setting(self, configuration, key):
-        return re.search(rf'^{re.escape(key)}=(.*)$', configuration.read_text(), re.MULTILINE)[1]
-
-    def plain_port(self, configuration):
-        return int(self.setting(configuration, 'clientPort'))
-
-    def says(self, configuration, word):
-        try:
-            return harness_words(self.plain_port(configuration), word)
-        except OSError:
-            return ''
-
-    def wait_until_serving(self, *configurations, seconds=60):
-        for configuration in configurations:
-            harness.wait_until(lambda: 'Mode: ' in self.says(configuration, 'srvr'), seconds,
-                               f'{configuration} serves')
-
-    def kazoo(self, folder, client, hosts=None, **options):
-        own = folder / 'clients' / client
-        certificate = str(own / f'{client}.pem')
-        connection = KazooClient(
-            hosts or (folder / 'clients' / 'servers.txt').read_text().strip(), timeout=20, use_ssl=True,
-            ca=str(own / 'ca.pem'), certfile=certificate, keyfile=certificate, **options)
-        self.addCleanup(connection.stop)
-        connection.start(30)
-        return connection
-
-    def issue(self, target, subject, *extensions, days='30', issuer='clients'):
-        """A certificate as an administrator makes it with openssl."""
-        authority = self.folder / 'orders' / 'authority'
-        request, extra = self.folder / 'own.csr', self.folder / 'own.ext'
-        extra.write_text('\n'.join(extensions) + '\n')
-        self.openssl('req', '-new', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj', subject,
-                     '-keyout', self.folder / 'own.key', '-out', request)
-        self.openssl('x509', '-req', '-in', request, '-CA', authority / f'{issuer}-ca.pem', '-CAkey',
-                     authority / f'{issuer}-ca-key.pem', '-CAcreateserial', '-days', days, '-extfile', extra, '-out',
-                     self.folder / 'own.crt')
-        target.write_text((self.folder / 'own.crt').read_text() + (self.folder / 'own.key').read_text())
-
-    def openssl(self, *words):
-        run = subprocess.run(['openssl', *map(str, words)], text=True, capture_output=True, timeout=60)
-        self.assertEqual(0, run.returncode, run.stderr)
-
-    def findings(self, *words, code):
-        report = self.value('certificates', 'check', *words, code=code)
-        self.assertEqual(code == 0, report['ok'])
-        return [finding for section in report['sections'] for finding in section['findings']]
-
-    def assert_found(self, pattern, *words, weight='wrong', code=1):
-        found = self.findings(*words, code=code)
-        texts = [finding['text'] for finding in found if finding['weight'] == weight]
-        self.assertTrue(any(re.search(pattern, text) for text in texts), f'no {pattern} in {found}')
-
-
-def harness_words(port, word):
-    import socket
-    with socket.create_connection(('127.0.0.1', port), 5) as connection:
-        connection.sendall(word.encode())
-        answer = b''
-        while chunk := connection.recv(65536):
-            answer += chunk
-    return answer.decode()
 
 
 class Files(InitCase):

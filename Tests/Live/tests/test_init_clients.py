@@ -5,19 +5,18 @@ Java's client 3.9 comes from the directory that ZOOKEEPER_JARS names, Curator fr
 SECURE_C_SHELL names a `cli_mt` that was built with OpenSSL, which Debian's is not.
 """
 import os
-import pathlib
 import re
-import shutil
 import socket
 import ssl
 import subprocess
 import unittest
 
 import harness
-import rawclient
-from test_init import NETTY, InitCase, needs_kazoo, needs_openssl
-from test_tls_clients import (CURATOR_JARS, DEBIAN_JARS, HERE, JAVA, LONGEST_RUN_SECONDS, needs_apache,
-                              needs_apache_39, needs_curator)
+import peers
+from harness import rawclient
+from harness.initialized import NETTY, InitCase
+from harness.marks import CURATOR_JARS, needs_apache, needs_apache_39, needs_curator, needs_kazoo, needs_openssl
+from harness.tls import DEBIAN_JARS, JAVA, LONGEST_RUN_SECONDS
 
 OWN = 'x509:CN=app,O=orders'
 C_SHELL = os.environ.get('SECURE_C_SHELL', '')
@@ -83,7 +82,7 @@ class Clients(ServerCase):
     def test_curator(self):
         lines = (self.app / 'client.properties').read_text().splitlines()
         flags = [f'-D{line}' for line in lines if line and not line.startswith('#')]
-        command = [*JAVA, *flags, '-cp', f'{CURATOR_JARS}/*', HERE / 'CuratorPeer.java', self.hosts, 'own', '/curator']
+        command = [*JAVA, *flags, '-cp', f'{CURATOR_JARS}/*', peers.FOLDER / 'CuratorPeer.java', self.hosts, 'own', '/curator']
         run = subprocess.run(command, text=True, capture_output=True, timeout=LONGEST_RUN_SECONDS, cwd=self.app)
         self.assertEqual(run.stdout, f'{OWN}\ndone\n', run.stderr)
 

@@ -4,13 +4,10 @@ import shutil
 import unittest
 
 import harness
+from harness.marks import needs_apache, needs_kazoo
 
-needs_kazoo = unittest.skipUnless(
-    harness.optional('kazoo'), 'the Python package kazoo is not installed')
-needs_apache = unittest.skipUnless(
-    harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
 if harness.optional('kazoo'):
-    import history
+    from harness import history
 
 # Snapshots come soon with this snapCount, so that both logs and snapshots are exchanged.
 SETTINGS = (harness.SUPER_DIGEST, 'snapCount=200', 'preAllocSize=64', 'extendedTypesEnabled=true')

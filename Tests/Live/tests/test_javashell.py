@@ -4,8 +4,8 @@ import re
 import unittest
 
 import harness
-import rawclient
-from shell import Shell
+from harness import rawclient
+from harness.shell import Shell
 
 MAIN = 'org.apache.zookeeper.ZooKeeperMain'
 JAR = harness.JARS.split(':')[1]

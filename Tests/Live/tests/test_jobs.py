@@ -7,12 +7,9 @@ import signal
 import subprocess
 import termios
 
-import deployment
-import ensembles
 import harness
-import rawclient
-import test_locks
-from harness import wait_until
+from harness import deployment, locks, rawclient, wait_until
+from harness.marks import FULL, needs_aviary
 
 # It notes a signal, and ends only when the test lets it.
 WORKER = """
@@ -28,10 +25,10 @@ def state(pid):
         return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
 
 
-@test_locks.needs_aviary
-class Jobs(test_locks.LockCase):
+@needs_aviary
+class Jobs(locks.LockCase):
     def lock(self, *options):
-        return [str(test_locks.AVIARY), "lock", "-server", self.hosts, *options, self.path, "--"]
+        return [str(locks.AVIARY), "lock", "-server", self.hosts, *options, self.path, "--"]
 
     def start(self, script=SCRIPT, *options, prefix=(), **popen):
         """The wrapper and the worker's pid, once that runs."""
@@ -165,10 +162,10 @@ class SilentFollower(deployment.DeploymentCase):
         self.deploy()
         servers = ",".join(host.hosts for host in self.hosts)
         jobs = []
-        for _ in range(25 if ensembles.FULL else 1):
+        for _ in range(25 if FULL else 1):
             follower = self.serving()[1]
             while "sid=" not in follower.words("cons"):
-                command = [test_locks.AVIARY, "lock", "-server", servers, "--read", "/l", "--", "sh", "-c", "echo; cat"]
+                command = [locks.AVIARY, "lock", "-server", servers, "--read", "/l", "--", "sh", "-c", "echo; cat"]
                 jobs.append(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
                 self.addCleanup(jobs[-1].kill)
                 self.assertEqual(jobs[-1].stdout.readline(), b"\n")

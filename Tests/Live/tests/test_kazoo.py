@@ -12,8 +12,9 @@ import time
 import unittest
 
 import harness
-import rawclient
-from harness import wait_until
+import peers
+from harness import rawclient, wait_until
+from harness.marks import needs_kazoo
 
 kazoo = harness.optional('kazoo')
 if kazoo:
@@ -22,7 +23,6 @@ if kazoo:
     from kazoo.protocol.states import EventType, KazooState
     from kazoo.security import ACL, Id, Permissions, make_acl, make_digest_acl
 
-needs_kazoo = unittest.skipUnless(kazoo, 'the Python package kazoo is not installed')
 # Lost connections belong to the tests; kazoo would print each.
 logging.getLogger('kazoo').addHandler(logging.NullHandler())
 QUICK_RETRY = {'max_tries': -1, 'delay': 0.005, 'max_delay': 0.1}
@@ -377,7 +377,7 @@ class Worker:
     """A process that takes part in a recipe."""
 
     def __init__(self, case, role, number=0):
-        script = pathlib.Path(__file__).with_name('recipe_worker.py')
+        script = peers.FOLDER / 'recipe_worker.py'
         command = [sys.executable, str(script), role, case.server.hosts, case.path,
                    str(case.folder), str(number)]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

@@ -5,68 +5,19 @@ CURATOR_JARS names a directory with the jars of Apache Curator 5 and what it nee
 import json
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
-import unittest
 
-import ensembles
 import harness
-import torture_ensemble
-from harness import wait_until
+import peers
+from harness import ensembles, proxied, wait_until
+from harness.locks import AVIARY, SESSION_SECONDS, LockCase
+from harness.marks import CURATOR_JARS, needs_aviary, needs_curator, needs_kazoo
 
-HERE = pathlib.Path(__file__).resolve().parent
-AVIARY = harness.BIN / 'aviary'
-WORKER = [sys.executable, '-S', '-E', str(HERE / 'lock_worker.py')]
-CURATOR_JARS = os.environ.get('CURATOR_JARS', '')
+WORKER = [sys.executable, '-S', '-E', str(peers.FOLDER / 'lock_worker.py')]
 ROUNDS = 60
-SESSION_SECONDS = 4.0
-
-needs_aviary = unittest.skipUnless(AVIARY.exists(), 'not built: Scripts/build')
-needs_kazoo = ensembles.needs_kazoo
-needs_curator = unittest.skipUnless(
-    shutil.which('java') and list(pathlib.Path(CURATOR_JARS or os.devnull).glob('curator-recipes-*.jar')),
-    'CURATOR_JARS does not name a directory with the jars of Curator')
-
-
-class LockCase(harness.ServerCase):
-    settings = ('tickTime=500', 'minSessionTimeout=1000')
-
-    def setUp(self):
-        super().setUp()
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix='aviary-locks-'))
-        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
-        self.hosts = self.server.hosts
-
-    def aviary(self, *words, command='lock', hosts=None, **options):
-        """A command of aviary's that ends with the test."""
-        process = subprocess.Popen(
-            [AVIARY, command, '-server', hosts or self.hosts, '--session-timeout', str(SESSION_SECONDS),
-             *map(str, words)], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **options)
-        self.addCleanup(self.end, process)
-        return process
-
-    def run_aviary(self, *words, **options):
-        process = self.aviary(*words, **options)
-        output, errors = process.communicate(timeout=60)
-        return process.returncode, output, errors
-
-    @staticmethod
-    def end(process):
-        if process.poll() is None:
-            process.send_signal(signal.SIGCONT)
-            process.kill()
-        process.communicate()
-
-    def lines(self, name):
-        path = self.folder / name
-        return path.read_text().splitlines() if path.exists() else []
-
-    def tokens(self, name):
-        return [int(line.split()[0]) for line in self.lines(name)]
 
 
 @needs_aviary
@@ -84,7 +35,7 @@ class Contention(LockCase):
 
     def curator(self):
         return ['java', '-Xmx256m', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=off',
-                '-cp', f'{CURATOR_JARS}/*', str(HERE / 'LockWorker.java'), self.hosts, self.path,
+                '-cp', f'{CURATOR_JARS}/*', str(peers.FOLDER / 'LockWorker.java'), self.hosts, self.path,
                 str(self.folder), str(ROUNDS)]
 
     def contend(self, *commands):
@@ -159,7 +110,7 @@ class Failures(LockCase):
         kind = ensembles.APACHE_39 if harness.is_apache() else ensembles.AVIARY
         if harness.is_apache() and not harness.has_other_jars():
             self.skipTest('ZOOKEEPER_JARS does not name a directory with the jars of ZooKeeper 3.9')
-        ensemble = torture_ensemble.TorturedEnsemble([kind] * 3, settings=('syncLimit=20',))
+        ensemble = proxied.TorturedEnsemble([kind] * 3, settings=('syncLimit=20',))
         self.addCleanup(ensemble.stop)
         ensemble.start()
         leader = ensemble.wait_for_leader()

@@ -4,70 +4,26 @@ beside members of Apache ZooKeeper too.
 By default a part of it; all of it with AVIARY_ENSEMBLES=full. ZOOKEEPER_JARS adds ZooKeeper 3.9.
 """
 import pathlib
-import re
 import socket
-import ssl
-import struct
 import time
 import unittest
 
-import ensembles
 import harness
-from ensembles import APACHE, APACHE_39, AVIARY, needs_apache, needs_apache_39, needs_kazoo, only_in_full
-from test_ensemble_mixed import GoesOn
+from harness import ensembles
+from harness.continuity import GoesOn
+from harness.ensembles import APACHE, APACHE_39, AVIARY
+from harness.marks import FULL, needs_apache, needs_apache_39, needs_kazoo, only_in_full
+from harness.quorum_ports import LEADER_INFO, LONGEST_ANSWER_SECONDS, asks_for_the_tree, encrypted, ports, set_lines
+from harness.tls import KEYS
 
 if harness.optional('kazoo'):
-    import ensemble_clients
-    import roundtrip
+    from harness import ensemble_clients, roundtrip
 
-KEYS = harness.FIXTURES / 'security'
 # Of a member: its certificate is for localhost, 127.0.0.1 and ::1.
 STORES = (f'ssl.quorum.keyStore.location={KEYS}/server.pem', f'ssl.quorum.trustStore.location={KEYS}/ca.pem')
 TLS = ('sslQuorum=true', *STORES)
-OBSERVER_INFO, LEADER_INFO = 16, 17
-NO_ZXID = 0
-PROTOCOL_VERSION = 0x10000
-# A member that is asked in vain closes the connection, so this is only met by one that hangs.
-LONGEST_ANSWER_SECONDS = 20.0
 SILENT_CONNECTIONS = 100
 LONGEST_ELECTION_SECONDS = 8.0
-
-
-def set_lines(member, *lines):
-    """Changes a member's zoo.cfg; `key=` alone takes the key out. Counts from the next start on."""
-    keys = {line.partition('=')[0] for line in lines}
-    kept = [line for line in member.configuration.read_text().splitlines() if line.partition('=')[0] not in keys]
-    added = [line for line in lines if line.partition('=')[2]]
-    member.configuration.write_text('\n'.join((*kept, *added)) + '\n')
-
-
-def ports(member):
-    """Where other members reach it: the quorum port and the election port."""
-    line = re.search(rf'^server\.{member.identity}=[^:]+:(\d+):(\d+)', member.configuration.read_text(), re.MULTILINE)
-    return int(line[1]), int(line[2])
-
-
-def encrypted(port, certificate=None):
-    """A connection to a member's port with TLS; `certificate` is one of the files in KEYS."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE
-    if certificate:
-        context.load_cert_chain(KEYS / certificate)
-    connection = socket.create_connection(('127.0.0.1', port), LONGEST_ANSWER_SECONDS)
-    return context.wrap_socket(connection)
-
-
-def asks_for_the_tree(connection, identity):
-    """What an observer says first, and the type of the leader's answer; nil if there is none."""
-    info = struct.pack('>qiq', identity, PROTOCOL_VERSION, 0)
-    packet = struct.pack('>iq', OBSERVER_INFO, NO_ZXID) + struct.pack('>i', len(info)) + info + struct.pack('>i', -1)
-    try:
-        connection.sendall(packet)
-        answer = connection.recv(4)
-    except OSError:
-        return None
-    return struct.unpack('>i', answer)[0] if len(answer) == 4 else None
 
 
 class Secured(GoesOn):
@@ -291,6 +247,6 @@ class Authenticated(Secured):
 
 
 if __name__ == '__main__':
-    if ensembles.FULL:
+    if FULL:
         harness.LONGEST_TEST_SECONDS = 900
     harness.main()

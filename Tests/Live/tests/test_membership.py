@@ -4,8 +4,8 @@ import re
 import struct
 
 import harness
-import rawclient
-from deployment import RECONFIG, DeploymentCase
+from harness import rawclient
+from harness.deployment import RECONFIG, DeploymentCase
 
 SETTINGS = ("reconfigEnabled=true", "standaloneEnabled=false", "skipACL=yes")
 BAD_ARGUMENTS = -8

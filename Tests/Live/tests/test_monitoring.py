@@ -9,11 +9,9 @@ import shutil
 import subprocess
 import unittest
 
-import admin
-import ensembles
 import harness
-import rawclient
-from rawclient import ANYONE, EPHEMERAL, GET_DATA
+from harness import admin, ensembles, rawclient
+from harness.rawclient import ANYONE, EPHEMERAL, GET_DATA
 
 RECORDED = harness.FIXTURES / 'operations'
 PROMTOOL = shutil.which('promtool')

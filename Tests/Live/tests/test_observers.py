@@ -2,15 +2,14 @@
 import time
 import unittest
 
-import ensembles
 import harness
-import rawclient
-import torture_ensemble
-from ensembles import AVIARY, needs_kazoo
-from rawclient import CREATE, EPHEMERAL, GET_CHILDREN2, GET_DATA
+from harness import ensembles, proxied, rawclient
+from harness.ensembles import AVIARY
+from harness.marks import needs_kazoo
+from harness.rawclient import CREATE, EPHEMERAL, GET_CHILDREN2, GET_DATA
 
 if harness.optional('kazoo'):
-    from roundtrip import done
+    from harness.roundtrip import done
 
 OBSERVER = 4
 READS = 3000
@@ -24,7 +23,7 @@ class Observers(unittest.TestCase):
     """Three voters and an observer, with a network between them that can be slowed down and cut."""
 
     def setUp(self):
-        self.ensemble = torture_ensemble.TorturedEnsemble([AVIARY] * 4, observers=(OBSERVER,))
+        self.ensemble = proxied.TorturedEnsemble([AVIARY] * 4, observers=(OBSERVER,))
         self.addCleanup(self.ensemble.stop)
         self.ensemble.start()
         self.observer = self.ensemble[OBSERVER]

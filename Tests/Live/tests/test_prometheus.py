@@ -7,10 +7,9 @@ import time
 import unittest
 import urllib.parse
 
-import admin
 import harness
-import rawclient
-from rawclient import GET_DATA, SET_DATA
+from harness import admin, rawclient
+from harness.rawclient import GET_DATA, SET_DATA
 
 RULES = harness.ROOT / 'docs' / 'alerts.yml'
 DASHBOARD = harness.ROOT / 'docs' / 'grafana.json'

@@ -5,14 +5,14 @@ import json
 import shutil
 import unittest
 
-import ensembles
 import harness
-import rawclient
+from harness import ensembles, rawclient
+from harness.marks import needs_kazoo
 
 RELEASE = harness.FIXTURES / "releases/a2b7526"
 
 
-@ensembles.needs_kazoo
+@needs_kazoo
 class ReleasedEnsemble(unittest.TestCase):
     def test_every_member_joins_and_serves_the_stored_tree(self):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)

@@ -5,8 +5,8 @@ import shutil
 import subprocess
 
 import harness
-import rawclient
-from deployment import DeploymentCase, wait
+from harness import rawclient
+from harness.deployment import DeploymentCase, wait
 
 
 def flip_bit(path):

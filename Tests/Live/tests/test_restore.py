@@ -3,9 +3,9 @@ import json
 import subprocess
 import unittest
 
-import ensembles
 import harness
-from harness import wait_until
+from harness import ensembles, wait_until
+from harness.marks import needs_apache, needs_kazoo
 
 if harness.optional('kazoo'):
     from kazoo.client import KazooClient
@@ -49,7 +49,7 @@ class Client:
         return self.kazoo.client_id[0] == self.session
 
 
-@ensembles.needs_kazoo
+@needs_kazoo
 class AfterARestore(unittest.TestCase):
 
     def serve(self, template=None):
@@ -94,7 +94,7 @@ class AfterARestore(unittest.TestCase):
         self.assertFalse(kept.goes_on())
         self.assertIsNone(kept.kazoo.exists('/kept'))
 
-    @ensembles.needs_apache
+    @needs_apache
     def test_apache_serves_them_too(self):
         kept, _ = self.go_back(self.serve('apache'))
         self.assertTrue(kept.goes_on())
@@ -127,7 +127,7 @@ class AfterARestore(unittest.TestCase):
         self.assertIn('127.0.0.1', line)
 
 
-@ensembles.needs_kazoo
+@needs_kazoo
 class Members(unittest.TestCase):
     """An ensemble whose members are restored, or begin with nothing."""
 
@@ -173,7 +173,7 @@ class Members(unittest.TestCase):
         self.assertEqual([], self.ensemble.disagreements())
 
 
-@ensembles.needs_apache
+@needs_apache
 class MixedMembers(Members):
     kinds = (ensembles.AVIARY, ensembles.APACHE, ensembles.AVIARY)
 

@@ -14,14 +14,11 @@ import unittest
 import zlib
 
 import harness
-import rawclient
+from harness import rawclient
+from harness.marks import needs_apache, needs_kazoo
 
-needs_kazoo = unittest.skipUnless(
-    harness.optional('kazoo'), 'the Python package kazoo is not installed')
-needs_apache = unittest.skipUnless(
-    harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
 if harness.optional('kazoo'):
-    import roundtrip
+    from harness import roundtrip
 
 # Apache takes the interval of its reaper from the command line, and Aviary from the file.
 REAPER = 'znode.container.checkIntervalMs'

@@ -1,6 +1,6 @@
 """Compares `aviary shell` with Apache's zkCli, command by command, and tries what only it has.
 
-Both shells run one script, that of test_zkcli.py, each against a fresh server of the kind under
+Both shells run one script, harness/zkcli_script.py, each against a fresh server of the kind under
 test; see there for what is masked. Beyond that are masked what Debian's 3.8.0 lacks of 3.9.5, which
 Aviary follows, and Java's own: the zxid of events, names of Java's exceptions, the list of commands.
 """
@@ -16,8 +16,7 @@ import time
 import unittest
 
 import harness
-import rawclient
-import test_zkcli
+from harness import rawclient, zkcli, zkcli_script
 
 AVIARY = [str(harness.BIN / 'aviary')]
 SHELL = [*AVIARY, 'shell']
@@ -69,29 +68,29 @@ DIFFERENT['one_shots', '-client-configuration /none -server HOST ls /'] = (OWN_W
 
 
 def script():
-    """That of test_zkcli.py, with what both shells have."""
+    """The common script, with what both shells have."""
     sections = {}
-    for name, text in test_zkcli.SCRIPT.items():
+    for name, text in zkcli_script.SCRIPT.items():
         lines = [line for line in text.splitlines() if line.strip() not in LEFT_OUT]
         sections[name] = '\n'.join(lines).replace('history\\nNot connected', 'history\\n')
     return sections
 
 
 def whole_run(command):
-    server = harness.Server(test_zkcli.SETTINGS).start()
+    server = harness.Server(zkcli_script.SETTINGS).start()
     try:
-        result = test_zkcli.play(server, script(), command)
+        result = zkcli.play(server, script(), command)
         client = server.client()
         client.create('/shot')
         client.create('/shot/x', b'data')
         client.close_session()
-        result['one_shots'] = [(' '.join(words), test_zkcli.shoot(server, words, command))
-                               for words, _ in test_zkcli.ONE_SHOTS]
+        result['one_shots'] = [(' '.join(words), zkcli.shoot(server, words, command))
+                               for words, _ in zkcli_script.ONE_SHOTS]
     finally:
         server.stop()
-    server = harness.Server(test_zkcli.RECONFIG_SETTINGS).start()
+    server = harness.Server(zkcli_script.RECONFIG_SETTINGS).start()
     try:
-        result |= test_zkcli.play(server, test_zkcli.RECONFIG_SCRIPT, command)
+        result |= zkcli.play(server, zkcli_script.RECONFIG_SCRIPT, command)
     finally:
         server.stop()
     return result
@@ -123,7 +122,7 @@ def mask(section, line, printed):
 class ComparedWithZkcli(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.apache = whole_run(test_zkcli.JAVA)
+        cls.apache = whole_run(zkcli.JAVA)
         cls.ours = whole_run(SHELL)
 
     def compare(self, section):
@@ -143,7 +142,7 @@ class ComparedWithZkcli(unittest.TestCase):
 
     def test_one_shots(self):
         self.compare('one_shots')
-        for (line, printed), (_, code) in zip(self.ours['one_shots'], test_zkcli.ONE_SHOTS):
+        for (line, printed), (_, code) in zip(self.ours['one_shots'], zkcli_script.ONE_SHOTS):
             self.assertEqual(printed[0], f'exit code {code}', line)
 
     def test_named_differences_are_in_the_script(self):
@@ -155,7 +154,7 @@ def section_test(section):
     return lambda case: case.compare(section)
 
 
-for name in (*test_zkcli.SCRIPT, *test_zkcli.RECONFIG_SCRIPT):
+for name in (*zkcli_script.SCRIPT, *zkcli_script.RECONFIG_SCRIPT):
     setattr(ComparedWithZkcli, 'test_' + name, section_test(name))
 
 
@@ -486,7 +485,7 @@ class Speed(ShellCase):
                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
                 times.append(time.monotonic() - began)
             return statistics.median(times)
-        self.assertLess(median(SHELL, 20), median(test_zkcli.JAVA, 5) / 10)
+        self.assertLess(median(SHELL, 20), median(zkcli.JAVA, 5) / 10)
 
 
 if __name__ == '__main__':

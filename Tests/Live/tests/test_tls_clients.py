@@ -4,7 +4,6 @@ The keys are those of Tests/Fixtures/security. Java's client 3.9 comes from the 
 ZOOKEEPER_JARS names, Curator from that of CURATOR_JARS.
 """
 import os
-import pathlib
 import re
 import shutil
 import socket
@@ -14,26 +13,19 @@ import time
 import unittest
 
 import harness
-import rawclient
+import peers
+from harness import rawclient
+from harness.marks import CURATOR_JARS, needs_apache, needs_apache_39, needs_curator, needs_kazoo, only_aviary
+from harness.tls import DEBIAN_JARS, JAVA, KEYS, LONGEST_RELOAD_SECONDS, LONGEST_RUN_SECONDS, LOOPBACK, SecureServer
 
-HERE = pathlib.Path(__file__).resolve().parent
-KEYS = harness.FIXTURES / 'security'
 PASSWORD = 'aviary-test'
-LOOPBACK = '127.0.0.1'
 ADDRESS_ONLY = ['ip:127.0.0.1']
 ALICE = 'x509:CN=alice,O=Aviary Test'
 SUPER_USER = 'X509AuthenticationProvider.superUser=CN=admin,O=Aviary Test'
 CREATOR_ONLY = [(31, 'auth', '')]
 AVIARY = harness.command_line(harness.server_template(), '{cfg}')[0]
-LONGEST_RUN_SECONDS = 120
 LONGEST_START_SECONDS = 60
-# A server looks for changed files every 10 seconds.
-LONGEST_RELOAD_SECONDS = 15
 
-CURATOR_JARS = os.environ.get('CURATOR_JARS', '')
-JAVA = ('java', '-Xmx128m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dfile.encoding=UTF-8',
-        '-Dlog4j2.level=OFF')
-DEBIAN_JARS = f'/usr/share/java/slf4j-nop.jar:{harness.JARS.split(":")[1]}:{harness.NETTY_JARS}'
 # What Java's client is told by its users; all else is left at its defaults.
 JAVA_SETTINGS = {
     'zookeeper.client.secure': 'true',
@@ -46,68 +38,6 @@ JAVA_SETTINGS = {
 JAVA_FLAGS = [f'-D{key}={value}' for key, value in JAVA_SETTINGS.items()]
 APACHE_39 = (f"{' '.join(JAVA)} -cp '{harness.OTHER_JARS}/*' "
              'org.apache.zookeeper.server.quorum.QuorumPeerMain {cfg}')
-
-needs_apache = unittest.skipUnless(
-    harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
-needs_apache_39 = unittest.skipUnless(
-    harness.has_other_jars(), "ZOOKEEPER_JARS does not name a directory with the jars of ZooKeeper 3.9")
-needs_curator = unittest.skipUnless(
-    shutil.which('java') and any(pathlib.Path(CURATOR_JARS or os.devnull).glob('curator-framework-*.jar')),
-    'CURATOR_JARS does not name a directory with the jars of Curator')
-needs_kazoo = unittest.skipUnless(
-    harness.optional('kazoo'), 'the Python package kazoo is not installed')
-only_aviary = unittest.skipIf(harness.is_apache(), 'Apache has it otherwise, or not at all')
-
-
-class SecureServer(harness.Server):
-    """A server with a second port, for TLS, and the fixtures' keys unless `settings` name others."""
-
-    def __init__(self, settings=(), template=None):
-        self.secure_port = harness.free_port()
-        self.secure_hosts = f'{LOOPBACK}:{self.secure_port}'
-        given = {line.partition('=')[0] for line in settings}
-        own = (f'secureClientPort={self.secure_port}', f'secureClientPortAddress={LOOPBACK}',
-               f'ssl.keyStore.location={KEYS}/server.pem', f'ssl.trustStore.location={KEYS}/ca.pem',
-               harness.NETTY_FACTORY)
-        super().__init__((*settings, *(line for line in own if line.partition('=')[0] not in given)),
-                         harness.with_netty(template or harness.server_template()))
-
-    def answers(self):
-        """Whether both ports are open. The one for TLS costs Apache much more, and is asked last."""
-        if not super().answers():
-            return False
-        try:
-            socket.create_connection((LOOPBACK, self.secure_port), 1).close()
-        except OSError:
-            return False
-        return True
-
-    def open(self):
-        """A connection with TLS on which nothing has been said."""
-        plain = socket.create_connection((LOOPBACK, self.secure_port), 10)
-        return tls().wrap_socket(plain, server_hostname=LOOPBACK)
-
-    def connect(self, certificate='client.pem', port=None, version=None):
-        """A client that shows the certificate; nil: none."""
-        return rawclient.RawClient((LOOPBACK, port or self.secure_port), tls=tls(certificate, version))
-
-    def identities(self, certificate='client.pem', port=None):
-        """What it takes the owner of a certificate for."""
-        client = self.connect(certificate, port)
-        try:
-            return client.identities()
-        finally:
-            client.close_session()
-
-
-def tls(certificate='client.pem', version=None):
-    """A context that trusts the fixtures' authority, and checks for whom a server's certificate is."""
-    context = ssl.create_default_context(cafile=KEYS / 'ca.pem')
-    if certificate:
-        context.load_cert_chain(KEYS / certificate)
-    if version:
-        context.minimum_version = context.maximum_version = version
-    return context
 
 
 def zkcli(hosts, jars, flags, *script):
@@ -163,7 +93,7 @@ class Clients(TLSCase):
     @needs_curator
     @only_aviary
     def test_curator(self):
-        command = [*JAVA, *JAVA_FLAGS, '-cp', f'{CURATOR_JARS}/*', HERE / 'CuratorPeer.java',
+        command = [*JAVA, *JAVA_FLAGS, '-cp', f'{CURATOR_JARS}/*', peers.FOLDER / 'CuratorPeer.java',
                    self.server.secure_hosts, 'own', '/curator']
         run = subprocess.run(command, text=True, capture_output=True, timeout=LONGEST_RUN_SECONDS)
         self.assertEqual(run.stdout, f'{ALICE}\ndone\n', run.stderr)

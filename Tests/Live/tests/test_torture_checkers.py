@@ -4,8 +4,8 @@ import random
 import unittest
 
 import harness
-import torture_checkers
-from torture_history import FAILED, FOREVER, OK, UNKNOWN, Event, History, Operation
+from campaigns.torture import checkers
+from campaigns.torture.history import FAILED, FOREVER, OK, UNKNOWN, Event, History, Operation
 
 ONE, TWO = 1 << 32, 2 << 32
 A, B = '/torture/a', '/torture/b'
@@ -53,13 +53,13 @@ class Checkers(unittest.TestCase):
         self.story = Story()
 
     def found(self, stale=None):
-        return [one.checker for one in torture_checkers.check(self.story.history, stale)]
+        return [one.checker for one in checkers.check(self.story.history, stale)]
 
     def assert_well(self):
-        self.assertEqual([], [line for one in torture_checkers.check(self.story.history) for line in one.lines()])
+        self.assertEqual([], [line for one in checkers.check(self.story.history) for line in one.lines()])
 
     def assert_only(self, checker):
-        violations = torture_checkers.check(self.story.history)
+        violations = checkers.check(self.story.history)
         self.assertEqual([checker], [one.checker for one in violations], [one.lines() for one in violations])
         self.assertTrue(violations[0].excerpt)
         self.assertIn(checker, violations[0].lines()[0])

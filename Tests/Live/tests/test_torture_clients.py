@@ -3,10 +3,9 @@ import struct
 import unittest
 
 import harness
-import rawclient
-import torture_clients
-import torture_report
-from torture_history import FOREVER, OK, UNKNOWN, History, Operation
+from campaigns.torture import clients, report
+from campaigns.torture.history import FOREVER, OK, UNKNOWN, History, Operation
+from harness import rawclient
 
 A, B = '/torture/a', '/torture/b'
 
@@ -42,7 +41,7 @@ class Clients(unittest.TestCase):
     def exchanged(self, *xids):
         """What a client complains of, given replies with these numbers to two reads."""
         history = History()
-        client = torture_clients.Client(torture_clients.Shared([], history, 0.0, 1.0), 0, 0)
+        client = clients.Client(clients.Shared([], history, 0.0, 1.0), 0, 0)
         client.member, client.session = Member(), (1, b'')
         client.raw = Replies(xids)
         try:
@@ -60,7 +59,7 @@ class Clients(unittest.TestCase):
     def test_time_without_a_write_counts_between_acknowledged_writes_and_not_while_clients_rest(self):
         writes = [written(at, outcome) for at, outcome in
                   ((10, OK), (11, OK), (12, UNKNOWN), (18, OK), (30, OK))]
-        found = torture_report.longest_without_write(writes, [(0.0, 9.0), (19.0, 29.0)])
+        found = report.longest_without_write(writes, [(0.0, 9.0), (19.0, 29.0)])
         self.assertEqual((7, 11), found)
 
 

@@ -1,11 +1,10 @@
 """Queues, locks and elections that the shell exports and imports go on where they stood."""
 import json
 import subprocess
-import unittest
 
-import ensembles
 import harness
-import rawclient
+from harness import rawclient
+from harness.marks import needs_kazoo
 
 if harness.optional('kazoo'):
     from kazoo.client import KazooClient
@@ -130,7 +129,7 @@ class Counts(TransferCase):
         self.assertIn('were imported', run.stderr)
 
 
-@ensembles.needs_kazoo
+@needs_kazoo
 class Recipes(TransferCase):
     """What kazoo's recipes make of a copy."""
 

@@ -8,11 +8,9 @@ import signal
 import subprocess
 import termios
 import time
-import unittest
 
 import harness
-import rawclient
-import test_shell_editor
+from harness import rawclient, typist
 
 TREE = [str(harness.BIN / 'aviary'), 'tree']
 ENVIRONMENT = dict(os.environ, LC_ALL='C.UTF-8', NO_COLOR='1')
@@ -21,7 +19,7 @@ PAGE_DOWN, END = '\x1b[6~', '\x1b[F'
 FRAME = re.compile(r'\x1b\[H((?:(?!\x1b\[H).)*?)\x1b\[J\x1b\[\d+H([^\x1b]*)\x1b\[K', re.DOTALL)
 SESSION = '139ff8ba6820064'
 
-# A cluster of Apache Helix, as a lecture shows it.
+# A cluster of Apache Helix.
 CLUSTER = '''
 CONFIGS/CLUSTER CONFIGS/PARTICIPANT CONFIGS/RESOURCE
 INSTANCES/localhost_8901/CURRENTSTATES/139ff8ba6820064/test-db
@@ -160,7 +158,7 @@ class Printed(TreeCase):
             '--server', f'127.0.0.1:{harness.free_port()}', '--session-timeout', '0.2', code=2))
 
 
-class Screen(test_shell_editor.Typist):
+class Screen(typist.Typist):
     """What is on the terminal, and the line that is selected."""
 
     def __init__(self, case, path, hosts, *options):

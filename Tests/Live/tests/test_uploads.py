@@ -3,12 +3,10 @@ import gzip
 import json
 import unittest
 
-import admin
-import ensembles
 import harness
-import rawclient
-from harness import wait_until
-from rawclient import DELETE, EPHEMERAL, GET_DATA, SET_DATA, Refused
+from harness import admin, rawclient, wait_until
+from harness.marks import needs_kazoo
+from harness.rawclient import DELETE, EPHEMERAL, GET_DATA, SET_DATA, Refused
 
 if harness.optional('kazoo'):
     from kazoo.client import KazooClient
@@ -70,7 +68,7 @@ class Restored(Uploads):
         self.assertIn('a restored snapshot has taken the place of all data', server.log_text())
         self.assertEqual([], list(server.data.glob('upload*')))
 
-    @ensembles.needs_kazoo
+    @needs_kazoo
     def test_clients_hear_that_their_session_is_over_and_go_on(self):
         server = self.start()
         states = []

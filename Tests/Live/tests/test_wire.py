@@ -6,7 +6,7 @@ import sys
 import harness
 
 SETTINGS = ('extendedTypesEnabled=true', 'enforceQuota=true', harness.SUPER_DIGEST)
-HERE = harness.ROOT / 'Tests' / 'RealClients'
+HERE = harness.ROOT / 'Tests' / 'Live' / 'tests'
 
 
 def known_differences():

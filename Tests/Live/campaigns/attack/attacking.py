@@ -14,8 +14,8 @@ import socket
 import struct
 import time
 
-import rawclient
-from rawclient import buffer, text
+from harness import rawclient
+from harness.rawclient import buffer, text
 
 SESSION_MILLISECONDS = 2000
 LONGEST_FRAME = 0xfffff

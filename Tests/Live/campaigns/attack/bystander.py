@@ -7,7 +7,7 @@ import signal
 import struct
 import time
 
-import rawclient
+from harness import rawclient
 
 PAUSE_SECONDS = 0.01
 # Above this the client gives up: the server hangs.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Attacks a server in every way a hostile client can, and checks that it minds none of it.
 
 One attack runs after the other, each with a line: what was done, how long it took, the server's
@@ -23,8 +22,6 @@ examples:
 import argparse
 import hashlib
 import json
-import os
-import pathlib
 import random
 import re
 import resource
@@ -34,14 +31,9 @@ import struct
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / 'Tests' / 'RealClients'))
-import attacking  # noqa: E402  (found through the line above)
-import attacks_connections  # noqa: E402, F401  (so that its attacks are known)
-import attacks_requests  # noqa: E402, F401
-import bystander  # noqa: E402
-import harness  # noqa: E402
-import rawclient  # noqa: E402
+import harness
+from campaigns.attack import attacking, bystander, connections, requests  # noqa: F401  (they register attacks)
+from harness import rawclient
 
 # A session of an attack ends within 3 s, and the log is rolled every few thousand writes.
 SETTINGS = ('tickTime=1000', 'minSessionTimeout=2000', 'maxSessionTimeout=20000', 'snapCount=5000',
@@ -398,6 +390,3 @@ def main():
     else:
         shutil.rmtree(run.server.directory, ignore_errors=True)
     sys.exit(0 if well else 1)
-
-
-main()

@@ -5,9 +5,9 @@ import struct
 import time
 
 import harness
-import rawclient
-from attacking import *  # noqa: F403  (all of it is for attacks)
-from rawclient import buffer, text
+from campaigns.attack.attacking import *  # noqa: F403  (all of it is for attacks)
+from harness import rawclient
+from harness.rawclient import text
 
 
 # MARK: Handshakes

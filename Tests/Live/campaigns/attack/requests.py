@@ -2,9 +2,9 @@
 import struct
 import time
 
-import rawclient
-from attacking import *  # noqa: F403  (all of it is for attacks)
-from rawclient import buffer, text
+from campaigns.attack.attacking import *  # noqa: F403  (all of it is for attacks)
+from harness import rawclient
+from harness.rawclient import buffer, text
 
 
 # MARK: Records that lie

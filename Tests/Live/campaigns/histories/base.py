@@ -4,7 +4,7 @@ import shutil
 import struct
 
 import harness
-import rawclient
+from harness import rawclient
 
 ROOT = '/base'
 # One multi creates a parent with its children, and must not exceed `jute.maxbuffer`.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Starts ensembles whose members have different data, and checks that none of it is lost silently.
 
 Each run starts real servers in random order and at random intervals: together, while the others start,
@@ -29,17 +28,14 @@ examples:
 """
 import argparse
 import os
-import pathlib
 import random
 import shutil
 import signal
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / 'Tests' / 'RealClients'))
 import harness
-import histories_choices
-import histories_series
+from campaigns.histories import choices
+from campaigns.histories.series import WIDTH, Series
 
 
 def options_given():
@@ -47,15 +43,15 @@ def options_given():
     parser.add_argument('--seed', type=int, help='of the first run of each kind; the following runs count up')
     parser.add_argument('--count', type=int, default=20, help='runs of each kind (20)')
     parser.add_argument('--members', type=int, default=3, choices=(3, 5), help='of each ensemble, all voters (3)')
-    parser.add_argument('--kinds', default=','.join(histories_choices.KINDS), help='growth, loss or both')
-    parser.add_argument('--nodes', default=','.join(map(str, histories_choices.SIZES)), metavar='N,…',
+    parser.add_argument('--kinds', default=','.join(choices.KINDS), help='growth, loss or both')
+    parser.add_argument('--nodes', default=','.join(map(str, choices.SIZES)), metavar='N,…',
                         help='possible sizes of the existing data (100 to 1000000)')
     parser.add_argument('--keep', action='store_true', help='keep the directories of all runs')
     parser.add_argument('--server', help='the command of the server with {cfg} for its configuration file; '
                         'the release build is the default')
     options = parser.parse_args()
     options.kinds = options.kinds.split(',')
-    if unknown := set(options.kinds) - set(histories_choices.KINDS):
+    if unknown := set(options.kinds) - set(choices.KINDS):
         parser.error(f'--kinds knows no {", ".join(sorted(unknown))}')
     if options.count < 1:
         parser.error('--count is above 0')
@@ -78,13 +74,13 @@ def main():
     options = options_given()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     first = random.randrange(1 << 20) if options.seed is None else options.seed
-    series = histories_series.Series(options.members, options.nodes, options.keep)
+    series = Series(options.members, options.nodes, options.keep)
     try:
         for seed in range(first, first + options.count):
             for kind in options.kinds:
                 series.progress(options.count * len(options.kinds))
                 complaints, line = series.run(kind, seed)
-                print(line.ljust(histories_series.WIDTH if sys.stdout.isatty() else 0), flush=True)
+                print(line.ljust(WIDTH if sys.stdout.isatty() else 0), flush=True)
                 for complaint in complaints:
                     print(f'  VIOLATION: {complaint}', flush=True)
     except KeyboardInterrupt:
@@ -94,6 +90,3 @@ def main():
         print(series.summary(), flush=True)
         series.stop()
     sys.exit(1 if series.failed else 0)
-
-
-main()

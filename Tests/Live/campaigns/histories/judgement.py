@@ -1,7 +1,7 @@
 """What Scripts/histories checks once each member serves or has logged why it doesn't."""
-import ensembles
 import harness
-from histories_run import checksums
+from campaigns.histories.run import checksums
+from harness import ensembles
 
 # A history that begins while a voter isn't heard has an epoch derived from the clock.
 FIRST_LARGE_EPOCH = 10_000

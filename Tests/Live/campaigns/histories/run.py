@@ -3,9 +3,9 @@ import re
 import time
 import zlib
 
-import ensembles
-from histories_choices import GROWTH
-from steady_writer import SteadyWriter
+from campaigns.histories.choices import GROWTH
+from harness import ensembles
+from harness.steady_writer import SteadyWriter
 
 ZXID = re.compile('0x[0-9a-f]+')
 SOME_WRITES = 5

@@ -7,10 +7,10 @@ import tempfile
 import time
 
 import harness
-from histories_base import Base
-from histories_choices import Choices
-from histories_judgement import judge
-from histories_run import Run
+from campaigns.histories.base import Base
+from campaigns.histories.choices import Choices
+from campaigns.histories.judgement import judge
+from campaigns.histories.run import Run
 
 WIDTH = 110
 

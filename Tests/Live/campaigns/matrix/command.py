@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the example programs on an ensemble while processes, links, disks and clocks fail.
 
 Three voters and an observer serve some systems at a time, each of several processes. One fault after the other
@@ -14,19 +13,16 @@ examples:
 """
 import argparse
 import os
-import pathlib
 import random
 import shutil
 import signal
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / 'Tests' / 'RealClients'))
 import harness
-import matrix_run
-from matrix_faults import FAULTS
-from matrix_systems import SYSTEMS
+from campaigns.matrix.faults import FAULTS
+from campaigns.matrix.run import MatrixRun
+from campaigns.matrix.systems import SYSTEMS
 
 
 def options_given() -> argparse.Namespace:
@@ -76,7 +72,7 @@ def show_table(results: dict[str, dict[str, list[str]]], systems: list[str]) -> 
 def run_some(systems: list[str], options: argparse.Namespace, results: dict[str, dict[str, list[str]]]) -> None:
     """All faults on a few systems, on an ensemble of their own."""
     print(f'\n{", ".join(systems)}', flush=True)
-    run = matrix_run.MatrixRun(systems, options.seed, print)
+    run = MatrixRun(systems, options.seed, print)
     has_failed = True
     try:
         run.start()
@@ -111,6 +107,3 @@ def main() -> None:
         show_table(results, options.systems)
     is_well = all(results[fault].get(system) == [] for fault in options.faults for system in options.systems)
     sys.exit(0 if is_well else 1)
-
-
-main()

@@ -7,10 +7,8 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Protocol
 
-import matrix_world
-import rawclient
-import torture_ensemble
-from matrix_world import TIMEOUT_SECONDS, Program, World
+from campaigns.matrix.world import OBSERVER, TIMEOUT_SECONDS, Program, World
+from harness import proxied, rawclient
 
 SLOW_SYNC_MILLISECONDS = 500
 LATE_SECONDS = 0.3
@@ -87,10 +85,10 @@ def leader_killed(course: Course) -> None:
 
 
 def observer_killed(course: Course) -> None:
-    without(course, course.world.ensemble[matrix_world.OBSERVER])
+    without(course, course.world.ensemble[OBSERVER])
 
 
-def without(course: Course, member: torture_ensemble.TorturedMember) -> None:
+def without(course: Course, member: proxied.TorturedMember) -> None:
     member.kill()
     course.go_on(TIMEOUT_SECONDS / 2)
     course.until_well()

@@ -6,9 +6,9 @@ import time
 from collections.abc import Callable, Iterable
 
 import harness
-from matrix_faults import FAULTS, NotAFault
-from matrix_systems import SYSTEMS, System
-from matrix_world import Program, Reader, View, World
+from campaigns.matrix.faults import FAULTS, NotAFault
+from campaigns.matrix.systems import SYSTEMS, System
+from campaigns.matrix.world import Program, Reader, View, World
 
 BETWEEN_LOOKS_SECONDS = 0.25
 LONGEST_RECOVERY_SECONDS = 90.0

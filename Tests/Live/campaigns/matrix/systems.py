@@ -6,8 +6,8 @@ import socket
 import struct
 
 import harness
-import rawclient
-from matrix_world import Program, View, ask, socket_to
+from campaigns.matrix.world import Program, View, ask, socket_to
+from harness import rawclient
 
 # How the services' programs call themselves.
 MEMBER = re.compile(r'([\d.]+:\d+) \(pid (\d+)\)')

@@ -13,11 +13,8 @@ import time
 from collections.abc import Iterable
 from typing import NamedTuple
 
-import ensembles
 import harness
-import process_faults
-import rawclient
-import torture_ensemble
+from harness import ensembles, process_faults, proxied, rawclient
 
 # Of each session: the servers grant no more and no less. On a busy machine 3 seconds are too short for a lead.
 TIMEOUT_SECONDS = float(os.environ.get('AVIARY_TIMEOUT') or 3)
@@ -189,7 +186,7 @@ class World:
         """`programs`: by the name of each, the example and the words on its command line."""
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix='aviary-matrix-'))
         library = process_faults.build(self.directory)
-        self.ensemble = torture_ensemble.TorturedEnsemble(
+        self.ensemble = proxied.TorturedEnsemble(
             [ensembles.AVIARY] * 4, SETTINGS, self.directory, observers=[OBSERVER])
         self.conditions = {}
         for member in self.ensemble.members:
@@ -205,7 +202,7 @@ class World:
                 listeners.append({'from': name, 'to': member.identity, 'port': port, 'target': member.port})
             conditions = process_faults.Conditions(self.directory / f'{name}.faults', library)
             self.programs[name] = Program(name, words, ','.join(hosts), conditions, self.directory)
-        self.links = torture_ensemble.Proxy(listeners, self.directory / 'links.log')
+        self.links = proxied.Proxy(listeners, self.directory / 'links.log')
 
     def start(self) -> None:
         self.ensemble.start()
@@ -224,7 +221,7 @@ class World:
     def from_members(self, program: Program) -> list[list[str | int]]:
         return [[member.identity, program.name] for member in self.ensemble.members]
 
-    def servers_of(self, programs: Iterable[Program]) -> list[torture_ensemble.TorturedMember]:
+    def servers_of(self, programs: Iterable[Program]) -> list[proxied.TorturedMember]:
         """The members to which any of them is connected."""
         names = {program.name for program in programs}
         connected = {one for pair in self.links.order('count')['connected'] if names & set(pair) for one in pair}
@@ -232,10 +229,10 @@ class World:
 
     # Members
 
-    def leader(self) -> torture_ensemble.TorturedMember:
+    def leader(self) -> proxied.TorturedMember:
         return self.ensemble.wait_for_leader()
 
-    def start_again(self, member: torture_ensemble.TorturedMember) -> None:
+    def start_again(self, member: proxied.TorturedMember) -> None:
         member.spawn()
         self.ensemble.wait_until_serving([member])
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kills the leaders of ensembles of Aviary and Apache ZooKeeper, and measures the time without one.
 
 Clients write meanwhile, and all cores are overloaded during each failover. Then the killed member starts
@@ -33,11 +32,9 @@ import sys
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / 'Tests' / 'RealClients'))
 import harness
-import mixed_run
-from ensembles import APACHE, APACHE_39, AVIARY
+from campaigns.mixed.run import MixedRun
+from harness.ensembles import APACHE, APACHE_39, AVIARY
 
 KINDS = (AVIARY, APACHE, APACHE_39)
 COMPOSITIONS = [
@@ -88,7 +85,7 @@ def compositions(options):
 def run(kinds, has_reconfig, kills, directory):
     """Prints a row, and returns whether there was no violation."""
     directory.mkdir()
-    one = mixed_run.MixedRun(kinds, has_reconfig, directory)
+    one = MixedRun(kinds, has_reconfig, directory)
 
     def show():
         if sys.stdout.isatty():
@@ -127,6 +124,3 @@ def main():
             folder.rmdir()
     print(f'{len(results)} ensembles in {time.monotonic() - began:.0f} s, {results.count(False)} not well')
     sys.exit(0 if all(results) else 1)
-
-
-main()

@@ -9,9 +9,9 @@ import subprocess
 import sys
 import time
 
-import ensembles
 import harness
-from steady_writer import SteadyWriter
+from harness import ensembles
+from harness.steady_writer import SteadyWriter
 
 # `initLimit` is ten seconds: a failed election shows as a gap of that length.
 SETTINGS = ('tickTime=500', 'initLimit=20', 'syncLimit=10')

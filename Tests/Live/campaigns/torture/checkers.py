@@ -7,7 +7,7 @@ and writes are linearizable when their zxids are in the order of real time.
 import bisect
 import collections
 
-from torture_history import FAILED, OK, UNKNOWN, Event, Violation
+from campaigns.torture.history import FAILED, OK, UNKNOWN, Event, Violation
 
 MOST_VIOLATIONS = 5
 # Of all violations that a run of Scripts/torture can tell of.

@@ -5,10 +5,10 @@ import struct
 import threading
 import time
 
-import rawclient
-from rawclient import (CHECK, CLOSE_SESSION, CREATE, DELETE, EPHEMERAL, GET_CHILDREN2, GET_DATA, MULTI, NO_NODE,
-                       SEQUENCE, SET_DATA)
-from torture_history import FAILED, OK, Event, Operation, Violation
+from campaigns.torture.history import FAILED, OK, Event, Operation, Violation
+from harness import rawclient
+from harness.rawclient import (CHECK, CLOSE_SESSION, CREATE, DELETE, EPHEMERAL, GET_CHILDREN2, GET_DATA, MULTI, NO_NODE,
+                               SEQUENCE, SET_DATA)
 
 SYNC, PING, SET_WATCHES = 9, 11, 101
 NOTIFIED, WATCHES_SET = -1, -8

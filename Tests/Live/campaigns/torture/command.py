@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Tortures an ensemble: breaks its processes and links under load, and checks what clients saw.
 
 The members are real processes. What they say to each other goes through a proxy, which cuts links
@@ -43,18 +42,13 @@ examples:
 import argparse
 import gc
 import os
-import pathlib
 import random
 import shutil
 import signal
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / 'Tests' / 'RealClients'))
-import harness  # noqa: E402  (found through the line above)
-import torture_checkers  # noqa: E402
-import torture_report  # noqa: E402
-import torture_run  # noqa: E402
+import harness
+from campaigns.torture import checkers, report, run
 
 
 def options_given():
@@ -96,9 +90,9 @@ def refuse_nonsense(parser, options):
         parser.error('--clients and --rate are above 0')
     if options.seconds is not None and options.seconds <= 0:
         parser.error('--seconds is above 0')
-    unknown = set(options.ignore) - torture_checkers.NAMES
+    unknown = set(options.ignore) - checkers.NAMES
     if unknown:
-        parser.error(f'--ignore takes one of: {", ".join(sorted(torture_checkers.NAMES))}')
+        parser.error(f'--ignore takes one of: {", ".join(sorted(checkers.NAMES))}')
     if options.apache and not harness.has_apache():
         parser.error("--apache needs java and Apache's jars (Debian package zookeeper)")
     command = harness.command_line(options.server or harness.server_template(), '{cfg}')[0]
@@ -112,10 +106,10 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     # A history has no cycles but millions of objects: a collection would stop all clients for a second.
     gc.disable()
-    torture = torture_run.Torture(options)
+    torture = run.Torture(options)
     try:
         torture.run()
-        torture_report.report(torture)
+        report.report(torture)
     except BaseException:
         torture.broken_off()
         raise
@@ -126,6 +120,3 @@ def main():
         shutil.rmtree(torture.directory, ignore_errors=True)
     sys.stdout.flush()
     os._exit(0 if well else 1)
-
-
-main()

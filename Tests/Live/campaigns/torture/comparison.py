@@ -2,9 +2,9 @@
 import time
 
 import harness
-import rawclient
-import torture_clients
-from torture_history import OK, Operation
+from campaigns.torture import clients
+from campaigns.torture.history import OK, Operation
+from harness import rawclient
 
 # Time limits other than that of being back in step are generous: the machine may be busy.
 COMPARE_SECONDS = 60.0
@@ -33,7 +33,7 @@ def compare(ensemble, keys, now):
         try:
             # Their sessions are all there before the first of them reads.
             readers = [member.client(timeout_milliseconds=30000) for member in ensemble.members]
-            trees = [torture_clients.read_tree(reader, keys) for reader in readers]
+            trees = [clients.read_tree(reader, keys) for reader in readers]
             lines = differences(ensemble, trees)
             for reader in readers:
                 reader.close_session()

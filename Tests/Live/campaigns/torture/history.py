@@ -1,4 +1,4 @@
-"""What clients did and saw: the material of torture_checkers.py."""
+"""What clients did and saw: the material of checkers.py."""
 OK, FAILED, UNKNOWN = 'ok', 'failed', 'unknown'
 FOREVER = float('inf')
 

@@ -2,8 +2,8 @@
 import collections
 import json
 
-from torture_checkers import is_write
-from torture_history import OK
+from campaigns.torture.checkers import is_write
+from campaigns.torture.history import OK
 
 MOST_SHOWN = 8
 

@@ -6,12 +6,10 @@ import sys
 import tempfile
 import time
 
-import torture_checkers
-import torture_clients
-import torture_comparison
-import torture_ensemble
-import torture_faults
-from torture_history import FOREVER, History, Violation
+from campaigns.torture import checkers, clients, comparison
+from campaigns.torture.faults import Nemesis
+from campaigns.torture.history import FOREVER, History, Violation
+from harness import proxied
 
 STEP_LIMIT_SECONDS = 90.0
 CLIENTS_SECONDS = 30.0
@@ -88,13 +86,13 @@ class Torture:
         kinds = ['aviary'] * (options.servers - options.apache) + ['apache'] * options.apache
         self.random.shuffle(kinds)
         self.say(f'seed {options.seed}; servers: {", ".join(kinds)}; directory {self.directory}')
-        self.ensemble = torture_ensemble.TorturedEnsemble(kinds, directory=self.directory)
+        self.ensemble = proxied.TorturedEnsemble(kinds, directory=self.directory)
         self.ensemble.start()
-        torture_clients.prepare(self.ensemble.leader(), self.history)
-        self.nemesis = torture_faults.Nemesis(self.ensemble, options.seed, self.note)
-        self.shared = torture_clients.Shared(self.ensemble.members, self.history, self.began,
+        clients.prepare(self.ensemble.leader(), self.history)
+        self.nemesis = Nemesis(self.ensemble, options.seed, self.note)
+        self.shared = clients.Shared(self.ensemble.members, self.history, self.began,
                                              options.rate / options.clients)
-        self.clients = [torture_clients.Client(self.shared, n, options.seed) for n in range(options.clients)]
+        self.clients = [clients.Client(self.shared, n, options.seed) for n in range(options.clients)]
         self.rests.append((0.0, self.now()))
         for client in self.clients:
             client.start()
@@ -152,7 +150,7 @@ class Torture:
         served = {}
         while time.monotonic() - began < STEP_LIMIT_SECONDS:
             self.watch_processes()
-            zxid = zxid or torture_comparison.write_nothing(members)
+            zxid = zxid or comparison.write_nothing(members)
             for member in members:
                 if member not in served and zxid and member.is_serving() and (member.zxid() or 0) >= zxid:
                     served[member] = time.monotonic() - began
@@ -191,8 +189,8 @@ class Torture:
         keys = set()
         if last:
             keys = {key for one in self.history.operations for key, _ in one.writes if not key.endswith('?')}
-        keys |= set(torture_clients.REGISTERS + torture_clients.FLEETING)
-        lines, judgements = torture_comparison.compare(self.ensemble, keys, self.now)
+        keys |= set(clients.REGISTERS + clients.FLEETING)
+        lines, judgements = comparison.compare(self.ensemble, keys, self.now)
         if lines:
             self.violation('agreement', 'the members do not have the same, though nobody writes', lines[:20])
         self.history.operations.extend(judgements)
@@ -202,7 +200,7 @@ class Torture:
         self.checked = len(history.operations)
         self.stale = []
         is_strict = self.options.strict_sync or not self.options.apache
-        self.add(torture_checkers.check(history, None if is_strict else self.stale))
+        self.add(checkers.check(history, None if is_strict else self.stale))
 
     # At the end
 

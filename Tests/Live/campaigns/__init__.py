@@ -1,0 +1,1 @@
+"""Long runs under faults. Each has a launcher in Scripts."""

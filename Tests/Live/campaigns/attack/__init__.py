@@ -1,0 +1,1 @@
+"""Scripts/attack: hostile clients."""

@@ -1,0 +1,1 @@
+"""Scripts/histories: ensembles whose members start with different data."""

@@ -1,0 +1,1 @@
+"""Scripts/fault-matrix: the example programs under each fault."""

@@ -1,0 +1,1 @@
+"""Scripts/mixed: failovers in ensembles of Aviary and Apache ZooKeeper."""

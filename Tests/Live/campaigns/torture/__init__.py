@@ -1,0 +1,1 @@
+"""Scripts/torture: an ensemble under random faults."""

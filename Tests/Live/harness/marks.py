@@ -1,0 +1,26 @@
+"""Decorators that skip a test, and say why. Tests/expected-skips.txt lists the reasons that CI accepts."""
+
+import os
+import pathlib
+import shutil
+import unittest
+
+import harness
+
+# Whether to take the time for all of it.
+FULL = os.environ.get('AVIARY_ENSEMBLES') == 'full'
+CURATOR_JARS = os.environ.get('CURATOR_JARS', '')
+
+needs_kazoo = unittest.skipUnless(
+    harness.optional('kazoo'), 'the Python package kazoo is not installed')
+needs_apache = unittest.skipUnless(
+    harness.has_apache(), "java or Apache's jars are not installed (Debian package zookeeper)")
+needs_apache_39 = unittest.skipUnless(
+    harness.has_other_jars(), "ZOOKEEPER_JARS does not name a directory with the jars of ZooKeeper 3.9")
+only_in_full = unittest.skipUnless(FULL, 'runs with Scripts/test --full')
+needs_curator = unittest.skipUnless(
+    shutil.which('java') and any(pathlib.Path(CURATOR_JARS or os.devnull).glob('curator-framework-*.jar')),
+    'CURATOR_JARS does not name a directory with the jars of Curator')
+only_aviary = unittest.skipIf(harness.is_apache(), 'Apache has it otherwise, or not at all')
+needs_openssl = unittest.skipUnless(shutil.which('openssl'), 'openssl is not installed')
+needs_aviary = unittest.skipUnless((harness.BIN / 'aviary').exists(), 'not built: Scripts/build')
