@@ -135,11 +135,19 @@ def command_line(template, configuration):
     return words
 
 
+def launch(template, configuration, log, directory, **options):
+    """The process of a server whose configuration file exists. `options` are those of Popen."""
+    with open(log, 'ab') as output:
+        return subprocess.Popen(command_line(template, configuration), cwd=directory,
+                                stdin=subprocess.DEVNULL, stdout=output, stderr=output, **options)
+
+
 class Server:
     """A server process on a directory of its own, on one port for its whole life."""
 
     # What it has besides the variables of the test.
     environment: dict[str, str] = {}
+    poll_seconds = 0.01
 
     def __init__(self, settings=(), template=None, directory=None, port=None):
         """`settings` are lines of zoo.cfg; `directory` holds data of an earlier server."""
@@ -154,15 +162,22 @@ class Server:
         self.log = self.directory / f'server-{self.port}.log'
         self.configuration = self.directory / f'zoo-{self.port}.cfg'
         self.process = None
+        self.configure(settings)
+        servers.append(self)
+
+    def configure(self, settings):
+        """Writes zoo.cfg for the next start."""
         own = (f'dataDir={self.data}', f'clientPort={self.port}')
         given = {line.partition('=')[0] for line in settings}
         basic = (line for line in BASIC_SETTINGS if line.partition('=')[0] not in given)
         self.configuration.write_text('\n'.join((*basic, *own, *settings)) + '\n')
-        servers.append(self)
 
     def start(self, seconds=LONGEST_START_SECONDS):
         """Starts the process and returns the server once it answers a handshake."""
         self.spawn()
+        return self.wait_until_up(seconds)
+
+    def wait_until_up(self, seconds=LONGEST_START_SECONDS):
         end = time.monotonic() + seconds
         while not self.answers():
             if self.process.poll() is not None:
@@ -170,16 +185,13 @@ class Server:
                                    + self.log_tail())
             if time.monotonic() > end:
                 raise StartRefused(f'no answer to a handshake for {seconds} s\n' + self.log_tail())
-            time.sleep(0.01)
+            time.sleep(self.poll_seconds)
         return self
 
-    def spawn(self):
+    def spawn(self, **options):
         """Starts the process, and waits for nothing."""
         environment = dict(os.environ, LC_ALL='C.UTF-8', **self.environment)
-        with open(self.log, 'ab') as log:
-            self.process = subprocess.Popen(
-                command_line(self.template, self.configuration), cwd=self.directory,
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
+        self.process = launch(self.template, self.configuration, self.log, self.directory, env=environment, **options)
 
     def answers(self):
         """Whether the server answers a handshake. The session is one that cannot exist, so that
@@ -217,12 +229,7 @@ class Server:
 
     def words(self, word):
         """The answer to a four letter word."""
-        with socket.create_connection(self.address, 5) as connection:
-            connection.sendall(word.encode())
-            answer = b''
-            while chunk := connection.recv(65536):
-                answer += chunk
-        return answer.decode()
+        return rawclient.ask(self.address, word)
 
     def client(self, **options):
         return rawclient.RawClient(self.address, **options)

@@ -1,10 +1,10 @@
 """A base class for tests of what `aviary init` generates."""
 
 import re
-import socket
 import subprocess
 
 import harness
+from harness import rawclient
 from harness.tools import ToolCase
 
 if harness.optional('kazoo'):
@@ -28,10 +28,8 @@ class InitCase(ToolCase):
 
     def serve(self, configuration, template=None, folder=None):
         """Starts a server as a user would, by default from another directory than its own."""
-        words = harness.command_line(template or harness.DEFAULT, configuration)
-        with open(self.folder / f'{configuration.parent.name}.log', 'ab') as log:
-            server = subprocess.Popen(words, cwd=folder or self.folder, stdin=subprocess.DEVNULL, stdout=log,
-                                      stderr=log)
+        log = self.folder / f'{configuration.parent.name}.log'
+        server = harness.launch(template or harness.DEFAULT, configuration, log, folder or self.folder)
         self.addCleanup(server.wait, 30)
         self.addCleanup(server.kill)
         return server
@@ -43,10 +41,7 @@ class InitCase(ToolCase):
         return int(self.setting(configuration, 'clientPort'))
 
     def says(self, configuration, word):
-        try:
-            return harness_words(self.plain_port(configuration), word)
-        except OSError:
-            return ''
+        return rawclient.try_ask(('127.0.0.1', self.plain_port(configuration)), word)
 
     def wait_until_serving(self, *configurations, seconds=60):
         for configuration in configurations:
@@ -88,12 +83,3 @@ class InitCase(ToolCase):
         found = self.findings(*words, code=code)
         texts = [finding['text'] for finding in found if finding['weight'] == weight]
         self.assertTrue(any(re.search(pattern, text) for text in texts), f'no {pattern} in {found}')
-
-
-def harness_words(port, word):
-    with socket.create_connection(('127.0.0.1', port), 5) as connection:
-        connection.sendall(word.encode())
-        answer = b''
-        while chunk := connection.recv(65536):
-            answer += chunk
-    return answer.decode()

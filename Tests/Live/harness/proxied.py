@@ -157,15 +157,7 @@ class TorturedMember(ensembles.Member):
 
     def try_words(self, word, seconds=1.0):
         """Like Member's, but soon: a member may be stopped."""
-        try:
-            with rawclient.socket.create_connection(self.address, seconds) as connection:
-                connection.sendall(word.encode())
-                answer = b''
-                while chunk := connection.recv(65536):
-                    answer += chunk
-            return answer.decode()
-        except OSError:
-            return ''
+        return rawclient.try_ask(self.address, word, seconds)
 
     def field(self, name, pattern):
         found = re.search(f'{name}: {pattern}', self.try_words('srvr'))

@@ -8,7 +8,7 @@ import socket
 import struct
 import time
 
-CREATE, DELETE, GET_DATA, SET_DATA, CHECK, MULTI, GET_CHILDREN2 = 1, 2, 4, 5, 13, 14, 12
+CREATE, DELETE, EXISTS, GET_DATA, SET_DATA, SYNC, CHECK, MULTI, GET_CHILDREN2 = 1, 2, 3, 4, 5, 9, 13, 14, 12
 AUTH, CLOSE_SESSION, PING, WHO_AM_I = 100, -11, 11, 107
 PING_XID = -2
 OK, NO_NODE, NO_AUTH, BAD_VERSION, NODE_EXISTS = 0, -101, -102, -103, -110
@@ -19,6 +19,21 @@ ANYONE = [(31, 'world', 'anyone')]
 
 class Refused(Exception):
     """The server did not accept the session."""
+
+
+def ask(address, word, limit=5.0):
+    """The answer to a four letter word."""
+    with socket.create_connection(address, limit) as connection:
+        connection.sendall(word.encode())
+        return connection.makefile('rb').read().decode()
+
+
+def try_ask(address, word, limit=5.0):
+    """The answer to a four letter word, empty if there is none."""
+    try:
+        return ask(address, word, limit)
+    except OSError:
+        return ''
 
 
 def buffer(value):
