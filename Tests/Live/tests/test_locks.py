@@ -12,7 +12,7 @@ import time
 
 import harness
 import peers
-from harness import ensembles, proxied, wait_until
+from harness import ensembles, proxied, rawclient, wait_until
 from harness.locks import AVIARY, SESSION_SECONDS, LockCase
 from harness.marks import CURATOR_JARS, needs_aviary, needs_curator, needs_kazoo
 
@@ -84,11 +84,23 @@ class Failures(LockCase):
     def test_a_killed_holder_takes_its_command_along_and_another_takes_over(self):
         first = self.writer()
         token = self.wait_for_writer(1)
+        watcher = self.server.client(limit=60, ping_seconds=1)
+        self.addCleanup(watcher.abandon)
+        children = watcher.call(rawclient.GET_CHILDREN2, rawclient.watch_record(self.path)).body
+        self.assertEqual(children.unpack('>i'), 1)
+        node = f'{self.path}/{children.text()}'
+        self.assertEqual(watcher.call(rawclient.EXISTS, rawclient.watch_record(node, True)).error, rawclient.OK)
         second = self.writer()
-        began = time.monotonic()
+        # The lock is free before a session with twice the timeout expires, if that falls silent at the same time.
+        witness = self.server.client(timeout_milliseconds=int(2000 * SESSION_SECONDS))
+        self.assertEqual(witness.create('/witness', flags=rawclient.EPHEMERAL).error, rawclient.OK)
+        watcher.call(rawclient.EXISTS, rawclient.watch_record('/witness', True))
         first.kill()
+        first.wait(30)
+        witness.call(rawclient.EXISTS, rawclient.watch_record('/'))
+        witness.abandon()
+        self.assertEqual(watcher.notification()[1], node)
         self.assertGreater(self.wait_for_writer(2), token)
-        self.assertLess(time.monotonic() - began, SESSION_SECONDS + 4)
         self.assertIsNone(second.poll())
         self.assert_written_in_order()
         self.assertEqual(self.lines('refused'), [])
@@ -181,14 +193,15 @@ class Commands(LockCase):
         self.assertEqual(self.run_aviary('--write', '--timeout', '0', self.path, '--', 'true')[0], 0)
 
     def test_an_operator_breaks_a_lock_and_all_that_the_command_started_ends(self):
-        script = "trap '' TERM; sleep 600 & echo $! $AVIARY_NODE; wait; wait; sleep 600"
+        # It outlives SIGTERM, and is killed before it has run for another session timeout.
+        script = (f"trap '' TERM; sleep 600 & trap 'echo terminated; sleep {SESSION_SECONDS} && echo survived' TERM; "
+                  'echo $! $AVIARY_NODE; wait; wait; sleep 600')
         process = self.aviary(self.path, '--', 'sh', '-c', script)
         child, node = process.stdout.readline().split()
         self.assertEqual(self.delete(node), 0)
-        began = time.monotonic()
         self.assertEqual(process.wait(20), 125)
-        self.assertLess(time.monotonic() - began, SESSION_SECONDS / 4 + 1)
         self.assertFalse(pathlib.Path(f'/proc/{child}').exists())
+        self.assertEqual(process.stdout.read(), 'terminated\n')
         self.assertIn('there is no such node', process.stderr.read())
 
     def delete(self, node):

@@ -4,8 +4,8 @@ beside members of Apache ZooKeeper too.
 By default a part of it; all of it with AVIARY_ENSEMBLES=full. ZOOKEEPER_JARS adds ZooKeeper 3.9.
 """
 import pathlib
+import select
 import socket
-import time
 import unittest
 
 import harness
@@ -23,7 +23,8 @@ if harness.optional('kazoo'):
 STORES = (f'ssl.quorum.keyStore.location={KEYS}/server.pem', f'ssl.quorum.trustStore.location={KEYS}/ca.pem')
 TLS = ('sslQuorum=true', *STORES)
 SILENT_CONNECTIONS = 100
-LONGEST_ELECTION_SECONDS = 8.0
+# Silent connections are not timed out during a test, so an election that waits for them never ends.
+NO_HANDSHAKE_TIMEOUTS = ('quorumCnxnTimeoutMs=600000', 'initLimit=1200')
 
 
 class Secured(GoesOn):
@@ -87,15 +88,15 @@ class Encrypted(Secured):
     def test_silent_connections_do_not_delay_an_election(self):
         for lines in ((), TLS, ('portUnification=true', *STORES)):
             with self.subTest(lines=lines):
-                ensemble = self.ensemble([AVIARY] * 3, settings=lines).start()
+                ensemble = self.ensemble([AVIARY] * 3, settings=(*lines, *NO_HANDSHAKE_TIMEOUTS)).start()
                 leader = ensemble.leader()
                 silent = [socket.create_connection(('127.0.0.1', port), LONGEST_ANSWER_SECONDS)
                           for member in ensemble.followers() for port in ports(member)
                           for _ in range(SILENT_CONNECTIONS)]
                 leader.kill()
-                began = time.monotonic()
                 ensemble.wait_for_leader(other_than=leader)
-                self.assertLess(time.monotonic() - began, LONGEST_ELECTION_SECONDS)
+                closed = select.select(silent, [], [], 0)[0]
+                self.assertLess(len(closed), len(silent), 'the election ended only after all of them were closed')
                 for connection in silent:
                     connection.close()
                 ensemble.stop()

@@ -1,4 +1,5 @@
 """An observer beside the application that uses it: what stays on its machine, and what its end costs."""
+import select
 import time
 import unittest
 
@@ -13,6 +14,7 @@ if harness.optional('kazoo'):
 
 OBSERVER = 4
 READS = 3000
+READS_WHILE_HELD = 30
 FEWEST_BYTES_OF_A_REQUEST = 40
 DELAY_SECONDS = 0.2
 SESSION_MILLISECONDS = 3000
@@ -29,22 +31,25 @@ class Observers(unittest.TestCase):
         self.observer = self.ensemble[OBSERVER]
         self.links = self.ensemble.flows([(OBSERVER, voter.identity) for voter in self.ensemble.voters])
 
-    def read_many(self, client):
-        """The seconds that it took, one after the other."""
-        began = time.monotonic()
-        for n in range(READS):
+    def read_many(self, client, count):
+        for n in range(count):
             done(client.call((GET_DATA, GET_CHILDREN2)[n % 2], rawclient.watch_record('/read', n % 3 == 0)))
-        return time.monotonic() - began
 
     def test_reads_stay_on_the_machine_and_writes_wait_for_the_leader(self):
         client = self.observer.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
         done(client.create('/read', b'data'))
         before = self.ensemble.proxy.order('count')['bytes']
-        seconds = self.read_many(client)
+        self.read_many(client, READS)
         sent = self.ensemble.proxy.order('count')['bytes'] - before
         self.assertLess(sent, READS * FEWEST_BYTES_OF_A_REQUEST / 4, 'more than pings went over the network')
+        writer = self.observer.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
+        self.ensemble.proxy.order('hold', self.links)
+        writer.send(CREATE, rawclient.create_record('/held', b''))
+        self.read_many(client, READS_WHILE_HELD)
+        self.assertEqual([], select.select([writer.socket], [], [], 0)[0], 'a write was answered without the leader')
+        self.ensemble.proxy.order('release', self.links)
+        done(writer.receive())
         self.ensemble.proxy.order('delay', self.links, DELAY_SECONDS)
-        self.assertLess(self.read_many(client), seconds + READS * DELAY_SECONDS / 100)
         began = time.monotonic()
         done(client.create('/written'))
         self.assertGreater(time.monotonic() - began, 2 * DELAY_SECONDS)

@@ -213,12 +213,11 @@ class ExitCodes(ShellCase):
 
     def test_without_a_server_it_ends_with_1_and_says_where_it_looked(self):
         port = harness.free_port()
-        began = time.monotonic()
-        run = subprocess.run([*SHELL, '-q', '-server', f'127.0.0.1:{port}', 'ls', '/'],
+        # It gives up before the session timeout, which is longer than this test waits.
+        run = subprocess.run([*SHELL, '-q', '-timeout', '600000', '-server', f'127.0.0.1:{port}', 'ls', '/'],
                              capture_output=True, text=True, timeout=30)
         self.assertEqual(run.returncode, 1)
         self.assertIn(f'127.0.0.1:{port}', run.stderr)
-        self.assertLess(time.monotonic() - began, 15)
 
     def test_the_session_is_closed_at_the_end(self):
         self.shell('create', '-e', self.path + '/e')
