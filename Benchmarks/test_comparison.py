@@ -19,7 +19,7 @@ FAILED = [{'failed': 'it broke'}]
 
 def row(value):
     keys = ('ops_per_s', 'p50_us', 'p99_us', 'p999_us', 'max_us', 'cpu_us_per_op', 'seconds', 'rss_mb', 'gap_ms',
-            'operations', 'reads')
+            'operations', 'reads', 'kib')
     return {key: value for key in keys} | {'session_kept': True, 'lost_writes': 0}
 
 
@@ -39,6 +39,7 @@ def found(unit):
         'workloads': {'get': each(servers=(*SERVERS, 'floor')), 'create': broken()},
         'connections': {w: {'1': each(), '1000': broken()} for w in ('get', 'set')},
         'reads': {'0': each(), '100': broken()},
+        'tls': {'cpu': {'get, TLS': each(), 'get, plain': broken()}, 'idle': each()},
         'memory': {name: [memory] for name in SERVERS},
         'start': {'0': {'snapshot': each()}, '1000': {'logs': each(), 'snapshot': each()}},
         'gaps': {'nodes': 5, 'storm': 6, 'children': 7,
@@ -136,6 +137,12 @@ class CommandLine(unittest.TestCase):
 
     def test_quick_figures_stay_out_of_docs(self):
         self.assertNotEqual(DOCS, parse(['--quick']).out)
+
+    def test_other_servers_and_settings_stay_out_of_docs(self):
+        chosen = parse(['--server', 'old=old server {cfg}', '--server', 'apache'])
+        self.assertEqual({'old': 'old server {cfg}', 'apache': chosen.peer}, chosen.servers)
+        for words in (['--server', 'aviary'], ['--set', 'forceSync=no'], ['--nodes', '5']):
+            self.assertNotEqual(DOCS, parse(words).out)
 
 
 if __name__ == '__main__':

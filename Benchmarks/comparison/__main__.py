@@ -22,6 +22,8 @@ def main():
     signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         return run(chosen)
+    except Failed as error:
+        return f'bench: {error}'
     except KeyboardInterrupt:
         print('\nbench: interrupted; the units that were done are written', file=sys.stderr)
         return 130
@@ -51,14 +53,15 @@ def run(chosen):
 
 
 def check_programs(chosen):
-    missing = [program for program in ('cc', 'java') if not shutil.which(program)]
+    commands = ' '.join(chosen.servers.values())
+    missing = [program for program in ('cc', *(['java'] if 'java ' in commands else [])) if not shutil.which(program)]
     if missing:
         sys.exit(f'bench: {" and ".join(missing)} cannot be found; install gcc and a Java runtime')
-    if APACHE_JAR in chosen.peer and not os.path.exists(APACHE_JAR):
+    if APACHE_JAR in commands and not os.path.exists(APACHE_JAR):
         sys.exit('bench: there is no Apache ZooKeeper; apt-get install zookeeper, or name another with --peer')
-    if not chosen.aviary:
-        subprocess.run(['swift', 'build', '-c', 'release', '--product', 'aviary'], cwd=options.ROOT, check=True)
-    elif not os.access(chosen.aviary, os.X_OK):
+    if not chosen.aviary and (options.RELEASE in commands or 'tls' in chosen.units):
+        subprocess.run(['Scripts/build', '--product', 'aviary'], cwd=options.ROOT, check=True)
+    elif chosen.aviary and not os.access(chosen.aviary, os.X_OK):
         sys.exit(f'bench: {chosen.aviary} is no program; build it, or leave --aviary away')
 
 
@@ -67,6 +70,7 @@ def measure(unit, chosen, bench):
     _, topology, measure_unit = UNITS[unit]
     bench.progress.title(unit)
     began = bench.progress.elapsed()
+    bench.versions.clear()
     found = measure_unit(bench, topology)
     seconds = bench.progress.elapsed() - began
     document = {'unit': unit, 'quick': chosen.quick, 'rounds': chosen.rounds, 'seconds': chosen.seconds,
@@ -81,11 +85,14 @@ def measure(unit, chosen, bench):
 
 def look(chosen, bench):
     """Some workloads, shown and not written."""
-    bad = []
+    bad, rows = [], {}
     for topology in ('single', 'ensemble') if chosen.topology == 'both' else (chosen.topology,):
-        found = workloads.measure(bench, topology, chosen.workloads)
+        found = rows[topology] = workloads.measure(bench, topology, chosen.workloads)
         print(pages.summary({'unit': f'workloads-{topology}', 'results': found}), flush=True)
         bad += results.complaints(found, topology)
+    if chosen.json:
+        with open(chosen.json, 'w') as f:
+            f.write(results.text(rows) + '\n')
     return bad
 
 

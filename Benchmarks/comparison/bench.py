@@ -2,6 +2,7 @@
 import tempfile
 
 from .load import SIZES, Tools, by_turns
+from .sections.storage import HEAP, fill
 from .servers import Ensemble
 
 # At most so many for what repeats itself closely and takes long.
@@ -10,6 +11,7 @@ FEW_ROUNDS = 3
 
 class Bench:
     def __init__(self, options, ports, progress, directory):
+        self.options = options
         self.servers = options.servers  # name and command, in the order of the columns
         self.rounds, self.seconds, self.is_quick = options.rounds, options.seconds, options.quick
         self.ports, self.progress = ports, progress
@@ -28,11 +30,10 @@ class Bench:
     def folder(self, prefix):
         return tempfile.TemporaryDirectory(prefix=prefix + '-', dir=self.directory)
 
-    def ensemble(self, name, command, size, folder, **more):
-        starts = more.pop('start', True)
-        ensemble = Ensemble(name, command, size, folder, ports=self.ports, start=False, **more)
+    def ensemble(self, name, command, size, folder, start=True, settings=(), **more):
+        ensemble = Ensemble(name, command, size, folder, self.ports, [*self.options.set, *settings], **more)
         self.started.append(ensemble)
-        if starts:
+        if start:
             ensemble.start()
             self.note_version(ensemble)
         return ensemble
@@ -54,11 +55,15 @@ class Bench:
         kinds = list(self.servers.items())
         if with_floor and size == 1:
             kinds.append(('floor', self.tools.path('floor') + ' {port}'))
+        if self.options.nodes:
+            more['heap'] = HEAP
         with self.folder('compare') as folder:
             up = []
             try:
                 for name, command in kinds:
                     up.append(self.ensemble(name, command, size, folder, **more))
+                    if self.options.nodes and name != 'floor':
+                        fill(self, up[-1], self.options.nodes)
                 return by_turns(self.tools, up, cases, self.rounds, self.seconds, self.progress, label)
             finally:
                 for ensemble in up:

@@ -1,6 +1,10 @@
 """The command line of Scripts/bench."""
 import argparse
 import os
+import pathlib
+
+import harness
+from harness.tls import KEYS
 
 from .sections import SECTIONS, UNITS
 from .sections.workloads import WORKLOADS
@@ -29,6 +33,10 @@ examples:
   Scripts/bench --quick                     everything, much shortened; its figures say nothing
   Scripts/bench --only connections,start    two sections
   Scripts/bench --only get,set --rounds 5   two workloads, for a look
+  Scripts/bench --only set,failover --server 'new=new/aviary server {{cfg}}' --server 'old=old/aviary server {{cfg}}'
+                                            two builds
+  Scripts/bench --only mixed-90 --nodes 1000000 --set snapSizeLimitInKb=64 --json rows.json
+                                            latency and peak memory while a large tree is snapshotted
   Scripts/bench --render                    the page and the plots again, from the numbers that are there
 
 Wants cc, python3, java and Debian's package zookeeper, and Swift unless --aviary names a program.
@@ -46,11 +54,23 @@ def parser():
     p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5)')
     p.add_argument('--quick', action='store_true', help='few points, small trees, one round')
     p.add_argument('--out', metavar='DIRECTORY', help='where benchmarks.md and benchmarks/ go (default: docs, '
-                   'with --quick .build/bench); the first page there is made from that of docs')
+                   'with --quick, --server, --set or --nodes .build/bench); '
+                   'the first page there is made from that of docs')
     p.add_argument('--render', action='store_true', help='measure nothing')
     p.add_argument('--aviary', metavar='PATH', help='a program (default: the release build, which is made first)')
     p.add_argument('--peer', default=APACHE, metavar='COMMAND', help='of the other server; {cfg} is its zoo.cfg, '
                    '{heap} how much memory it may have')
+    p.add_argument('--server', action='append', default=[], metavar='NAME=COMMAND', help='measure these instead of '
+                   'Aviary and the peer; ratios are of the first to the second. `apache` alone is the peer')
+    p.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a further line of zoo.cfg, '
+                   'unless a section sets that key')
+    p.add_argument('--nodes', type=int, default=0, help='fill the tree with so many before it is loaded')
+    p.add_argument('--json', metavar='FILE', help='where the raw numbers of the named workloads go')
+    p.add_argument('--apache', type=pathlib.Path, default=harness.OTHER_JARS, metavar='DIRECTORY',
+                   help='for tls: the jars of Apache ZooKeeper 3.9 (default: ZOOKEEPER_JARS, or those of the tests)')
+    p.add_argument('--key-store', type=pathlib.Path, default=KEYS / 'server-ec.pem', metavar='FILE',
+                   help='for tls: shows what a format costs, since Apache opens the file for every connection')
+    p.add_argument('--sessions', type=int, default=500, help='for tls: idle ones, to measure their memory')
     p.add_argument('--ports', default='20000-29999', metavar='FIRST-LAST', help='default: %(default)s')
     p.add_argument('--directory', metavar='PATH', help="where the servers' files go (default: the system's)")
     return p
@@ -59,6 +79,8 @@ def parser():
 def parse(arguments=None):
     p = parser()
     options = p.parse_args(arguments)
+    if options.server or options.set or options.nodes:
+        options.out = options.out or QUICK
     for name, full, quick in (('rounds', 5, 1), ('seconds', 3.0, 0.5), ('out', DOCS, QUICK)):
         if getattr(options, name) is None:
             setattr(options, name, quick if options.quick else full)
@@ -69,7 +91,12 @@ def parse(arguments=None):
     except ValueError:
         p.error(f'--ports takes FIRST-LAST, as in 20000-29999, not {options.ports}')
     options.units, options.workloads = choose(options, p)
-    options.servers = {'aviary': f'{options.aviary or RELEASE} server {{cfg}}', 'apache': options.peer}
+    options.program = options.aviary or RELEASE
+    known = {'aviary': f'{options.program} server {{cfg}}', 'apache': options.peer}
+    named = [each.partition('=') for each in options.server]
+    options.servers = {name: command or known.get(name) for name, _, command in named} or known
+    if not all(options.servers.values()):
+        p.error('--server takes NAME=COMMAND, aviary or apache')
     return options
 
 

@@ -1,22 +1,21 @@
-"""Servers and ensembles of them, started from a zoo.cfg that is written here."""
+"""Servers and ensembles to measure: the harness's servers, with ZooKeeper's default timeouts."""
+import contextlib
 import os
 import re
 import resource
 import shlex
-import signal
 import socket
 import subprocess
 import time
 
-from .wire import Client, ask
+import harness
+from harness import rawclient
 
 APACHE_JARS = '/etc/zookeeper/conf:/usr/share/java/zookeeper.jar:/usr/share/zookeeper/*:/usr/share/java/*'
 APACHE = f'java -Xmx{{heap}} -cp {APACHE_JARS} org.apache.zookeeper.server.quorum.QuorumPeerMain {{cfg}}'
-SETTINGS = ('tickTime=2000', 'initLimit=10', 'syncLimit=5', 'clientPortAddress=127.0.0.1',
-            'admin.enableServer=false', 'maxClientCnxns=0', '4lw.commands.whitelist=*')
+SETTINGS = ('initLimit=10', 'syncLimit=5')
 LONGEST_START_SECONDS = 60
 LONGEST_STOP_SECONDS = 30
-BETWEEN_TRIES_SECONDS = 0.002
 
 
 class Failed(Exception):
@@ -30,7 +29,7 @@ class Ports:
     to one of them before the server has it.
     """
 
-    def __init__(self, first=20000, last=29999):
+    def __init__(self, first, last):
         self.first, self.last, self.next = first, last, first
 
     def take(self, count):
@@ -75,67 +74,31 @@ def patience(elapsed):
     return max(0.1, 0.15 * elapsed)
 
 
-class Member:
-    """One server of an ensemble, or one by itself; it can be stopped and started again."""
+class Member(harness.Server):
+    """One server of an ensemble, or one by itself. It is up once it has answered a getData."""
 
-    def __init__(self, name, command, directory, port):
-        self.name, self.directory, self.port = name, directory, port
-        self.data = os.path.join(directory, 'data')
-        self.cfg = os.path.join(directory, 'zoo.cfg')
-        self.log = os.path.join(directory, 'log')
-        self.words = shlex.split(command.replace('{cfg}', self.cfg).replace('{port}', str(port)))
-        if '/' in self.words[0]:  # it runs in a directory of its own
-            self.words[0] = os.path.abspath(self.words[0])
-        self.process = None
-        os.makedirs(self.data, exist_ok=True)
+    # The time of a start is measured by it.
+    poll_seconds = 0.002
 
-    def configure(self, lines, identity=None):
-        with open(self.cfg, 'w') as f:
-            f.write('\n'.join([*SETTINGS, f'dataDir={self.data}', f'clientPort={self.port}', *lines]) + '\n')
-        if identity is not None:
-            with open(os.path.join(self.data, 'myid'), 'w') as f:
-                f.write(f'{identity}\n')
+    def __init__(self, command, directory, port):
+        program, *words = shlex.split(command.replace('{port}', str(port)))
+        os.makedirs(directory, exist_ok=True)
+        super().__init__((), shlex.join([os.path.abspath(program) if '/' in program else program, *words]),
+                         directory, port)
 
-    def launch(self):
-        with open(self.log, 'a') as log:
-            self.process = subprocess.Popen(self.words, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            cwd=self.directory, start_new_session=True)
+    def spawn(self):
+        self.began = time.monotonic()
+        super().spawn(start_new_session=True)
 
-    def wait_until_up(self, limit=LONGEST_START_SECONDS):
-        began = time.monotonic()
-        while not self.answers(patience(time.monotonic() - began)):
-            ended = self.process.poll() is not None
-            if ended or time.monotonic() > began + limit:
-                how = f'ended with code {self.process.returncode}' if ended else f'did not answer within {limit} s'
-                raise Failed(f'{self.name} {how} when it was started; its last words:\n{self.last_words()}')
-            time.sleep(BETWEEN_TRIES_SECONDS)
-
-    def answers(self, seconds):
-        client = Client([self.port], patience=seconds)
+    def answers(self):
         try:
-            client.connect()
-            answered = client.get_data('/') == 0
-            client.close_session()
-            return answered
-        except OSError:
+            client = self.client(limit=patience(time.monotonic() - self.began))
+            with client.socket:
+                reply = client.call(rawclient.GET_DATA, rawclient.watch_record('/'))
+                client.close_session()
+        except (OSError, rawclient.Refused):
             return False
-        finally:
-            client.drop()
-
-    def stop(self):
-        if self.process is None:
-            return
-        self.process.send_signal(signal.SIGCONT)
-        self.process.terminate()
-        try:
-            self.process.wait(LONGEST_STOP_SECONDS)
-        except subprocess.TimeoutExpired:
-            self.kill()
-
-    def kill(self):
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
+        return reply.error == rawclient.OK
 
     def memory(self, key='VmRSS'):
         """In MiB."""
@@ -144,51 +107,42 @@ class Member:
 
     def version(self):
         """Its own, where it tells ZooKeeper's too."""
-        found = re.search(r'ersion: (?:[0-9.]+-aviary-)?([0-9]+(?:\.[0-9]+)+)', ask(self.port, b'srvr'))
+        found = re.search(r'ersion: (?:[0-9.]+-aviary-)?([0-9]+(?:\.[0-9]+)+)', rawclient.try_ask(self.address, 'srvr'))
         return found[1] if found else None
-
-    def last_words(self):
-        with open(self.log, errors='replace') as f:
-            return ''.join(f.readlines()[-8:])
 
 
 class Ensemble:
-    """`size` servers of one kind; started, unless it is told to wait."""
+    """`size` servers of one kind."""
 
-    def __init__(self, name, command, size, directory, settings=(), ports=None, heap='1g', start=True):
+    def __init__(self, name, command, size, directory, ports, settings=(), heap='1g'):
         self.name, self.size = name, size
-        taken = (ports or Ports()).take(size * 3 if size > 1 else 1)
-        command = command.replace('{heap}', heap)
-        self.members = [Member(name, command, os.path.join(directory, f'{name}-{i + 1}'), taken[i])
+        taken = ports.take(size * 3 if size > 1 else 1)
+        self.members = [Member(command.replace('{heap}', heap), os.path.join(directory, f'{name}-{i + 1}'), taken[i])
                         for i in range(size)]
         self.peers = [f'server.{i + 1}=127.0.0.1:{taken[size + i]}:{taken[2 * size + i]}'
                       for i in range(size)] if size > 1 else []
         self.configure(settings)
-        if start:
-            self.start()
 
     def configure(self, settings):
-        for i, member in enumerate(self.members):
-            member.configure([*settings, *self.peers], i + 1 if self.peers else None)
+        for identity, member in enumerate(self.members, 1):
+            member.configure([*SETTINGS, *settings, *self.peers])
+            if self.peers:
+                (member.data / 'myid').write_text(f'{identity}\n')
 
     def start(self, limit=LONGEST_START_SECONDS):
         try:
             for member in self.members:
-                member.launch()
+                member.spawn()
             for member in self.members:
                 member.wait_until_up(limit)
-        except BaseException:
+        except harness.StartRefused as error:
             self.kill()
-            raise
+            raise Failed(f'{self.name} did not start: {error}') from error
         return self
 
     @property
-    def ports(self):
-        return [member.port for member in self.members]
-
-    @property
     def target(self):
-        return ','.join(f'127.0.0.1:{port}' for port in self.ports)
+        return ','.join(member.hosts for member in self.members)
 
     @property
     def pids(self):
@@ -199,11 +153,13 @@ class Ensemble:
 
     def stop(self):
         for member in self.members:
-            member.stop()
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                member.terminate(LONGEST_STOP_SECONDS)
+        self.kill()
 
     def kill(self):
         for member in self.members:
-            member.kill()
+            member.stop()
 
     def __enter__(self):
         return self

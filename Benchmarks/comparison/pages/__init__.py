@@ -8,7 +8,7 @@ import re
 
 from .. import results
 from ..sections import UNITS
-from . import connections, failover, gaps, machine, memory, paper, reads, start, workloads
+from . import connections, failover, gaps, machine, memory, paper, reads, start, tls, workloads
 
 PARTS = {
     'workloads-single': workloads.part,
@@ -17,6 +17,7 @@ PARTS = {
     'connections-ensemble': connections.part,
     'reads-single': reads.part,
     'reads-ensemble': reads.part,
+    'tls': tls.part,
     'memory': memory.part,
     'start': start.part,
     'gaps': gaps.part,

@@ -2,7 +2,7 @@
 
 A module's measure(bench, topology) gives plain data, which JSON can hold; keys are strings.
 """
-from . import connections, failover, gaps, memory, paper, reads, start, workloads
+from . import connections, failover, gaps, memory, paper, reads, start, tls, workloads
 
 # name: (section, topology, what measures it)
 UNITS = {
@@ -12,6 +12,7 @@ UNITS = {
     'connections-ensemble': ('connections', 'ensemble', connections.measure),
     'reads-single': ('reads', 'single', reads.measure),
     'reads-ensemble': ('reads', 'ensemble', reads.measure),
+    'tls': ('tls', 'single', tls.measure),
     'memory': ('memory', 'single', memory.measure),
     'start': ('start', 'single', start.measure),
     'gaps': ('gaps', 'single', gaps.measure),

@@ -4,12 +4,14 @@ A client with one session writes every 5 ms through whichever server answers, an
 when it moves. The gap is the longest time between two acknowledged writes around the fault. In the
 end every server left must hold every acknowledged write.
 """
+import itertools
 import signal
 import threading
 import time
 
+from harness import rawclient
+
 from ..servers import Failed
-from ..wire import NODE_EXISTS, Client, ask
 
 FAULTS = {'kill': signal.SIGKILL, 'freeze': signal.SIGSTOP}
 BETWEEN_WRITES_SECONDS = 0.005
@@ -19,31 +21,38 @@ LONGEST_CHECK_SECONDS = 60
 
 
 class Writer(threading.Thread):
-    def __init__(self, ports):
+    def __init__(self, members):
         super().__init__(daemon=True)
-        self.client, self.acknowledged, self.over = Client(ports), [], threading.Event()
+        self.members, self.acknowledged, self.over = members, [], threading.Event()
+        self.session, self.zxid, self.expired = None, 0, False
         self.base = f'/failover-{time.time_ns()}'
 
     def path(self, number):
         return f'{self.base}-{number}'
 
     def run(self):
-        while not self.over.is_set():
+        for member in itertools.cycle(self.members):
             try:
-                self.write()
+                self.write_through(member)
+            except rawclient.Refused:
+                self.session, self.expired = None, True
             except OSError:
-                self.client.drop()
-            time.sleep(BETWEEN_WRITES_SECONDS)
+                pass
+            if self.over.wait(BETWEEN_WRITES_SECONDS):
+                return
 
-    def write(self):
-        if not self.client.sock:
-            self.client.connect()
-        number = len(self.acknowledged)
-        error = self.client.create(self.path(number))
-        # That it exists says that the write before the cut had landed.
-        if error not in (0, NODE_EXISTS):
-            raise OSError(f'error {error}')
-        self.acknowledged.append(time.monotonic())
+    def write_through(self, member):
+        client = member.client(session=self.session, last_zxid=self.zxid, limit=1.0)
+        self.session = client.session
+        with client.socket:
+            while not self.over.is_set():
+                reply = client.create(self.path(len(self.acknowledged)), b'x')
+                self.zxid = max(self.zxid, reply.zxid)
+                # That it exists says that the write before the cut had landed.
+                if reply.error not in (rawclient.OK, rawclient.NODE_EXISTS):
+                    return
+                self.acknowledged.append(time.monotonic())
+                time.sleep(BETWEEN_WRITES_SECONDS)
 
     def stop(self):
         self.over.set()
@@ -54,39 +63,40 @@ class Writer(threading.Thread):
         return max((after - before for before, after in pairs if after > fault_at), default=None)
 
 
-def missing_at(port, writer):
+def missing_at(member, writer):
     """How many acknowledged writes a server does not have, once it serves."""
-    client, end = Client([port], patience=5), time.monotonic() + LONGEST_CHECK_SECONDS
+    end = time.monotonic() + LONGEST_CHECK_SECONDS
+    paths = [writer.path(n) for n in range(len(writer.acknowledged))]
     while True:
         try:
-            client.connect()
-            client.sync()
-            return sum(client.exists(writer.path(n)) != 0 for n in range(len(writer.acknowledged)))
-        except OSError as error:
+            client = member.client(limit=5)
+            with client.socket:
+                client.call(rawclient.SYNC, rawclient.text('/'))
+                return sum(client.call(rawclient.EXISTS, rawclient.watch_record(path)).error != 0 for path in paths)
+        except (OSError, rawclient.Refused) as error:
             if time.monotonic() > end:
                 raise Failed(f'a server that was left serves nobody: {error}') from error
-            client.drop()
             time.sleep(0.1)
 
 
 def one_round(ensemble, fault):
     """A row; the ensemble is of no more use afterwards."""
-    writer = Writer(ensemble.ports)
+    writer = Writer(ensemble.members)
     writer.start()
     time.sleep(BEFORE_THE_FAULT_SECONDS)
-    leader = next((m for m in ensemble.members if 'Mode: leader' in ask(m.port, b'srvr')), None)
+    leader = next((m for m in ensemble.members if 'Mode: leader' in rawclient.try_ask(m.address, 'srvr')), None)
     if leader is None:
         raise Failed(f'{ensemble.name} has no leader')
     at = time.monotonic()
     leader.process.send_signal(FAULTS[fault])
     time.sleep(AFTER_SECONDS[fault])
     writer.stop()
-    missing = sum(missing_at(m.port, writer) for m in ensemble.members if m is not leader)
+    missing = sum(missing_at(m, writer) for m in ensemble.members if m is not leader)
     if fault == 'freeze':
         leader.process.send_signal(signal.SIGCONT)
     gap = writer.gap(at)
     row = {'gap_ms': round(gap * 1000, 1)} if gap else {'failed': 'no write was acknowledged after the fault'}
-    return row | {'session_kept': not writer.client.expired, 'lost_writes': missing,
+    return row | {'session_kept': not writer.expired, 'lost_writes': missing,
                   'writes': len(writer.acknowledged)}
 
 

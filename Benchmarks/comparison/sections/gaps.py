@@ -3,8 +3,9 @@ import subprocess
 import threading
 import time
 
+from harness import rawclient
+
 from ..load import outcome
-from ..wire import Client
 from .storage import HEAP, LONGEST_SNAPSHOT_SECONDS, OFTEN, Stored
 
 NODES, STORM, CHILDREN = 1_000_000, 5_000, 100_000
@@ -41,15 +42,14 @@ class Writer(threading.Thread):
 
     def __init__(self, ensemble):
         super().__init__(daemon=True)
-        self.client = Client(ensemble.ports, patience=60)
-        self.client.connect()
+        self.client = ensemble.members[0].client(limit=60)
         self.client.create('/written')
         self.over = threading.Event()
         self.written = 0
 
     def run(self):
         while not self.over.wait(BETWEEN_WRITES_SECONDS):
-            self.client.set_data('/written', bytes(1024))
+            self.client.call(rawclient.SET_DATA, rawclient.set_record('/written', bytes(1024)))
             self.written += 1
 
     def stop(self):

@@ -27,13 +27,13 @@ class Stored:
     """One server of a kind with its directory."""
 
     def __init__(self, bench, name, folder):
-        self.name = name
+        self.name, self.more_settings = name, bench.options.set
         self.ensemble = bench.ensemble(name, bench.servers[name], 1, folder, settings=LOGS, heap=HEAP, start=False)
         self.member = self.ensemble.members[0]
 
     def start(self, settings=LOGS):
         """The seconds from the start of the process to its first answer to a getData."""
-        self.ensemble.configure(settings)
+        self.ensemble.configure([*self.more_settings, *settings])
         began = time.monotonic()
         self.ensemble.start(LONGEST_START_SECONDS)
         return time.monotonic() - began
