@@ -6,7 +6,7 @@ import pathlib
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-BENCH = ROOT / "Scripts/bench"
+BENCH = f"{ROOT}/Scripts/bench"
 
 if __name__ == "__main__":
-    os.execv(BENCH, [BENCH, "--only", "tls", "--rounds", "3", "--out", ROOT / ".build/bench", *sys.argv[1:]])
+    os.execv(BENCH, [BENCH, "--only", "tls", "--rounds", "3", "--out", f"{ROOT}/.build/bench", *sys.argv[1:]])
