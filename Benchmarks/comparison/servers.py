@@ -125,7 +125,7 @@ class Ensemble:
 
     def configure(self, settings):
         for identity, member in enumerate(self.members, 1):
-            member.configure([*SETTINGS, *settings, *self.peers])
+            member.write_configuration([*SETTINGS, *settings, *self.peers])
             if self.peers:
                 (member.data / 'myid').write_text(f'{identity}\n')
 

@@ -162,10 +162,10 @@ class Server:
         self.log = self.directory / f'server-{self.port}.log'
         self.configuration = self.directory / f'zoo-{self.port}.cfg'
         self.process = None
-        self.configure(settings)
+        self.write_configuration(settings)
         servers.append(self)
 
-    def configure(self, settings):
+    def write_configuration(self, settings):
         """Writes zoo.cfg for the next start."""
         own = (f'dataDir={self.data}', f'clientPort={self.port}')
         given = {line.partition('=')[0] for line in settings}
