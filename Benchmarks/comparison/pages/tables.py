@@ -16,7 +16,7 @@ def significant(value, digits=3):
     return f'{value:.{digits}g}'
 
 
-def ratio(a, b):
+def ratio(a, b=None):
     return MISSING if a is None or not b else significant(a / b)
 
 
