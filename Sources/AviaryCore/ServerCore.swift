@@ -4,8 +4,8 @@ package import Zab
 
 /// A whole server less the world: tree, sessions, watches, and what is on its way.
 ///
-/// There are two ways in: `receive` for what clients send, and `step` for everything else. Both are
-/// told the time, and order effects.
+/// A driver calls `receive` with what clients send, and `step` with events. Every entry point that orders effects
+/// begins with `enter` and ends with `leave`; the methods between them use `now` and `effects`.
 package struct ServerCore: ~Copyable, Sendable {
     package let settings: ServerSettings
     package internal(set) var tree: DataTree
@@ -19,6 +19,11 @@ package struct ServerCore: ~Copyable, Sendable {
     var preparer: WritePreparer
     let authentication: Authentication
     let frames: FrameDecoder
+
+    /// The time that the driver passed last.
+    private(set) var now: Now
+    /// The driver's, between `enter` and `leave`; otherwise empty.
+    var effects = StepEffects()
 
     /// Proposed and not committed, in order.
     var inFlight = Backlog<InFlight>()
@@ -93,6 +98,7 @@ package struct ServerCore: ~Copyable, Sendable {
         standing: Standing = .standalone, randomSeed: UInt64, at now: Now
     ) {
         self.settings = settings
+        self.now = now
         self.authentication = authentication
         frames = FrameDecoder(maximumLength: settings.maximumFrameLength)
         audits = AuditTracker(seed: randomSeed)
@@ -119,6 +125,16 @@ package struct ServerCore: ~Copyable, Sendable {
         self.tree = tree
     }
 
+    /// Borrows the driver's effects until `leave`. Entry points do not call each other.
+    @inline(__always)
+    mutating func enter(_ output: inout StepEffects, at time: Now? = nil) {
+        if let time { now = time }
+        swap(&effects, &output)
+    }
+
+    @inline(__always)
+    mutating func leave(_ output: inout StepEffects) { swap(&effects, &output) }
+
     // MARK: Events
 
     package enum Event: Sendable {
@@ -135,31 +151,33 @@ package struct ServerCore: ~Copyable, Sendable {
         case quorum(QuorumPeer.Event)
     }
 
-    package mutating func step(_ event: Event, at now: Now, into effects: inout StepEffects) {
+    package mutating func step(_ event: Event, at now: Now, into output: inout StepEffects) {
+        enter(&output, at: now)
+        defer { leave(&output) }
         switch event {
         case .started:
             roleSince = now.monotonicMilliseconds
-            describeEnsemble(at: now)
-            awaitReadOnly(at: now)
-            drive(.started, at: now, into: &effects)
+            describeEnsemble()
+            awaitReadOnly()
+            drive(.started)
         case .persisted(let zxid):
-            drive(.persisted(zxid), at: now, into: &effects)
+            drive(.persisted(zxid))
         case .snapshotEnded:
             snapshotPolicy.ended()
         case .storageStalled: sessions.pause()
         case .storageResumed: sessions.resume(at: now)
-        case .quorum(let event): drive(event, at: now, into: &effects)
+        case .quorum(let event): drive(event)
         case .deadlinePassed:
-            closeSessionless(at: now, into: &effects)
+            closeSessionless()
             if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
-                drive(.deadlinePassed, at: now, into: &effects)
+                drive(.deadlinePassed)
             }
             if let readOnlyFrom, readOnlyFrom <= now.monotonicMilliseconds {
-                beginReadOnly(into: &effects)
+                beginReadOnly()
             }
-            expireSessions(at: now, into: &effects)
-            if isLeading { reap(at: now, into: &effects) }
-            if isLeading { settleAudits(at: now, into: &effects) }
+            expireSessions()
+            if isLeading { reap() }
+            if isLeading { settleAudits() }
         }
     }
 
@@ -173,9 +191,13 @@ package struct ServerCore: ~Copyable, Sendable {
     }
 
     /// Orders a snapshot of the tree as it is now, unless one is being written.
-    package mutating func orderSnapshot(
-        rollingLog rollsLog: Bool = false, into effects: inout StepEffects
-    ) {
+    package mutating func orderSnapshot(into output: inout StepEffects) {
+        enter(&output)
+        defer { leave(&output) }
+        orderSnapshot(rollingLog: false)
+    }
+
+    mutating func orderSnapshot(rollingLog rollsLog: Bool) {
         // What is not decided is not to outlive this server's part in it (the dirty snapshot of
         // ZooKeeper's Leader.lead).
         guard peer.role != .looking, snapshotPolicy.begin() else { return }
@@ -187,8 +209,10 @@ package struct ServerCore: ~Copyable, Sendable {
 
     /// A client has connected. Nil if there are too many connections, and it is to be dropped.
     package mutating func connect(
-        from remote: RemoteAddress, at now: Now, into effects: inout StepEffects
+        from remote: RemoteAddress, at now: Now, into output: inout StepEffects
     ) -> ConnectionID? {
+        enter(&output, at: now)
+        defer { leave(&output) }
         if let end = refusal(of: remote) {
             statistics.connectionsRejected += 1
             effects.notices.append(
@@ -218,8 +242,10 @@ package struct ServerCore: ~Copyable, Sendable {
     /// - Returns: what it was; nil if it is not known.
     @discardableResult
     package mutating func disconnect(
-        _ id: ConnectionID, byClient: Bool = true, into effects: inout StepEffects
+        _ id: ConnectionID, byClient: Bool = true, into output: inout StepEffects
     ) -> FormerConnection? {
+        enter(&output)
+        defer { leave(&output) }
         guard connections.contains(id) else { return nil }
         let slot = id.slot
         let former = FormerConnection(connections[slot])
@@ -231,18 +257,19 @@ package struct ServerCore: ~Copyable, Sendable {
         connections.remove(id)
         // Source: NIOServerCnxn.handleFailedRead, ZooKeeper 3.9.5.
         if byClient && former.end == nil { statistics.connectionsDropped += 1 }
-        releaseHeld(into: &effects)
+        releaseHeld()
         return former
     }
 
     /// What is to be sent to a client now, and how its connection goes on after it.
     package mutating func takeOutbox(of id: ConnectionID, at now: Now) -> Outbox {
+        self.now = now
         guard connections.contains(id) else { return Outbox(bytes: ByteBuffer(), next: .close) }
         var bytes = ByteBuffer()
         swap(&bytes, &connections[id.slot].outbox)
         connections[id.slot].isListed = false
         let isClosing = connections[id.slot].phase == .closing
-        return Outbox(bytes: bytes, next: isClosing ? .close : next(on: id.slot, at: now))
+        return Outbox(bytes: bytes, next: isClosing ? .close : next(on: id.slot))
     }
 
     package struct Outbox: Sendable {
@@ -266,16 +293,14 @@ package struct ServerCore: ~Copyable, Sendable {
     }
 
     /// Notes that a connection has something for the driver to do.
-    mutating func list(_ slot: UInt32, in effects: inout StepEffects) {
+    mutating func list(_ slot: UInt32) {
         if connections[slot].isListed { return }
         connections[slot].isListed = true
         effects.clients.append(connections[slot].id)
     }
 
     /// Ends a connection when what is in its outbox is sent.
-    mutating func close(
-        _ slot: UInt32, _ end: ConnectionEnd, into effects: inout StepEffects
-    ) {
+    mutating func close(_ slot: UInt32, _ end: ConnectionEnd) {
         if connections[slot].end == nil {
             connections[slot].end = end
             if !end.isOrdinary {
@@ -283,10 +308,10 @@ package struct ServerCore: ~Copyable, Sendable {
             }
         }
         connections[slot].phase = .closing
-        list(slot, in: &effects)
+        list(slot)
     }
 
-    private mutating func closeSessionless(at now: Now, into effects: inout StepEffects) {
+    private mutating func closeSessionless() {
         while let first = sessionless.first {
             let isWaiting =
                 connections.contains(first.id) && connections[first.id.slot].phase == .new
@@ -295,7 +320,7 @@ package struct ServerCore: ~Copyable, Sendable {
             if isWaiting {
                 statistics.sessionlessConnectionsExpired += 1
                 let limit = settings.sessionlessTimeoutMilliseconds
-                close(first.id.slot, .noSessionInTime(milliseconds: limit), into: &effects)
+                close(first.id.slot, .noSessionInTime(milliseconds: limit))
             }
         }
     }

@@ -57,36 +57,46 @@ extension ServerCore {
     ///
     /// - Returns: false if the attempt is throttled. The caller then must not reveal whether it was correct.
     package mutating func admit(
-        _ attempt: LoginAttempt, isCorrect: Bool, at now: Now, into effects: inout StepEffects
+        _ attempt: LoginAttempt, isCorrect: Bool, at now: Now, into output: inout StepEffects
     ) -> Bool {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        return admit(attempt, isCorrect: isCorrect)
+    }
+
+    mutating func admit(_ attempt: LoginAttempt, isCorrect: Bool) -> Bool {
         let isThrottled = loginThrottle.isThrottled(attempt, at: now.monotonicMilliseconds)
         if isCorrect && !isThrottled { return true }
         if !isThrottled { loginThrottle.addFailure(attempt, at: now.monotonicMilliseconds) }
-        countFailure(attempt, isThrottled: isThrottled, into: &effects)
+        countFailure(attempt, isThrottled: isThrottled)
         return !isThrottled
     }
 
     /// The same for the result of an auth packet; nil if that was refused.
     package mutating func admit(
         _ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress, at now: Now,
-        into effects: inout StepEffects
+        into output: inout StepEffects
     ) -> Bool {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        return admit(identities, scheme: scheme, from: remote)
+    }
+
+    mutating func admit(_ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress)
+        -> Bool
+    {
         guard let identities else {
             let name = ByteString(repairing: Array(scheme.bytes.prefix(32)))
-            countFailure(LoginAttempt(scheme: name, from: remote), into: &effects)
+            countFailure(LoginAttempt(scheme: name, from: remote))
             return true
         }
         guard let identity = identities.last, let user = identity.digestUser,
             let isCorrect = isCorrect(digest: identity)
         else { return true }
-        return admit(
-            LoginAttempt(scheme: scheme, user: user, from: remote), isCorrect: isCorrect, at: now,
-            into: &effects)
+        return admit(LoginAttempt(scheme: scheme, user: user, from: remote), isCorrect: isCorrect)
     }
 
-    mutating func countFailure(
-        _ attempt: LoginAttempt, isThrottled: Bool = false, into effects: inout StepEffects
-    ) {
+    mutating func countFailure(_ attempt: LoginAttempt, isThrottled: Bool = false) {
         statistics.authFailures += 1
         effects.notices.append(.loginFailed(attempt, isThrottled: isThrottled))
     }

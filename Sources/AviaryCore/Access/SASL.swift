@@ -66,8 +66,8 @@ package struct SASLPolicy: Sendable {
 extension ServerCore {
     /// Answered at once, before whatever is pending.
     mutating func sasl(
-        _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32, at now: Now,
-        reply: inout ByteBuffer, into effects: inout StepEffects
+        _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32,
+        reply: inout ByteBuffer
     ) throws(WireError) {
         var reader = source
         let token = try reader.readBuffer()
@@ -81,9 +81,8 @@ extension ServerCore {
                 let attempt = LoginAttempt(
                     scheme: SASLPolicy.scheme, user: exchange.checkedUser ?? "",
                     from: connections[slot].remote)
-                guard admit(attempt, isCorrect: step != .refused, at: now, into: &effects) else {
-                    return close(
-                        slot, .authenticationFailed(scheme: attempt.scheme), into: &effects)
+                guard admit(attempt, isCorrect: step != .refused) else {
+                    return close(slot, .authenticationFailed(scheme: attempt.scheme))
                 }
             }
             switch step {
@@ -93,7 +92,7 @@ extension ServerCore {
                 add(authentication.sasl.identities(of: user), to: slot)
             case .refused:
                 if !authentication.sasl.keepsRefused || requiresSASL {
-                    refuseSASL(header.xid, on: slot, reply: &reply, into: &effects)
+                    refuseSASL(header.xid, on: slot, reply: &reply)
                     return
                 }
             }
@@ -104,9 +103,7 @@ extension ServerCore {
         ) { $0.write(answer) }
     }
 
-    private mutating func refuseSASL(
-        _ xid: Int32, on slot: UInt32, reply: inout ByteBuffer, into effects: inout StepEffects
-    ) {
+    private mutating func refuseSASL(_ xid: Int32, on slot: UInt32, reply: inout ByteBuffer) {
         let error =
             requiresSASL ? ZooKeeperError.sessionClosedRequireAuth : ZooKeeperError.authFailed
         let noToken: [UInt8]? = nil
@@ -114,7 +111,7 @@ extension ServerCore {
             ReplyHeader(xid: xid, zxid: .zero, error: error.rawValue),
             byteCount: JuteFields.byteCount(of: noToken)
         ) { $0.write(noToken) }
-        close(slot, .authenticationFailed(scheme: SASLPolicy.scheme), into: &effects)
+        close(slot, .authenticationFailed(scheme: SASLPolicy.scheme))
     }
 
     /// Identities last as long as the connection.

@@ -51,9 +51,7 @@ extension ServerCore {
     }
 
     /// To be called before the transaction is applied.
-    mutating func audit(
-        _ bytes: RawSpan, at now: Now, into effects: inout StepEffects
-    ) throws(WireError) {
+    mutating func audit(_ bytes: RawSpan) throws(WireError) {
         var reader = JuteReader(bytes)
         var entry = try LogEntry(from: &reader)
         let tag = try AuditTag.read(from: &reader)
@@ -81,10 +79,10 @@ extension ServerCore {
     }
 
     /// Runs with each heartbeat, and when a role begins.
-    mutating func settleAudits(at now: Now, into effects: inout StepEffects) {
+    mutating func settleAudits() {
         guard settings.audits else { return }
         audits.settle(as: role, since: roleSince, at: now.monotonicMilliseconds, into: &effects)
         guard isLearner, peer.followsAviary else { return }
-        drive(.forward(.audited(audits.written, writer: audits.writer)), at: now, into: &effects)
+        drive(.forward(.audited(audits.written, writer: audits.writer)))
     }
 }

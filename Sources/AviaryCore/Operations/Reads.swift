@@ -6,13 +6,13 @@ extension ServerCore {
     ///
     /// Source: FinalRequestProcessor.processRequest, ZooKeeper 3.9.5.
     mutating func answer(
-        _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32, at now: Now,
+        _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
     ) {
         var reader = source
         let code = OpCode(rawValue: header.type) ?? .error
         if code == .setWatches || code == .setWatches2 {
-            answerSetWatches(header, reader, code, on: slot, at: now, reply: &reply)
+            answerSetWatches(header, reader, code, on: slot, reply: &reply)
             return
         }
         let xid = code == .ping ? SpecialXid.ping : header.xid
@@ -27,8 +27,7 @@ extension ServerCore {
         }
         reply.endFrame(start)
         countReply(
-            tree.lastProcessedZxid, bytes: reply.writerIndex - start, on: slot, at: now,
-            arrivedAt: nil)
+            tree.lastProcessedZxid, bytes: reply.writerIndex - start, on: slot, arrivedAt: nil)
     }
 
     private mutating func writeBody(

@@ -49,8 +49,8 @@ extension ServerCore {
     ///
     /// Source: DataTree.setWatches, ZooKeeper 3.9.5.
     mutating func answerSetWatches(
-        _ header: RequestHeader, _ source: consuming JuteReader, _ code: OpCode,
-        on slot: UInt32, at now: Now, reply: inout ByteBuffer
+        _ header: RequestHeader, _ source: consuming JuteReader, _ code: OpCode, on slot: UInt32,
+        reply: inout ByteBuffer
     ) {
         var reader = source
         let request: SetWatchesRequest
@@ -61,12 +61,11 @@ extension ServerCore {
                 : try SetWatchesRequest(withPersistentFrom: &reader)
         } catch {
             writeReply(
-                header.xid, tree.lastProcessedZxid, error: .marshallingError, to: &reply, slot,
-                at: now)
+                header.xid, tree.lastProcessedZxid, error: .marshallingError, to: &reply, slot)
             return
         }
         rearm(request, on: slot, reply: &reply)
-        writeReply(header.xid, tree.lastProcessedZxid, to: &reply, slot, at: now)
+        writeReply(header.xid, tree.lastProcessedZxid, to: &reply, slot)
     }
 
     private mutating func rearm(

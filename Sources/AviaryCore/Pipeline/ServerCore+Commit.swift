@@ -4,7 +4,7 @@ import Zab
 
 extension ServerCore {
     /// Applies what is decided, in order, and answers whoever asked for it.
-    mutating func commit(upTo zxid: Zxid, at now: Now, into effects: inout StepEffects) {
+    mutating func commit(upTo zxid: Zxid) {
         let round = peer.confirmedRound
         while let next = inFlight.popFirst(if: {
             $0.isDecided(committed: zxid, confirmedRound: round)
@@ -12,27 +12,23 @@ extension ServerCore {
             switch next.work {
             case .transaction(let bytes, let create2s):
                 do throws(WireError) {
-                    try apply(
-                        bytes.readableBytesSpan, create2s, for: next.caller, at: now,
-                        into: &effects)
+                    try apply(bytes.readableBytesSpan, create2s, for: next.caller)
                 } catch {
                     // Nothing may be applied on top of a tree that lacks it.
                     effects.notices.append(.unreadableTransaction(next.zxid, error))
                     return
                 }
-            case .sync: completeSync(next, at: now, into: &effects)
+            case .sync: completeSync(next)
             case .refusal(let session, let link):
-                completeRefusal(
-                    of: session, for: next.caller.connection, link, at: now, into: &effects)
+                completeRefusal(of: session, for: next.caller.connection, link)
             }
         }
-        releaseHeld(into: &effects)
+        releaseHeld()
     }
 
-    private mutating func apply(
-        _ bytes: RawSpan, _ create2s: Set<Int>, for asked: InFlight.Caller, at now: Now,
-        into effects: inout StepEffects
-    ) throws(WireError) {
+    private mutating func apply(_ bytes: RawSpan, _ create2s: Set<Int>, for asked: InFlight.Caller)
+        throws(WireError)
+    {
         var reader = JuteReader(bytes)
         let header = try TxnHeader(from: &reader)
         var record = Record(reader, create2s)
@@ -40,7 +36,7 @@ extension ServerCore {
         events.areWanted = !watches.isEmpty || isObserved
         let result: TxnResult
         let digest: TxnDigest?
-        if settings.audits { try audit(bytes, at: now, into: &effects) }
+        if settings.audits { try audit(bytes) }
         if header.type == .closeSession {
             // Its record may be missing.
             let entry = try LogEntry(header, restFrom: &reader)
@@ -51,17 +47,17 @@ extension ServerCore {
             result = try tree.apply(header, record.parts, from: &reader, firing: &events)
             digest = try LogEntry.readDigest(from: &reader)
         }
-        if isInStep { measure(header, proposedAt: asked.arrivedAt, at: now) }
-        applied(header.zxid, digest, at: now, into: &effects)
+        if isInStep { measure(header, proposedAt: asked.arrivedAt) }
+        applied(header.zxid, digest)
         if events.areWanted {
-            notifyOfEvents(header.zxid, isObserved: isObserved, into: &effects)
+            notifyOfEvents(header.zxid, isObserved: isObserved)
         }
         var caller = asked
         if let write = forwarded.claim(header) {
             caller = InFlight.Caller(asked, write)
             record.create2s = write.create2s
         }
-        answer(caller, header, result, of: record, at: now, into: &effects)
+        answer(caller, header, result, of: record)
     }
 
     /// What replies take from a transaction beside its result.
@@ -113,13 +109,11 @@ extension ServerCore {
         }
     }
 
-    private mutating func notifyOfEvents(
-        _ zxid: Zxid, isObserved: Bool, into effects: inout StepEffects
-    ) {
+    private mutating func notifyOfEvents(_ zxid: Zxid, isObserved: Bool) {
         var fired = WatchEvents()
         swap(&fired, &events)
         for event in fired.list {
-            notify(event.type, fired.path(of: event), event.acl, zxid, into: &effects)
+            notify(event.type, fired.path(of: event), event.acl, zxid)
             if isObserved {
                 let path = Path(repairing: fired.path(of: event))
                 let isPublic =
@@ -134,15 +128,12 @@ extension ServerCore {
         swap(&fired, &events)
     }
 
-    mutating func completeSync(
-        _ sync: InFlight, at now: Now, into effects: inout StepEffects
-    ) {
+    mutating func completeSync(_ sync: InFlight) {
         guard case .sync(let path, _) = sync.work else { return }
-        complete(sync.caller, at: now, into: &effects) { core, reply, slot in
+        complete(sync.caller) { core, reply, slot in
             core.writeReply(
-                sync.caller.xid, core.tree.lastProcessedZxid, to: &reply, slot, at: now,
-                arrivedAt: sync.caller.arrivedAt,
-                byteCount: JuteFields.byteCount(of: path?.bytes)
+                sync.caller.xid, core.tree.lastProcessedZxid, to: &reply, slot,
+                arrivedAt: sync.caller.arrivedAt, byteCount: JuteFields.byteCount(of: path?.bytes)
             ) { $0.write(path?.bytes) }
         }
     }
@@ -150,23 +141,21 @@ extension ServerCore {
     /// A transaction is in the tree. What its digest says has to be true there.
     ///
     /// Source: DataTree.compareDigest and logZxidDigest, ZooKeeper 3.9.5.
-    private mutating func applied(
-        _ zxid: Zxid, _ digest: TxnDigest?, at now: Now, into effects: inout StepEffects
-    ) {
+    private mutating func applied(_ zxid: Zxid, _ digest: TxnDigest?) {
         preparer.outstanding.forget(upTo: zxid)
         if let digest, digest.treeDigest != tree.digest, zxid > foreignUntil {
             statistics.digestMismatches += 1
             if mismatchNotices.admits(at: now.monotonicMilliseconds) {
                 effects.notices.append(.digestMismatch(zxid))
             }
-            drive(.digestMismatch, at: now, into: &effects)
+            drive(.digestMismatch)
         }
         guard zxid.rawValue % Self.digestInterval == 0 else { return }
         if digests.count >= Self.digestsKept { digests.removeFirst() }
         digests.append((zxid, tree.digest))
     }
 
-    private mutating func measure(_ header: TxnHeader, proposedAt: Int64, at now: Now) {
+    private mutating func measure(_ header: TxnHeader, proposedAt: Int64) {
         statistics.quorum.propagation.add(ageOf: header, at: now)
         guard isMember else { return }
         if isLeading {
@@ -185,8 +174,7 @@ extension ServerCore {
 
     /// Puts an event into the outbox of each connection that watches and may read the node.
     private mutating func notify(
-        _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ zxid: Zxid,
-        into effects: inout StepEffects
+        _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ zxid: Zxid
     ) {
         watches.fire(type, at: path, into: &firedSlots)
         if firedSlots.isEmpty { return }
@@ -207,8 +195,8 @@ extension ServerCore {
             connections[slot].statistics.sent += 1
             statistics.packetsSent += 1
             statistics.watchBytes += frame.readableBytes
-            limitOutbox(of: slot, into: &effects)
-            list(slot, in: &effects)
+            limitOutbox(of: slot)
+            list(slot)
         }
         firedSlots.removeAllForReuse()
     }
@@ -225,10 +213,10 @@ extension ServerCore {
     }
 
     /// A client that does not read what it is sent loses its connection, not our memory.
-    private mutating func limitOutbox(of slot: UInt32, into effects: inout StepEffects) {
+    private mutating func limitOutbox(of slot: UInt32) {
         if connections[slot].outbox.readableBytes > settings.maximumOutboxBytes {
             connections[slot].outbox.clear()
-            close(slot, .unreadReplies(limit: settings.maximumOutboxBytes), into: &effects)
+            close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
         }
     }
 
@@ -236,30 +224,28 @@ extension ServerCore {
 
     private mutating func answer(
         _ caller: InFlight.Caller, _ header: TxnHeader, _ result: TxnResult,
-        of record: borrowing Record, at now: Now, into effects: inout StepEffects
+        of record: borrowing Record
     ) {
         switch header.type {
         case .createSession:
-            complete(caller, at: now, into: &effects) { _, _, _ in }
+            complete(caller) { _, _, _ in }
         case .closeSession:
-            complete(caller, at: now, into: &effects) { core, reply, slot in
+            complete(caller) { core, reply, slot in
                 core.writeReply(
-                    caller.xid, header.zxid, to: &reply, slot, at: now,
-                    arrivedAt: caller.arrivedAt)
+                    caller.xid, header.zxid, to: &reply, slot, arrivedAt: caller.arrivedAt)
             }
-            sessionEnded(header.session, into: &effects)
+            sessionEnded(header.session)
         case .error
         where result == .one(.failed(ZooKeeperError.sessionMoved.rawValue))
             || caller.request == .createSession:
             // Its client is at another server, or never got a session: there is nothing to say.
             // Source: FinalRequestProcessor.processRequest, ZooKeeper 3.9.5.
             if let id = caller.connection, connections.contains(id) {
-                close(id.slot, .movedOn, into: &effects)
+                close(id.slot, .movedOn)
             }
         default:
-            complete(caller, at: now, into: &effects) { core, reply, slot in
-                core.writeResult(
-                    caller, header.zxid, result, of: record, to: &reply, slot, at: now)
+            complete(caller) { core, reply, slot in
+                core.writeResult(caller, header.zxid, result, of: record, to: &reply, slot)
             }
         }
     }
@@ -267,8 +253,7 @@ extension ServerCore {
     /// Lets `body` write the reply of a request whose turn it is, and then answers what waited
     /// behind it.
     private mutating func complete(
-        _ caller: InFlight.Caller, at now: Now, into effects: inout StepEffects,
-        body: (inout ServerCore, inout ByteBuffer, UInt32) -> Void
+        _ caller: InFlight.Caller, body: (inout ServerCore, inout ByteBuffer, UInt32) -> Void
     ) {
         guard let id = caller.connection, connections.contains(id),
             connections[id.slot].phase != .closing
@@ -278,7 +263,7 @@ extension ServerCore {
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].outbox)
         if caller.request == .createSession {
-            sessionCreated(on: slot, at: now, reply: &reply, into: &effects)
+            sessionCreated(on: slot, reply: &reply)
         } else {
             statistics.waitingConnections.add(Int64(waitingConnectionCount))
             statistics.waitingRequests.add(Int64(connections[slot].waiting.count))
@@ -286,37 +271,34 @@ extension ServerCore {
                 preconditionFailure("a connection waits for each of its writes in order")
             }
             body(&self, &reply, slot)
-            answerWaiting(on: slot, at: now, reply: &reply, into: &effects)
+            answerWaiting(on: slot, reply: &reply)
         }
         swap(&reply, &connections[slot].outbox)
-        limitOutbox(of: slot, into: &effects)
-        list(slot, in: &effects)
+        limitOutbox(of: slot)
+        list(slot)
     }
 
-    private mutating func answerWaiting(
-        on slot: UInt32, at now: Now, reply: inout ByteBuffer, into effects: inout StepEffects
-    ) {
+    private mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
         while let next = connections[slot].waiting.first {
             switch next {
             case .inFlight: return
             case .refusal(let xid, let error):
-                writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot, at: now)
+                writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
             case .frame(let frame, _):
                 if reply.readableBytes > settings.maximumOutboxBytes {
-                    close(slot, .unreadReplies(limit: settings.maximumOutboxBytes), into: &effects)
+                    close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
                     return
                 }
                 var reader = JuteReader(frame.raw)
                 do throws(WireError) {
                     let header = try RequestHeader(from: &reader)
                     if header.type == OpCode.closeSession.rawValue {
-                        localSessionClosed(
-                            header.xid, on: slot, at: now, reply: &reply, into: &effects)
+                        localSessionClosed(header.xid, on: slot, reply: &reply)
                     } else {
-                        answer(header, reader, on: slot, at: now, reply: &reply)
+                        answer(header, reader, on: slot, reply: &reply)
                     }
                 } catch {
-                    close(slot, .malformed(error), into: &effects)
+                    close(slot, .malformed(error))
                     return
                 }
             }
@@ -326,21 +308,20 @@ extension ServerCore {
 
     private mutating func writeResult(
         _ caller: InFlight.Caller, _ zxid: Zxid, _ result: TxnResult, of record: borrowing Record,
-        to reply: inout ByteBuffer, _ slot: UInt32, at now: Now
+        to reply: inout ByteBuffer, _ slot: UInt32
     ) {
         switch result {
         case .one(.done):
-            writeReply(
-                caller.xid, zxid, to: &reply, slot, at: now, arrivedAt: caller.arrivedAt)
+            writeReply(caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt)
         case .one(.failed(let code)):
             writeReply(
                 caller.xid, zxid, error: ZooKeeperError(rawValue: code) ?? .runtimeInconsistency,
-                to: &reply, slot, at: now, arrivedAt: caller.arrivedAt)
+                to: &reply, slot, arrivedAt: caller.arrivedAt)
         case .one(.created(let stat)):
             let hasStat = caller.request != .create
             let path = record.path
             writeReply(
-                caller.xid, zxid, to: &reply, slot, at: now, arrivedAt: caller.arrivedAt,
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
                 byteCount: JuteFields.byteCount(of: path) + (hasStat ? Stat.byteCount : 0)
             ) { fields in
                 fields.write(path)
@@ -349,7 +330,7 @@ extension ServerCore {
         case .one(.changed(let stat)) where caller.request == .reconfig:
             let data = record.data
             writeReply(
-                caller.xid, zxid, to: &reply, slot, at: now, arrivedAt: caller.arrivedAt,
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
                 byteCount: JuteFields.byteCount(of: data) + Stat.byteCount
             ) { fields in
                 fields.write(data)
@@ -357,7 +338,7 @@ extension ServerCore {
             }
         case .one(.changed(let stat)):
             writeReply(
-                caller.xid, zxid, to: &reply, slot, at: now, arrivedAt: caller.arrivedAt,
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
                 byteCount: Stat.byteCount
             ) { stat.write(to: &$0) }
         case .multi(let results):
@@ -367,7 +348,7 @@ extension ServerCore {
                 byteCount += Self.byteCount(of: results[index], parts[index], index, record)
             }
             writeReply(
-                caller.xid, zxid, to: &reply, slot, at: now, arrivedAt: caller.arrivedAt,
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
                 byteCount: byteCount
             ) { fields in
                 for index in parts.indices {

@@ -8,17 +8,14 @@ import Zab
 /// Source: FollowerRequestProcessor, CommitProcessor and Learner.validateSession, ZooKeeper 3.9.5.
 extension ServerCore {
     /// Gives the leader a write, or a session's beginning or end.
-    mutating func forward(
-        _ request: ForwardedRequest, for connection: ConnectionID?, at now: Now,
-        into effects: inout StepEffects
-    ) {
+    mutating func forward(_ request: ForwardedRequest, for connection: ConnectionID?) {
         guard let code = OpCode(rawValue: request.type) else { return }
         forwarded.add(
             ForwardedRequests.Write(
                 session: request.session, cxid: request.cxid, request: code,
                 create2s: code == .multi ? create2s(in: request.body) : [],
                 connection: connection, arrivedAt: now.monotonicMilliseconds))
-        drive(.forward(.request(request)), at: now, into: &effects)
+        drive(.forward(.request(request)))
     }
 
     /// None in a multi that cannot be read, which the leader will refuse.
@@ -32,29 +29,28 @@ extension ServerCore {
 
     /// A client's write, unread: what is wrong with it the leader says.
     mutating func forwardWrite(
-        _ header: RequestHeader, _ code: OpCode, _ reader: consuming JuteReader,
-        on slot: UInt32, at now: Now, reply: inout ByteBuffer, into effects: inout StepEffects
+        _ header: RequestHeader, _ code: OpCode, _ reader: consuming JuteReader, on slot: UInt32,
+        reply: inout ByteBuffer
     ) {
         let body = reader.span(reader.position..<reader.position + reader.remaining)
         let request = ForwardedRequest(
             session: connections[slot].session, cxid: header.xid, type: code.rawValue, body: body,
             identities: connections[slot].identities)
         if code == .sync {
-            forwardSync(request, on: slot, at: now, reply: &reply, into: &effects)
+            forwardSync(request, on: slot, reply: &reply)
             return
         }
         if code == .closeSession { connections[slot].phase = .ending }
         awaitTransaction(header.xid, code, JuteReader(body), on: slot)
-        forward(request, for: connections[slot].id, at: now, into: &effects)
+        forward(request, for: connections[slot].id)
     }
 
     private mutating func forwardSync(
-        _ request: ForwardedRequest, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
+        _ request: ForwardedRequest, on slot: UInt32, reply: inout ByteBuffer
     ) {
         var reader = JuteReader(request.body)
         guard let sync = try? PathRequest(from: &reader) else {
-            refuse(request.cxid, .marshallingError, on: slot, at: now, reply: &reply)
+            refuse(request.cxid, .marshallingError, on: slot, reply: &reply)
             return
         }
         wait(.inFlight(cost: request.body.byteCount), on: slot)
@@ -64,39 +60,34 @@ extension ServerCore {
                 request: .sync, xid: request.cxid, connection: connections[slot].id,
                 arrivedAt: now.monotonicMilliseconds))
         forwarded.syncs.append(.client(waiting))
-        drive(.forward(.request(request)), at: now, into: &effects)
+        drive(.forward(.request(request)))
     }
 
     /// Asks the leader whether a session that has come here may go on.
-    mutating func revalidate(
-        _ session: SessionID, on slot: UInt32, at now: Now, into effects: inout StepEffects
-    ) {
+    mutating func revalidate(_ session: SessionID, on slot: UInt32) {
         forwarded.add(
             ForwardedRequests.Revalidation(
                 session: session, asker: .client(connections[slot].id)))
         let timeout = connections[slot].timeoutMilliseconds
-        drive(
-            .forward(.revalidate(session, timeoutMilliseconds: timeout)), at: now, into: &effects)
+        drive(.forward(.revalidate(session, timeoutMilliseconds: timeout)))
     }
 
-    mutating func receive(
-        _ message: LeaderMessage, at now: Now, into effects: inout StepEffects
-    ) {
+    mutating func receive(_ message: LeaderMessage) {
         switch message {
         case .sync:
             switch forwarded.syncs.popFirst() {
-            case .client(let sync): completeSync(sync, at: now, into: &effects)
-            case .observer(let link): drive(.answer(.sync, link), at: now, into: &effects)
+            case .client(let sync): completeSync(sync)
+            case .observer(let link): drive(.answer(.sync, link))
             case nil: break
             }
         case .revalidated(let session, let isValid):
             let asker = forwarded.takeRevalidation(of: session)
             if isValid { forwarded.owners[session] = asker }
             switch asker {
-            case .client(let id): revalidated(session, isValid, for: id, at: now, into: &effects)
+            case .client(let id): revalidated(session, isValid, for: id)
             case .observer(let link):
-                if isValid { cutOff(session, .movedOn, into: &effects) }
-                drive(.answer(message, link), at: now, into: &effects)
+                if isValid { cutOff(session, .movedOn) }
+                drive(.answer(message, link))
             case nil: break
             }
         default: break
@@ -106,9 +97,7 @@ extension ServerCore {
     /// Hands on what an observer asks of the leader, which takes its clients for ours.
     ///
     /// Source: ObserverMaster.processLearnerRequest and FollowerZooKeeperServer, ZooKeeper 3.9.5.
-    mutating func relay(
-        _ message: LearnerMessage, from link: LinkID, at now: Now, into effects: inout StepEffects
-    ) {
+    mutating func relay(_ message: LearnerMessage, from link: LinkID) {
         switch message {
         case .request(let request):
             if hasMoved(request.session, from: link) {
@@ -116,7 +105,7 @@ extension ServerCore {
                 effects.notices.append(
                     .quorum(.dismissed(nil, link, .sessionMoved(request.session))))
                 effects.peers.append(.disconnectLearner(link))
-                return drive(.learnerLost(link), at: now, into: &effects)
+                return drive(.learnerLost(link))
             }
             if request.type == OpCode.sync.rawValue { forwarded.syncs.append(.observer(link)) }
         case .revalidate(let session, _):
@@ -127,7 +116,7 @@ extension ServerCore {
             return
         default: return
         }
-        drive(.forward(message), at: now, into: &effects)
+        drive(.forward(message))
     }
 
     private func hasMoved(_ session: SessionID, from link: LinkID) -> Bool {
@@ -139,20 +128,17 @@ extension ServerCore {
     }
 
     /// Tells a client that waits for it whether its session goes on.
-    mutating func revalidated(
-        _ session: SessionID, _ isValid: Bool, for id: ConnectionID, at now: Now,
-        into effects: inout StepEffects
-    ) {
+    mutating func revalidated(_ session: SessionID, _ isValid: Bool, for id: ConnectionID) {
         guard connections.contains(id), connections[id.slot].phase == .establishing else { return }
         var reply = ByteBuffer()
         swap(&reply, &connections[id.slot].outbox)
         if isValid {
-            resume(session, on: id.slot, at: now, reply: &reply, into: &effects)
-            takeEarlyFrames(on: id.slot, at: now, reply: &reply, into: &effects)
+            resume(session, on: id.slot, reply: &reply)
+            takeEarlyFrames(on: id.slot, reply: &reply)
         } else {
-            refuseSession(on: id.slot, .unknownSession(session), reply: &reply, into: &effects)
+            refuseSession(on: id.slot, .unknownSession(session), reply: &reply)
         }
         swap(&reply, &connections[id.slot].outbox)
-        list(id.slot, in: &effects)
+        list(id.slot)
     }
 }

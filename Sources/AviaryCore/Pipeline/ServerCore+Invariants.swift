@@ -8,6 +8,8 @@ extension ServerCore {
     package func checkInvariants() {
         tree.checkInvariants()
         checkWaiting()
+        let ordered = effects.disk.count + effects.peers.count + effects.clients.count
+        precondition(ordered + effects.notices.count == 0, "the driver has all effects")
         precondition(lastProposed >= tree.lastProcessedZxid, "what is applied was proposed")
         // A learner proposes nothing, and knows the sessions of its own connections only.
         if isLeading && inFlight.isEmpty {

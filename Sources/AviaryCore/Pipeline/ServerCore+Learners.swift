@@ -6,14 +6,12 @@ import Zab
 ///
 /// Source: LearnerHandler.run and LeaderZooKeeperServer, ZooKeeper 3.9.5.
 extension ServerCore {
-    mutating func receive(
-        _ message: LearnerMessage, over link: LinkID, at now: Now, into effects: inout StepEffects
-    ) {
-        if isLearner { return relay(message, from: link, at: now, into: &effects) }
+    mutating func receive(_ message: LearnerMessage, over link: LinkID) {
+        if isLearner { return relay(message, from: link) }
         // What came before it with the same read may have ended the leadership.
         guard isLeading else { return }
         switch message {
-        case .request(let request): take(request, over: link, at: now, into: &effects)
+        case .request(let request): take(request, over: link)
         case .audited(let zxid, let writer):
             if settings.audits { audits.confirm(zxid, by: writer, over: link) }
         case .ping(_, let touched):
@@ -23,63 +21,56 @@ extension ServerCore {
             // A session that only this server knows cannot go on anywhere else.
             let isValid = sessions[session].map { !$0.isClosing && !$0.isLocal } ?? false
             if isValid {
-                hand(session, to: link, timeout, at: now, into: &effects)
-            } else if !decideEnd(of: session, over: link, at: now, into: &effects) {
+                hand(session, to: link, timeout)
+            } else if !decideEnd(of: session, over: link) {
                 return
             }
-            drive(
-                .answer(.revalidated(session, isValid: isValid), link), at: now, into: &effects)
+            drive(.answer(.revalidated(session, isValid: isValid), link))
         default: break
         }
     }
 
     /// A session's client is at a learner now, and no longer here.
-    private mutating func hand(
-        _ session: SessionID, to link: LinkID, _ timeoutMilliseconds: Int32, at now: Now,
-        into effects: inout StepEffects
-    ) {
-        cutOff(session, .movedOn, into: &effects)
+    private mutating func hand(_ session: SessionID, to link: LinkID, _ timeoutMilliseconds: Int32)
+    {
+        cutOff(session, .movedOn)
         sessions.attach(
             session, to: .learner(link), timeoutMilliseconds: timeoutMilliseconds, at: now)
     }
 
     /// Every request but a sync becomes a transaction, if only an error: the learner waits for one
     /// (spec H.29).
-    private mutating func take(
-        _ request: ForwardedRequest, over link: LinkID, at now: Now,
-        into effects: inout StepEffects
-    ) {
+    private mutating func take(_ request: ForwardedRequest, over link: LinkID) {
         let code = OpCode(rawValue: request.type)
         let origin = Origin(
             session: request.session, identities: request.identities ?? [], xid: request.cxid,
             connection: nil, link: link)
         // An Apache leader takes any, and an opcode 13 ends the ensemble (spec H.9).
         guard let code, code.kind == .write || code.kind == .ofServers else {
-            proposeError(.unimplemented, code ?? .error, for: origin, at: now, into: &effects)
+            proposeError(.unimplemented, code ?? .error, for: origin)
             return
         }
         if code == .sync {
-            drive(.answerSync(link), at: now, into: &effects)
+            drive(.answerSync(link))
             return
         }
         if code == .createSession {
-            createSession(request, over: link, for: origin, at: now, into: &effects)
+            createSession(request, over: link, for: origin)
             return
         }
         if let error = refusal(of: request.session, over: link) {
-            proposeError(error, code, for: origin, at: now, into: &effects)
+            proposeError(error, code, for: origin)
             return
         }
         if code == .closeSession {
-            proposeClose(
-                of: request.session, xid: request.cxid, for: nil, at: now, into: &effects)
+            proposeClose(of: request.session, xid: request.cxid, for: nil)
             return
         }
         do throws(WireError) {
             let body = try WriteBody(code, JuteReader(request.body))
-            submit(body, for: origin, at: now, into: &effects)
+            submit(body, for: origin)
         } catch {
-            proposeError(.marshallingError, code, for: origin, at: now, into: &effects)
+            proposeError(.marshallingError, code, for: origin)
         }
     }
 
@@ -97,18 +88,17 @@ extension ServerCore {
     }
 
     private mutating func createSession(
-        _ request: ForwardedRequest, over link: LinkID, for origin: Origin, at now: Now,
-        into effects: inout StepEffects
+        _ request: ForwardedRequest, over link: LinkID, for origin: Origin
     ) {
         var reader = JuteReader(request.body)
         guard let timeout = try? reader.readInt(), timeout > 0, request.session != .none else {
-            proposeError(.marshallingError, .createSession, for: origin, at: now, into: &effects)
+            proposeError(.marshallingError, .createSession, for: origin)
             return
         }
         let owner = SessionTracker.Owner.learner(link)
         sessions.add(request.session, timeoutMilliseconds: timeout, owner: owner, at: now)
         propose(
             .createSession(timeoutMilliseconds: timeout), as: .createSession,
-            session: request.session, xid: request.cxid, for: nil, at: now, into: &effects)
+            session: request.session, xid: request.cxid, for: nil)
     }
 }

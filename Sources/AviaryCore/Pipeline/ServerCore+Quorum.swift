@@ -52,9 +52,7 @@ extension ServerCore {
     }
 
     /// Tells the quorum peer, and carries out what it orders.
-    mutating func drive(
-        _ event: QuorumPeer.Event, at now: Now, into effects: inout StepEffects
-    ) {
+    mutating func drive(_ event: QuorumPeer.Event) {
         var ordered = spareEffects.popLast() ?? []
         peer.step(
             event, at: Instant(milliseconds: now.monotonicMilliseconds), into: &ordered)
@@ -65,32 +63,32 @@ extension ServerCore {
             swap(&effect, &ordered[index])
             switch consume effect {
             case .append(let proposal):
-                append(proposal, at: now, into: &effects)
+                append(proposal)
                 let isDue = snapshotPolicy.isDue(
                     afterAppending: proposal.bytes.readableBytes, nodes: tree.nodeCount)
                 if isDue { isSnapshotDue = true }
-            case .commit(let zxid), .adopt(let zxid): commit(upTo: zxid, at: now, into: &effects)
+            case .commit(let zxid), .adopt(let zxid): commit(upTo: zxid)
             case .startEpoch(let zxid): start(zxid)
-            case .configured(let membership): configure(membership, at: now, into: &effects)
+            case .configured(let membership): configure(membership)
             case .report(let report): effects.notices.append(.quorum(report))
-            case .changed(let role): changed(to: role, at: now, into: &effects)
+            case .changed(let role): changed(to: role)
             case .receivedFromLearner(let message, _, let link):
-                receive(message, over: link, at: now, into: &effects)
+                receive(message, over: link)
             case .receivedFromLeader(let message):
-                receive(message, at: now, into: &effects)
+                receive(message)
             case .answerPing(let zxid, let link):
                 effects.peers.append(.sendToLeader(.ping(zxid, touched: takeTouched()), link))
-                settleAudits(at: now, into: &effects)
-            case let other: pass(on: other, into: &effects)
+                settleAudits()
+            case let other: pass(on: other)
             }
         }
         ordered.removeAllForReuse()
         spareEffects.append(consume ordered)
-        if isSnapshotDue { orderSnapshot(rollingLog: true, into: &effects) }
+        if isSnapshotDue { orderSnapshot(rollingLog: true) }
     }
 
     /// What disk and links carry out.
-    private mutating func pass(on effect: QuorumPeer.Effect, into effects: inout StepEffects) {
+    private mutating func pass(on effect: QuorumPeer.Effect) {
         switch effect {
         case .saveEpochs(let accepted, let current):
             effects.disk.append(.saveEpochs(accepted: accepted, current: current))
@@ -140,9 +138,7 @@ extension ServerCore {
 
     /// A transaction goes to the log. What a leader proposes is in flight already; what it has
     /// proposed to us waits for its commit, or for another leader's.
-    private mutating func append(
-        _ proposal: Proposal, at now: Now, into effects: inout StepEffects
-    ) {
+    private mutating func append(_ proposal: Proposal) {
         effects.disk.append(.append(proposal))
         if inFlight.last?.zxid == proposal.zxid { return }
         lastProposed = proposal.zxid
@@ -166,14 +162,12 @@ extension ServerCore {
     }
 
     /// Others are members, or may be.
-    private mutating func configure(
-        _ membership: Membership, at now: Now, into effects: inout StepEffects
-    ) {
+    private mutating func configure(_ membership: Membership) {
         if membership.mayChange { effects.disk.append(.saveMembership(membership)) }
         effects.peers.append(.configure(membership))
         if configuration == membership.committed.text { return }
         configuration = membership.committed.text
-        describeEnsemble(at: now)
+        describeEnsemble()
     }
 
     /// The next transaction is numbered after this; what came before is the same everywhere. A learner
@@ -183,10 +177,8 @@ extension ServerCore {
         tree.startEpoch(zxid)
     }
 
-    mutating func changed(
-        to role: QuorumPeer.Role, at now: Now, into effects: inout StepEffects
-    ) {
-        if isReadOnly { abandonClients(into: &effects) }
+    mutating func changed(to role: QuorumPeer.Role) {
+        if isReadOnly { abandonClients() }
         if isMember && role != .looking {
             let time = now.monotonicMilliseconds - roleSince
             statistics.quorum.unavailable.add(time)
@@ -202,35 +194,35 @@ extension ServerCore {
         for id in tree.sessions.keys.sorted() { sessions.reserve(id) }
         switch role {
         case .looking:
-            abandonClients(into: &effects)
-            awaitReadOnly(at: now)
+            abandonClients()
+            awaitReadOnly()
         case .leading:
             let overlap = peer.overlap
             for (id, timeout) in tree.sessions.sorted(by: { $0.key < $1.key }) {
                 sessions.inherit(id, timeoutMilliseconds: timeout, overlap: overlap, at: now)
             }
             reaper = ContainerReaper(settings: settings, at: now)
-            noteSequenceNumbers(into: &effects)
+            noteSequenceNumbers()
         case .following, .observing: break
         }
         if let leaderID {
             audits.beginServing(
                 under: leaderID, isLeading: role == .leading, epoch: lastProposed.epoch,
                 into: &effects)
-            settleAudits(at: now, into: &effects)
+            settleAudits()
         }
         if isMember { effects.notices.append(.roleChanged(role)) }
     }
 
     /// Source: QuorumPeer.run, case LOOKING, ZooKeeper 3.9.5.
-    mutating func awaitReadOnly(at now: Now) {
+    mutating func awaitReadOnly() {
         guard settings.readOnlyMode, isMember else { return }
         let least: Int64 = 2000
         readOnlyFrom =
             now.monotonicMilliseconds + max(least, settings.tickTimeMilliseconds)
     }
 
-    mutating func beginReadOnly(into effects: inout StepEffects) {
+    mutating func beginReadOnly() {
         readOnlyFrom = nil
         guard peer.role == .looking, peer.condition == .sound else { return }
         isReadOnly = true
@@ -238,7 +230,7 @@ extension ServerCore {
     }
 
     /// What clients wait for may or may not come to be: they learn it from another server.
-    private mutating func abandonClients(into effects: inout StepEffects) {
+    private mutating func abandonClients() {
         inFlight.removeAll {
             switch $0.work {
             case .transaction: false
@@ -246,7 +238,7 @@ extension ServerCore {
             }
         }
         inFlight.updateAll { $0.caller.connection = nil }
-        for slot in connections.slotsInUse { close(slot, .roleChanged, into: &effects) }
+        for slot in connections.slotsInUse { close(slot, .roleChanged) }
     }
 
     // MARK: Another tree
@@ -254,12 +246,14 @@ extension ServerCore {
     /// The leader's tree has come whole over a link, and is of this zxid.
     package mutating func receive(
         tree: consuming DataTree, of zxid: Zxid, over link: LinkID, at now: Now,
-        into effects: inout StepEffects
+        into output: inout StepEffects
     ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
         // An Apache leader goes on while it writes, so its tree may hold some of what it sends next.
         foreignUntil = tree.snapshot.newestVisibleZxid
         incomingTree = consume tree
-        drive(.snapshotReceived(zxid, link), at: now, into: &effects)
+        drive(.snapshotReceived(zxid, link))
     }
 
     mutating func snapshotOfIncoming() -> TreeSnapshot {
@@ -272,25 +266,29 @@ extension ServerCore {
     }
 
     /// The snapshot that was received is on disk, and is all that is there.
-    package mutating func snapshotInstalled(at now: Now, into effects: inout StepEffects) {
+    package mutating func snapshotInstalled(at now: Now, into output: inout StepEffects) {
+        enter(&output, at: now)
+        defer { leave(&output) }
         guard let tree = incomingTree.take() else {
             preconditionFailure("a snapshot was installed that was not received")
         }
-        replace(tree, at: now)
+        replace(tree)
         let event: QuorumPeer.Event =
             isMember ? .snapshotInstalled(self.tree.lastProcessedZxid) : .started
-        drive(event, at: now, into: &effects)
+        drive(event)
     }
 
     /// The log ends with this zxid, and the tree is what it and the snapshots lead to.
     package mutating func truncated(
-        to tree: consuming DataTree, after zxid: Zxid, at now: Now, into effects: inout StepEffects
+        to tree: consuming DataTree, after zxid: Zxid, at now: Now, into output: inout StepEffects
     ) {
-        replace(tree, at: now)
-        drive(.truncated(after: zxid), at: now, into: &effects)
+        enter(&output, at: now)
+        defer { leave(&output) }
+        replace(tree)
+        drive(.truncated(after: zxid))
     }
 
-    private mutating func replace(_ tree: consuming DataTree, at now: Now) {
+    private mutating func replace(_ tree: consuming DataTree) {
         inFlight.removeAll()
         audits.treeReplaced()
         var tree = consume tree
@@ -298,13 +296,13 @@ extension ServerCore {
         self.tree = tree
         lastProposed = self.tree.lastProcessedZxid
         preparer.begin(with: self.tree)
-        describeEnsemble(at: now)
+        describeEnsemble()
     }
 
     /// Puts this server's own configuration into its node.
     ///
     /// Source: QuorumPeer.setQuorumVerifier and DataTree.addConfigNode, ZooKeeper 3.9.5.
-    mutating func describeEnsemble(at now: Now) {
+    mutating func describeEnsemble() {
         guard let configuration else { return }
         tree.setConfiguration(configuration.bytes, at: now.wallMilliseconds)
     }

@@ -8,9 +8,10 @@ extension ServerCore {
     /// Whole frames are left too if the replies so far are enough to send, or too much is
     /// outstanding; the outbox tells.
     package mutating func receive(
-        _ input: inout ByteBuffer, on id: ConnectionID, at now: Now,
-        into effects: inout StepEffects
+        _ input: inout ByteBuffer, on id: ConnectionID, at now: Now, into output: inout StepEffects
     ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
         guard connections.contains(id) else {
             input.clear()
             return
@@ -18,29 +19,27 @@ extension ServerCore {
         let slot = id.slot
         turnWork = 0
         connections[slot].hasFrames = false
-        connections[slot].isLate = takeHold(on: slot, at: now)
+        connections[slot].isLate = takeHold(on: slot)
         let before = statistics.packetsReceived
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].outbox)
-        let consumed = receiveFrames(
-            in: input.readableBytesSpan, on: slot, at: now, reply: &reply, into: &effects)
+        let consumed = receiveFrames(in: input.readableBytesSpan, on: slot, reply: &reply)
         swap(&reply, &connections[slot].outbox)
         input.moveReaderIndex(forwardBy: consumed)
         statistics.bytesReceived += consumed
         if statistics.packetsReceived > before {
             sessions.touch(connections[slot].session, at: now)
         }
-        if connections[slot].outbox.readableBytes > 0 { list(slot, in: &effects) }
+        if connections[slot].outbox.readableBytes > 0 { list(slot) }
     }
 
     /// - Returns: how many bytes were taken: all, if the connection is closed.
-    private mutating func receiveFrames(
-        in bytes: RawSpan, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
-    ) -> Int {
+    private mutating func receiveFrames(in bytes: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
+        -> Int
+    {
         var offset = 0
         do throws(WireError) {
-            while let range = nextFrame(in: bytes, from: offset, on: slot, into: &effects) {
+            while let range = nextFrame(in: bytes, from: offset, on: slot) {
                 if connections[slot].phase == .closing { return bytes.byteCount }
                 let isEnough =
                     reply.readableBytes >= settings.maximumReplyBatchBytes
@@ -52,14 +51,12 @@ extension ServerCore {
                 }
                 statistics.packetsReceived += 1
                 connections[slot].statistics.received += 1
-                try receive(
-                    frame: bytes.extracting(range), on: slot, at: now, reply: &reply,
-                    into: &effects)
+                try receive(frame: bytes.extracting(range), on: slot, reply: &reply)
                 turnWork += Self.workPerFrame
                 offset = range.upperBound
             }
         } catch {
-            close(slot, .malformed(error), into: &effects)
+            close(slot, .malformed(error))
         }
         return connections[slot].phase == .closing ? bytes.byteCount : offset
     }
@@ -67,13 +64,13 @@ extension ServerCore {
     private static let workPerFrame = 8
 
     /// Nil if the rest of it has to come, or the connection is closed because of its length.
-    private mutating func nextFrame(
-        in bytes: RawSpan, from offset: Int, on slot: UInt32, into effects: inout StepEffects
-    ) -> Range<Int>? {
+    private mutating func nextFrame(in bytes: RawSpan, from offset: Int, on slot: UInt32) -> Range<
+        Int
+    >? {
         do throws(WireError) {
             return try frames.nextFrame(in: bytes, from: offset)
         } catch {
-            return nextLongFrame(in: bytes, from: offset, on: slot, into: &effects)
+            return nextLongFrame(in: bytes, from: offset, on: slot)
         }
     }
 
@@ -82,9 +79,9 @@ extension ServerCore {
     /// with the same one forever.
     ///
     /// Deviation: Apache refuses it (ZOOKEEPER-706).
-    private mutating func nextLongFrame(
-        in bytes: RawSpan, from offset: Int, on slot: UInt32, into effects: inout StepEffects
-    ) -> Range<Int>? {
+    private mutating func nextLongFrame(in bytes: RawSpan, from offset: Int, on slot: UInt32)
+        -> Range<Int>?
+    {
         let rest = bytes.extracting(droppingFirst: offset)
         let longer = FrameDecoder(maximumLength: settings.maximumSetWatchesBytes)
         let isFirst = connections[slot].phase == .new
@@ -99,9 +96,9 @@ extension ServerCore {
                 }
             }
             let end = ConnectionEnd.length(length, isFirst: isFirst, limit: frames.maximumLength)
-            close(slot, end, into: &effects)
+            close(slot, end)
         } catch {
-            close(slot, .malformed(error), into: &effects)
+            close(slot, .malformed(error))
         }
         return nil
     }
@@ -109,14 +106,13 @@ extension ServerCore {
     /// Behind the length of a frame and the header of a request.
     private static let startOfBody = 12
 
-    private mutating func receive(
-        frame: RawSpan, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
-    ) throws(WireError) {
+    private mutating func receive(frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
+        throws(WireError)
+    {
         switch connections[slot].phase {
         case .established:
-            try request(frame, on: slot, at: now, reply: &reply, into: &effects)
-        case .new: try handshake(frame, on: slot, at: now, reply: &reply, into: &effects)
+            try request(frame, on: slot, reply: &reply)
+        case .new: try handshake(frame, on: slot, reply: &reply)
         case .establishing:
             wait(.frame([UInt8](copying: frame), cost: frame.byteCount), on: slot)
         case .ending, .closing, .vacant: break
@@ -124,10 +120,9 @@ extension ServerCore {
     }
 
     /// A request on a connection whose session is established.
-    mutating func request(
-        _ frame: RawSpan, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
-    ) throws(WireError) {
+    mutating func request(_ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
+        throws(WireError)
+    {
         var reader = JuteReader(frame)
         let header = try RequestHeader(from: &reader)
         let code = OpCode(rawValue: header.type)
@@ -136,21 +131,20 @@ extension ServerCore {
         connections[slot].statistics.lastOperation = code
         switch code?.kind {
         case .authentication where code == .auth:
-            try authenticate(header, reader, on: slot, at: now, reply: &reply, into: &effects)
+            try authenticate(header, reader, on: slot, reply: &reply)
         case .authentication:
-            try sasl(header, reader, on: slot, at: now, reply: &reply, into: &effects)
+            try sasl(header, reader, on: slot, reply: &reply)
         case _ where lacksAuthentication(slot):
-            writeReply(
-                header.xid, .zero, error: .sessionClosedRequireAuth, to: &reply, slot, at: now)
-            close(slot, .notAuthenticated, into: &effects)
+            writeReply(header.xid, .zero, error: .sessionClosedRequireAuth, to: &reply, slot)
+            close(slot, .notAuthenticated)
         case _ where connections[slot].isLate && code != .ping && code != .closeSession:
             statistics.throttledOperations += 1
-            refuse(header.xid, .throttledOp, on: slot, at: now, reply: &reply)
+            refuse(header.xid, .throttledOp, on: slot, reply: &reply)
         case .write:
-            write(header, reader, on: slot, at: now, reply: &reply, into: &effects)
+            write(header, reader, on: slot, reply: &reply)
         case .read:
             if connections[slot].waiting.isEmpty {
-                answer(header, reader, on: slot, at: now, reply: &reply)
+                answer(header, reader, on: slot, reply: &reply)
                 statistics.readLatency.add(0)
             } else if let code {
                 let cost = frame.byteCount + estimatedReplyBytes(code, reader)
@@ -158,15 +152,14 @@ extension ServerCore {
             }
         case .ofServers, .part, nil:
             // Apache sends this before whatever is pending, and closes.
-            writeReply(
-                header.xid, Zxid(-1), error: .unimplemented, to: &reply, slot, at: now)
-            close(slot, .unknownRequest(header.type), into: &effects)
+            writeReply(header.xid, Zxid(-1), error: .unimplemented, to: &reply, slot)
+            close(slot, .unknownRequest(header.type))
         }
     }
 
     private mutating func authenticate(
-        _ header: RequestHeader, _ reader: consuming JuteReader, on slot: UInt32, at now: Now,
-        reply: inout ByteBuffer, into effects: inout StepEffects
+        _ header: RequestHeader, _ reader: consuming JuteReader, on slot: UInt32,
+        reply: inout ByteBuffer
     ) throws(WireError) {
         var reader = reader
         let packet = try AuthPacket(from: &reader)
@@ -180,16 +173,16 @@ extension ServerCore {
         }
         let (scheme, remote) = (packet.scheme ?? "", connections[slot].remote)
         // Without an answer, which clients would take as final.
-        guard admit(identities, scheme: scheme, from: remote, at: now, into: &effects) else {
-            return close(slot, .authenticationFailed(scheme: scheme), into: &effects)
+        guard admit(identities, scheme: scheme, from: remote) else {
+            return close(slot, .authenticationFailed(scheme: scheme))
         }
         var answer = ReplyHeader(xid: header.xid, zxid: .zero)
         if identities.map({ add($0, to: slot) }) != true {
             answer.error = ZooKeeperError.authFailed.rawValue
             if identities != nil {
-                countFailure(LoginAttempt(scheme: scheme, from: remote), into: &effects)
+                countFailure(LoginAttempt(scheme: scheme, from: remote))
             }
-            close(slot, .authenticationFailed(scheme: scheme), into: &effects)
+            close(slot, .authenticationFailed(scheme: scheme))
             // Without an answer a client tries the next server, which may be of the ensemble it means.
             if packet.scheme == "ensemble", authentication.ensembleNames != nil { return }
         }
@@ -204,19 +197,16 @@ extension ServerCore {
     @inline(__always)
     mutating func writeReply(
         _ xid: Int32, _ zxid: Zxid, error: ZooKeeperError? = nil, to reply: inout ByteBuffer,
-        _ slot: UInt32, at now: Now, arrivedAt: Int64? = nil, byteCount: Int = 0,
+        _ slot: UInt32, arrivedAt: Int64? = nil, byteCount: Int = 0,
         body: (inout JuteFields) -> Void = { _ in }
     ) {
         let header = ReplyHeader(xid: xid, zxid: zxid, error: error?.rawValue ?? 0)
         let start = reply.writerIndex
         reply.writeReply(header, byteCount: byteCount, body: body)
-        countReply(
-            zxid, bytes: reply.writerIndex - start, on: slot, at: now, arrivedAt: arrivedAt)
+        countReply(zxid, bytes: reply.writerIndex - start, on: slot, arrivedAt: arrivedAt)
     }
 
-    mutating func countReply(
-        _ zxid: Zxid, bytes: Int, on slot: UInt32, at now: Now, arrivedAt: Int64?
-    ) {
+    mutating func countReply(_ zxid: Zxid, bytes: Int, on slot: UInt32, arrivedAt: Int64?) {
         let latency = now.monotonicMilliseconds - (arrivedAt ?? now.monotonicMilliseconds)
         statistics.packetsSent += 1
         statistics.latency.add(latency)

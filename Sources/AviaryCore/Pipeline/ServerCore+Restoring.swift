@@ -12,11 +12,13 @@ extension ServerCore {
     /// - Returns: false, with nothing changed, if this server is a member of an ensemble, is being restored already,
     ///   or has come to a later transaction.
     package mutating func restore(
-        _ tree: consuming DataTree, at now: Now, into effects: inout StepEffects
+        _ tree: consuming DataTree, at now: Now, into output: inout StepEffects
     ) -> Bool {
+        enter(&output, at: now)
+        defer { leave(&output) }
         guard !isMember, isLeading, tree.lastProcessedZxid > lastProposed else { return false }
         peer = QuorumPeer(alone: settings.server, lastZxid: tree.lastProcessedZxid)
-        changed(to: .looking, at: now, into: &effects)
+        changed(to: .looking)
         incomingTree = consume tree
         effects.disk.append(.installSnapshot(snapshotOfIncoming()))
         return true

@@ -8,15 +8,14 @@ extension ServerCore {
     ///
     /// Source: ZooKeeperServer.processConnectRequest, 3.9.5. Unlike there, the password is checked
     /// before the session's other connection is closed, so that nobody can cut off a stranger.
-    mutating func handshake(
-        _ frame: RawSpan, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
-    ) throws(WireError) {
+    mutating func handshake(_ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
+        throws(WireError)
+    {
         var reader = JuteReader(frame)
         let request = try ConnectRequest(from: &reader)
         guard servesClients else {
             statistics.connectionsWithoutLeader += 1
-            close(slot, .notServing, into: &effects)
+            close(slot, .notServing)
             return
         }
         statistics.connectionRequests += 1
@@ -26,16 +25,16 @@ extension ServerCore {
         statistics.connectionTokenDeficit.add(Int64(connectionThrottle.deficit))
         guard isAdmitted else {
             statistics.connectionsRejected += 1
-            close(slot, .throttled, into: &effects)
+            close(slot, .throttled)
             return
         }
         if request.lastZxidSeen > tree.lastProcessedZxid {
             statistics.unsuccessfulHandshakes += 1
-            close(slot, clientAhead(request.lastZxidSeen, at: now), into: &effects)
+            close(slot, clientAhead(request.lastZxidSeen))
             return
         }
         if isReadOnly && request.readOnly != true {
-            close(slot, .readOnly, into: &effects)
+            close(slot, .readOnly)
             return
         }
         connections[slot].readOnlyByte = request.readOnly == nil ? nil : isReadOnly
@@ -43,15 +42,13 @@ extension ServerCore {
             max(request.timeoutMilliseconds, settings.minimumSessionTimeoutMilliseconds),
             settings.maximumSessionTimeoutMilliseconds)
         if request.session == .none {
-            createSession(on: slot, at: now, reply: &reply, into: &effects)
+            createSession(on: slot, reply: &reply)
         } else {
-            reattach(request, on: slot, at: now, reply: &reply, into: &effects)
+            reattach(request, on: slot, reply: &reply)
         }
     }
 
-    private mutating func createSession(
-        on slot: UInt32, at now: Now, reply: inout ByteBuffer, into effects: inout StepEffects
-    ) {
+    private mutating func createSession(on slot: UInt32, reply: inout ByteBuffer) {
         let id = sessions.makeID()
         let timeout = connections[slot].timeoutMilliseconds
         connections[slot].session = id
@@ -59,55 +56,51 @@ extension ServerCore {
         connections[slot].statistics.lastOperation = .createSession
         let connection = connections[slot].id
         if makesLocalSessions {
-            createLocalSession(id, on: slot, at: now, reply: &reply, into: &effects)
+            createLocalSession(id, on: slot, reply: &reply)
             return
         }
         if isLearner {
-            forward(
-                ForwardedRequest(creating: id, timeoutMilliseconds: timeout), for: connection,
-                at: now, into: &effects)
+            forward(ForwardedRequest(creating: id, timeoutMilliseconds: timeout), for: connection)
             return
         }
         sessions.add(
             id, timeoutMilliseconds: timeout, owner: .connection(connection), at: now)
         propose(
             .createSession(timeoutMilliseconds: timeout), as: .createSession, session: id, xid: 0,
-            for: connection, at: now, into: &effects)
+            for: connection)
     }
 
     private mutating func reattach(
-        _ request: ConnectRequest, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
+        _ request: ConnectRequest, on slot: UInt32, reply: inout ByteBuffer
     ) {
         let id = request.session
         statistics.revalidations += 1
         if barred.contains(id) {
-            close(slot, .barred, into: &effects)
+            close(slot, .barred)
             return
         }
         let isKnown = sessions[id].map { !$0.isClosing } ?? false
         if isReadOnly && !isKnown {
             // Whether the session lives, the leader would have to say.
-            close(slot, .notServing, into: &effects)
+            close(slot, .notServing)
             return
         }
         guard request.password == id.password else {
-            refuseSession(on: slot, .wrongPassword(id), reply: &reply, into: &effects)
+            refuseSession(on: slot, .wrongPassword(id), reply: &reply)
             return
         }
         if isKnown && (!isLearner || sessions[id]?.isLocal == true) {
-            resume(id, on: slot, at: now, reply: &reply, into: &effects)
+            resume(id, on: slot, reply: &reply)
         } else if isLearner {
             connections[slot].session = id
             connections[slot].phase = .establishing
-            revalidate(id, on: slot, at: now, into: &effects)
+            revalidate(id, on: slot)
         } else {
             connections[slot].session = id
             connections[slot].phase = .establishing
-            let isDecided = decideEnd(
-                of: id, for: connections[slot].id, at: now, into: &effects)
+            let isDecided = decideEnd(of: id, for: connections[slot].id)
             if isDecided {
-                refuseSession(on: slot, .unknownSession(id), reply: &reply, into: &effects)
+                refuseSession(on: slot, .unknownSession(id), reply: &reply)
             }
         }
     }
@@ -125,12 +118,11 @@ extension ServerCore {
     ///
     /// - Returns: whether it can be told now; else it is, once it is decided.
     mutating func decideEnd(
-        of id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil,
-        at now: Now, into effects: inout StepEffects
+        of id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) -> Bool {
         if sessions[id] == nil && voterCount > 1 {
             let nobody = Origin(session: id, identities: [], xid: 0, connection: nil)
-            proposeError(.sessionExpired, .createSession, for: nobody, at: now, into: &effects)
+            proposeError(.sessionExpired, .createSession, for: nobody)
         }
         if inFlight.isEmpty { return true }
         inFlight.append(
@@ -142,36 +134,28 @@ extension ServerCore {
         return false
     }
 
-    mutating func completeRefusal(
-        of id: SessionID, for connection: ConnectionID?, _ link: LinkID?, at now: Now,
-        into effects: inout StepEffects
-    ) {
+    mutating func completeRefusal(of id: SessionID, for connection: ConnectionID?, _ link: LinkID?)
+    {
         if let link {
-            drive(.answer(.revalidated(id, isValid: false), link), at: now, into: &effects)
+            drive(.answer(.revalidated(id, isValid: false), link))
         }
         if let connection {
-            revalidated(id, false, for: connection, at: now, into: &effects)
+            revalidated(id, false, for: connection)
         }
     }
 
-    mutating func refuseSession(
-        on slot: UInt32, _ end: ConnectionEnd, reply: inout ByteBuffer,
-        into effects: inout StepEffects
-    ) {
+    mutating func refuseSession(on slot: UInt32, _ end: ConnectionEnd, reply: inout ByteBuffer) {
         connections[slot].session = .none
         writeConnectResponse(.refused(readOnly: connections[slot].readOnlyByte), to: &reply)
         statistics.unsuccessfulHandshakes += 1
-        close(slot, end, into: &effects)
+        close(slot, end)
     }
 
     /// A session goes on over this connection, and over no other.
-    mutating func resume(
-        _ id: SessionID, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
-    ) {
+    mutating func resume(_ id: SessionID, on slot: UInt32, reply: inout ByteBuffer) {
         let connection = connections[slot].id
         if let other = sessions[id]?.connection, other != connection, connections.contains(other) {
-            close(other.slot, .movedOn, into: &effects)
+            close(other.slot, .movedOn)
         }
         let timeout = connections[slot].timeoutMilliseconds
         let owner = SessionTracker.Owner.connection(connection)
@@ -189,9 +173,7 @@ extension ServerCore {
     }
 
     /// The createSession of a connection is committed.
-    mutating func sessionCreated(
-        on slot: UInt32, at now: Now, reply: inout ByteBuffer, into effects: inout StepEffects
-    ) {
+    mutating func sessionCreated(on slot: UInt32, reply: inout ByteBuffer) {
         let id = connections[slot].session
         let timeout = connections[slot].timeoutMilliseconds
         if sessions[id] == nil {
@@ -203,25 +185,23 @@ extension ServerCore {
                 timeoutMilliseconds: timeout, session: id, password: id.password,
                 readOnly: connections[slot].readOnlyByte), to: &reply)
         connections[slot].phase = .established
-        takeEarlyFrames(on: slot, at: now, reply: &reply, into: &effects)
+        takeEarlyFrames(on: slot, reply: &reply)
     }
 
     /// What the client sent before its session was established.
-    mutating func takeEarlyFrames(
-        on slot: UInt32, at now: Now, reply: inout ByteBuffer, into effects: inout StepEffects
-    ) {
+    mutating func takeEarlyFrames(on slot: UInt32, reply: inout ByteBuffer) {
         var early: [[UInt8]] = []
         while case .frame(let frame, _)? = popWaiting(on: slot) { early.append(frame) }
         for frame in early {
             guard connections[slot].phase == .established else { return }
             if reply.readableBytes > settings.maximumOutboxBytes {
-                close(slot, .unreadReplies(limit: settings.maximumOutboxBytes), into: &effects)
+                close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
                 return
             }
             do throws(WireError) {
-                try request(frame.raw, on: slot, at: now, reply: &reply, into: &effects)
+                try request(frame.raw, on: slot, reply: &reply)
             } catch {
-                close(slot, .malformed(error), into: &effects)
+                close(slot, .malformed(error))
             }
         }
     }
@@ -236,8 +216,8 @@ extension ServerCore {
     }
 
     /// Closes the sessions whose time is up.
-    mutating func expireSessions(at now: Now, into effects: inout StepEffects) {
-        for id in sessions.expired(at: now) { expire(id, at: now, into: &effects) }
+    mutating func expireSessions() {
+        for id in sessions.expired(at: now) { expire(id) }
     }
 
     /// Ends a session as if its time were up.
@@ -245,18 +225,25 @@ extension ServerCore {
     /// - Returns: false if there is no such session, or it is not for this server to end it: only a
     ///   leader ends sessions that all servers know.
     @discardableResult
-    package mutating func expire(
-        _ id: SessionID, at now: Now, into effects: inout StepEffects
-    ) -> Bool {
+    package mutating func expire(_ id: SessionID, at now: Now, into output: inout StepEffects)
+        -> Bool
+    {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        return expire(id)
+    }
+
+    @discardableResult
+    mutating func expire(_ id: SessionID) -> Bool {
         guard let session = sessions[id], !session.isClosing, session.isLocal || isLeading
         else { return false }
         statistics.sessionsExpired += 1
         effects.notices.append(
             .sessionExpired(id, timeoutMilliseconds: session.timeoutMilliseconds))
         if session.isLocal {
-            sessionEnded(id, into: &effects)
+            sessionEnded(id)
         } else {
-            proposeClose(of: id, xid: 0, for: nil, at: now, into: &effects)
+            proposeClose(of: id, xid: 0, for: nil)
         }
         return true
     }
@@ -265,34 +252,34 @@ extension ServerCore {
     ///
     /// - Returns: whether there was one.
     @discardableResult
-    package mutating func cutOff(
-        _ id: SessionID, _ end: ConnectionEnd = .barred, into effects: inout StepEffects
-    ) -> Bool {
+    package mutating func cutOff(_ id: SessionID, into output: inout StepEffects) -> Bool {
+        enter(&output)
+        defer { leave(&output) }
+        return cutOff(id, .barred)
+    }
+
+    @discardableResult
+    mutating func cutOff(_ id: SessionID, _ end: ConnectionEnd) -> Bool {
         guard let connection = sessions[id]?.connection, connections.contains(connection)
         else { return false }
-        close(connection.slot, end, into: &effects)
+        close(connection.slot, end)
         return true
     }
 
     /// Nothing of the session is taken any more; its end comes with the commit.
-    mutating func proposeClose(
-        of id: SessionID, xid: Int32, for connection: ConnectionID?, at now: Now,
-        into effects: inout StepEffects
-    ) {
+    mutating func proposeClose(of id: SessionID, xid: Int32, for connection: ConnectionID?) {
         sessions.markClosing(id)
         if settings.localSessions {
             closedSessions.insert(id, retention: peer.maximumLearnerLag, at: now)
         }
         let zxid = lastProposed.next
         let txn = preparer.prepareCloseSession(id, zxid: zxid, in: tree)
-        propose(
-            txn, as: .closeSession, session: id, xid: xid, for: connection, at: now,
-            into: &effects)
+        propose(txn, as: .closeSession, session: id, xid: xid, for: connection)
     }
 
     /// A session's end is committed: whichever connection it still has is closed.
-    mutating func sessionEnded(_ id: SessionID, into effects: inout StepEffects) {
-        cutOff(id, .sessionOver, into: &effects)
+    mutating func sessionEnded(_ id: SessionID) {
+        cutOff(id, .sessionOver)
         sessions.remove(id)
         forwarded.owners[id] = nil
     }

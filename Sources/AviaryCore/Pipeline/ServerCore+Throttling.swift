@@ -55,7 +55,7 @@ extension ServerCore {
     }
 
     /// What the driver is to do with a connection's socket next.
-    mutating func next(on slot: UInt32, at now: Now) -> Outbox.Next {
+    mutating func next(on slot: UInt32) -> Outbox.Next {
         let left = connections[slot].hasFrames ? connections[slot].leftFrameBytes : 0
         if isThrottled(slot, frameBytes: left) {
             if connections[slot].hasFrames && connections[slot].heldSince == nil {
@@ -72,7 +72,7 @@ extension ServerCore {
     }
 
     /// Some of what was outstanding is done: those that were held because of it may go on.
-    mutating func releaseHeld(into effects: inout StepEffects) {
+    mutating func releaseHeld() {
         if held.isEmpty || outstandingCount > settings.globalOutstandingLimit { return }
         var candidates: [ConnectionID] = []
         swap(&candidates, &held)
@@ -81,14 +81,14 @@ extension ServerCore {
                 held.append(id)
             } else {
                 connections[id.slot].isHeld = false
-                list(id.slot, in: &effects)
+                list(id.slot)
             }
         }
     }
 
     /// Whether what a connection sent was held for longer than it is worth
     /// (`throttled_op_wait_time`). It is taken now.
-    mutating func takeHold(on slot: UInt32, at now: Now) -> Bool {
+    mutating func takeHold(on slot: UInt32) -> Bool {
         guard let since = connections[slot].heldSince else { return false }
         connections[slot].heldSince = nil
         let limit = settings.throttledOpWaitMilliseconds

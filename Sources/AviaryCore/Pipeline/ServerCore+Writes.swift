@@ -9,8 +9,8 @@ extension ServerCore {
     /// Source: PrepRequestProcessor.pRequest, ZooKeeper 3.9.5. Unlike there, a record is decoded
     /// before a zxid is taken.
     mutating func write(
-        _ header: RequestHeader, _ reader: consuming JuteReader, on slot: UInt32, at now: Now,
-        reply: inout ByteBuffer, into effects: inout StepEffects
+        _ header: RequestHeader, _ reader: consuming JuteReader, on slot: UInt32,
+        reply: inout ByteBuffer
     ) {
         guard let code = OpCode(rawValue: header.type) else { return }
         let session = connections[slot].session
@@ -18,22 +18,19 @@ extension ServerCore {
         let reader = reader
         if isTooLarge(reader.remaining) {
             statistics.largeRequestsRejected += 1
-            close(
-                slot, .largeRequests(limit: settings.largeRequestMaximumBytes), into: &effects)
+            close(slot, .largeRequests(limit: settings.largeRequestMaximumBytes))
             return
         }
         if makesLocalSessions && sessions[session]?.isLocal == true {
-            let isEnsembles = localWrite(
-                header, code, reader, on: slot, at: now, reply: &reply, into: &effects)
+            let isEnsembles = localWrite(header, code, reader, on: slot, reply: &reply)
             guard isEnsembles else { return }
         }
         if isLearner {
-            forwardWrite(
-                header, code, reader, on: slot, at: now, reply: &reply, into: &effects)
+            forwardWrite(header, code, reader, on: slot, reply: &reply)
             return
         }
         guard let state = sessions[session], !state.isClosing else {
-            refuse(header.xid, .sessionExpired, on: slot, at: now, reply: &reply)
+            refuse(header.xid, .sessionExpired, on: slot, reply: &reply)
             return
         }
         let origin = Origin(
@@ -41,29 +38,28 @@ extension ServerCore {
             connection: connection)
         if state.owner != .connection(connection) {
             awaitTransaction(header.xid, code, reader, on: slot)
-            proposeError(.sessionMoved, code, for: origin, at: now, into: &effects)
+            proposeError(.sessionMoved, code, for: origin)
             return
         }
         switch code {
         case .closeSession:
             connections[slot].phase = .ending
             awaitTransaction(header.xid, code, reader, on: slot)
-            proposeClose(of: session, xid: header.xid, for: connection, at: now, into: &effects)
+            proposeClose(of: session, xid: header.xid, for: connection)
         case .sync:
-            submitSync(header, reader, on: slot, at: now, reply: &reply, into: &effects)
+            submitSync(header, reader, on: slot, reply: &reply)
         default:
             do throws(WireError) {
                 let body = try WriteBody(code, reader)
                 awaitTransaction(header.xid, code, reader, on: slot)
-                submit(body, for: origin, at: now, into: &effects)
+                submit(body, for: origin)
             } catch {
                 // What Apache stumbles over only after it has given a zxid.
                 if code == .multi || error == .unexpectedNull {
                     awaitTransaction(header.xid, code, reader, on: slot)
-                    proposeError(
-                        .marshallingError, code, for: origin, at: now, into: &effects)
+                    proposeError(.marshallingError, code, for: origin)
                 } else {
-                    refuse(header.xid, .marshallingError, on: slot, at: now, reply: &reply)
+                    refuse(header.xid, .marshallingError, on: slot, reply: &reply)
                 }
             }
         }
@@ -88,10 +84,7 @@ extension ServerCore {
         var link: LinkID?
     }
 
-    mutating func submit(
-        _ body: borrowing WriteBody, for origin: Origin, at now: Now,
-        into effects: inout StepEffects
-    ) {
+    mutating func submit(_ body: borrowing WriteBody, for origin: Origin) {
         let code = body.code
         let asker = Asker(
             session: origin.session, identities: origin.identities, zxid: lastProposed.next,
@@ -113,16 +106,14 @@ extension ServerCore {
             }
             var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
             if settings.audits, isMember { tag(&bytes, of: body, from: origin) }
-            propose(
-                bytes, as: code, body.create2s,
-                xid: origin.xid, for: origin.connection, at: now, into: &effects)
+            propose(bytes, as: code, body.create2s, xid: origin.xid, for: origin.connection)
         } catch {
-            proposeError(error, code, for: origin, at: now, into: &effects)
+            proposeError(error, code, for: origin)
         }
-        takeNotices(into: &effects)
+        takeNotices()
     }
 
-    private mutating func takeNotices(into effects: inout StepEffects) {
+    private mutating func takeNotices() {
         if !preparer.notices.isEmpty {
             effects.notices += preparer.notices
             preparer.notices.removeAll()
@@ -137,8 +128,7 @@ extension ServerCore {
 
     /// Gives a transaction its zxid, encodes it once, and sends it on its way.
     mutating func propose(
-        _ txn: Txn, as code: OpCode, session: SessionID, xid: Int32,
-        for connection: ConnectionID?, at now: Now, into effects: inout StepEffects
+        _ txn: Txn, as code: OpCode, session: SessionID, xid: Int32, for connection: ConnectionID?
     ) {
         var type = code
         var digest: TxnDigest? = TxnDigest(treeDigest: preparer.outstanding.digest)
@@ -153,13 +143,13 @@ extension ServerCore {
         if settings.audits, isMember, digest != nil {
             audits.tag(AuditAuthor(), from: nil, applied: tree.lastProcessedZxid)?.write(to: &bytes)
         }
-        propose(bytes, as: code, xid: xid, for: connection, at: now, into: &effects)
+        propose(bytes, as: code, xid: xid, for: connection)
     }
 
     /// - Parameter entry: of the next zxid, which it takes.
     private mutating func propose(
         _ entry: ByteBuffer, as code: OpCode, _ create2s: Set<Int> = [], xid: Int32,
-        for connection: ConnectionID?, at now: Now, into effects: inout StepEffects
+        for connection: ConnectionID?
     ) {
         let zxid = lastProposed.next
         lastProposed = zxid
@@ -172,7 +162,7 @@ extension ServerCore {
         // Source: Leader.propose, ZooKeeper 3.9.5, which a standalone server does not have.
         if isMember { statistics.proposals += 1 }
         statistics.proposalSizes.add(entry.readableBytes)
-        drive(.propose(Proposal(zxid: zxid, bytes: entry)), at: now, into: &effects)
+        drive(.propose(Proposal(zxid: zxid, bytes: entry)))
         if !isLeading { forgetUnproposed(zxid) }
     }
 
@@ -184,22 +174,18 @@ extension ServerCore {
         lastProposed = Zxid(zxid.rawValue - 1)
     }
 
-    mutating func proposeError(
-        _ error: ZooKeeperError, _ code: OpCode, for origin: Origin, at now: Now,
-        into effects: inout StepEffects
-    ) {
+    mutating func proposeError(_ error: ZooKeeperError, _ code: OpCode, for origin: Origin) {
         propose(
             .error(error.rawValue), as: code, session: origin.session, xid: origin.xid,
-            for: origin.connection, at: now, into: &effects)
+            for: origin.connection)
     }
 
     /// Answers without a transaction, in the request's turn.
     mutating func refuse(
-        _ xid: Int32, _ error: ZooKeeperError, on slot: UInt32, at now: Now,
-        reply: inout ByteBuffer
+        _ xid: Int32, _ error: ZooKeeperError, on slot: UInt32, reply: inout ByteBuffer
     ) {
         if connections[slot].waiting.isEmpty {
-            writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot, at: now)
+            writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
         } else {
             wait(.refusal(xid: xid, error), on: slot)
         }
@@ -208,21 +194,21 @@ extension ServerCore {
     /// A sync is answered when everything proposed before it is committed, and a quorum has confirmed this
     /// leader.
     private mutating func submitSync(
-        _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32, at now: Now,
-        reply: inout ByteBuffer, into effects: inout StepEffects
+        _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32,
+        reply: inout ByteBuffer
     ) {
         var reader = source
         let request: PathRequest
         do throws(WireError) {
             request = try PathRequest(from: &reader)
         } catch {
-            refuse(header.xid, .marshallingError, on: slot, at: now, reply: &reply)
+            refuse(header.xid, .marshallingError, on: slot, reply: &reply)
             return
         }
         let round = peer.nextSyncRound
         if round == 0 && inFlight.isEmpty && connections[slot].waiting.isEmpty {
             writeReply(
-                header.xid, tree.lastProcessedZxid, to: &reply, slot, at: now,
+                header.xid, tree.lastProcessedZxid, to: &reply, slot,
                 byteCount: JuteFields.byteCount(of: request.path?.bytes)
             ) { $0.write(request.path?.bytes) }
             return
@@ -234,6 +220,6 @@ extension ServerCore {
                 caller: InFlight.Caller(
                     request: .sync, xid: header.xid, connection: connections[slot].id,
                     arrivedAt: now.monotonicMilliseconds)))
-        if round > 0 { drive(.confirmLeadership, at: now, into: &effects) }
+        if round > 0 { drive(.confirmLeadership) }
     }
 }

@@ -29,7 +29,7 @@ struct ClientsAhead: Sendable {
 extension ServerCore {
     /// Why a client is turned away that has seen a later transaction than this server has. It will never
     /// be served again if there is no such transaction any more, and only the operator can help.
-    mutating func clientAhead(_ seen: Zxid, at now: Now) -> ConnectionEnd {
+    mutating func clientAhead(_ seen: Zxid) -> ConnectionEnd {
         let last = tree.lastProcessedZxid
         let time = now.monotonicMilliseconds
         let isLost =

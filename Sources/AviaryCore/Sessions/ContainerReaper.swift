@@ -63,7 +63,7 @@ extension NodeState {
 
 extension ServerCore {
     /// Looks for what is to go, and proposes the next few deletes.
-    mutating func reap(at now: Now, into effects: inout StepEffects) {
+    mutating func reap() {
         let time = now.wallMilliseconds
         if reaper.isCheckDue(at: now) {
             let due = tree.reapable.sorted().filter { id in
@@ -78,9 +78,7 @@ extension ServerCore {
             else { continue }
             preparer.recordDelete(
                 of: path.bytes.raw, parentLength, node, zxid: lastProposed.next, in: tree)
-            propose(
-                .delete(path), as: .deleteContainer, session: .none, xid: 0, for: nil, at: now,
-                into: &effects)
+            propose(.delete(path), as: .deleteContainer, session: .none, xid: 0, for: nil)
         }
     }
 }

@@ -8,14 +8,11 @@ import NIOCore
 extension ServerCore {
     var makesLocalSessions: Bool { settings.localSessions || isReadOnly }
 
-    mutating func createLocalSession(
-        _ id: SessionID, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
-    ) {
+    mutating func createLocalSession(_ id: SessionID, on slot: UInt32, reply: inout ByteBuffer) {
         sessions.add(
             id, timeoutMilliseconds: connections[slot].timeoutMilliseconds,
             owner: .connection(connections[slot].id), isLocal: true, at: now)
-        sessionCreated(on: slot, at: now, reply: &reply, into: &effects)
+        sessionCreated(on: slot, reply: &reply)
     }
 
     /// A write of a session that the other servers do not know.
@@ -23,41 +20,36 @@ extension ServerCore {
     /// - Returns: whether it now is for the ensemble; otherwise it was dealt with.
     mutating func localWrite(
         _ header: RequestHeader, _ code: OpCode, _ reader: JuteReader, on slot: UInt32,
-        at now: Now, reply: inout ByteBuffer, into effects: inout StepEffects
+        reply: inout ByteBuffer
     ) -> Bool {
         if code == .closeSession {
             let frame = reader.span(0..<reader.position + reader.remaining)
-            closeLocalSession(header, frame, on: slot, at: now, reply: &reply, into: &effects)
+            closeLocalSession(header, frame, on: slot, reply: &reply)
             return false
         }
         if isReadOnly {
-            refuse(header.xid, .notReadOnly, on: slot, at: now, reply: &reply)
+            refuse(header.xid, .notReadOnly, on: slot, reply: &reply)
             return false
         }
         return upgradeIfNeeded(
-            connections[slot].session, for: header, code, reader, on: slot, at: now,
-            reply: &reply, into: &effects)
+            connections[slot].session, for: header, code, reader, on: slot, reply: &reply)
     }
 
     /// In its turn: the replies to what was asked before come first.
     private mutating func closeLocalSession(
-        _ header: RequestHeader, _ frame: RawSpan, on slot: UInt32, at now: Now,
-        reply: inout ByteBuffer, into effects: inout StepEffects
+        _ header: RequestHeader, _ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer
     ) {
         connections[slot].phase = .ending
         if connections[slot].waiting.isEmpty {
-            localSessionClosed(header.xid, on: slot, at: now, reply: &reply, into: &effects)
+            localSessionClosed(header.xid, on: slot, reply: &reply)
         } else {
             wait(.frame([UInt8](copying: frame), cost: frame.byteCount), on: slot)
         }
     }
 
-    mutating func localSessionClosed(
-        _ xid: Int32, on slot: UInt32, at now: Now, reply: inout ByteBuffer,
-        into effects: inout StepEffects
-    ) {
-        writeReply(xid, tree.lastProcessedZxid, to: &reply, slot, at: now)
-        sessionEnded(connections[slot].session, into: &effects)
+    mutating func localSessionClosed(_ xid: Int32, on slot: UInt32, reply: inout ByteBuffer) {
+        writeReply(xid, tree.lastProcessedZxid, to: &reply, slot)
+        sessionEnded(connections[slot].session)
     }
 
     /// Makes a local session one that all servers know, if a request needs that.
@@ -65,23 +57,21 @@ extension ServerCore {
     /// - Returns: false if it may not, and the request was refused.
     private mutating func upgradeIfNeeded(
         _ id: SessionID, for header: RequestHeader, _ code: OpCode, _ reader: JuteReader,
-        on slot: UInt32, at now: Now, reply: inout ByteBuffer, into effects: inout StepEffects
+        on slot: UInt32, reply: inout ByteBuffer
     ) -> Bool {
         guard sessions[id]?.isLocal == true, Self.makesEphemeral(code, reader) else { return true }
         guard settings.localSessionsUpgrading else {
-            refuse(header.xid, .ephemeralOnLocalSession, on: slot, at: now, reply: &reply)
+            refuse(header.xid, .ephemeralOnLocalSession, on: slot, reply: &reply)
             return false
         }
         sessions.upgrade(id)
         let timeout = connections[slot].timeoutMilliseconds
         if isLearner {
-            forward(
-                ForwardedRequest(creating: id, timeoutMilliseconds: timeout), for: nil, at: now,
-                into: &effects)
+            forward(ForwardedRequest(creating: id, timeoutMilliseconds: timeout), for: nil)
         } else {
             propose(
                 .createSession(timeoutMilliseconds: timeout), as: .createSession, session: id,
-                xid: 0, for: nil, at: now, into: &effects)
+                xid: 0, for: nil)
         }
         return true
     }

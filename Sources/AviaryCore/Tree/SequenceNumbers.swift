@@ -65,7 +65,7 @@ extension WritePreparer {
 
 extension ServerCore {
     /// Warns of parents that were near their end before this server began to lead.
-    func noteSequenceNumbers(into effects: inout StepEffects) {
+    mutating func noteSequenceNumbers() {
         for id in tree.busyParents.sorted() {
             let count = tree.nodes[id].stat.cversion
             if count < SequenceNumbers.warned { continue }
