@@ -25,6 +25,15 @@ struct Connection: Sendable {
         case closing
     }
 
+    /// Whether the driver still has whole frames. Each `receive` begins with `consumed`.
+    enum Input: Equatable, Sendable {
+        case consumed
+        /// Frames were left, because enough is outstanding or to be sent.
+        case pending
+        /// The throttle has held them since this time, in monotonic milliseconds.
+        case throttled(since: Int64)
+    }
+
     /// What stands between a connection and its next reply, in the order of the requests.
     enum Waiting: Sendable {
         /// A write or a sync in flight; its reply comes when it is committed.
@@ -62,14 +71,11 @@ struct Connection: Sendable {
     private(set) var waiting: Deque<Waiting> = []
     /// The sum of what waits.
     private(set) var waitingCost = 0
-    /// Whole frames are left with the driver, because enough is outstanding or to be sent.
-    var hasFrames = false
-    /// How large the first of them is.
+    var input = Input.consumed
+    /// The size of the frame that was last left with the driver.
     var leftFrameBytes = 0
-    /// In `ServerCore.held`.
+    /// In `RequestThrottle.held`.
     var isHeld = false
-    /// Since when frames are left because of the throttle, in monotonic milliseconds.
-    var heldSince: Int64?
     /// What is being taken was held for so long that it is not carried out.
     var isLate = false
     /// The numbers of watched paths, some of which may be fired since; see `WatchTable`.

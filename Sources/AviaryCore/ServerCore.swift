@@ -28,16 +28,7 @@ package struct ServerCore: ~Copyable, Sendable {
     /// Proposed and not committed, in order.
     var inFlight = Backlog<InFlight>()
     var lastProposed: Zxid
-    /// Requests that wait on their connections without being in flight themselves.
-    var parkedCount = 0
-    /// Connections that wait for anything.
-    var waitingConnectionCount = 0
-    /// The sum over all connections of what waits.
-    var outstandingCost = 0
-    /// Connections that are not read because of the throttle.
-    var held: [ConnectionID] = []
-    /// Bytes of large writes on their way.
-    var largeBytes = 0
+    var throttle: RequestThrottle
     var connectionThrottle: ConnectionThrottle
     var peer: QuorumPeer
     /// When the role last changed, or this server started; in monotonic milliseconds.
@@ -101,6 +92,7 @@ package struct ServerCore: ~Copyable, Sendable {
         self.now = now
         self.authentication = authentication
         frames = FrameDecoder(maximumLength: settings.maximumFrameLength)
+        throttle = RequestThrottle(settings)
         audits = AuditTracker(seed: randomSeed)
         watches = WatchTable(hashSeed: randomSeed)
         snapshotPolicy = SnapshotPolicy(settings: settings, seed: randomSeed)
@@ -253,7 +245,7 @@ package struct ServerCore: ~Copyable, Sendable {
         if connections[slot].session != .none {
             sessions.detach(connections[slot].session, from: id)
         }
-        while popWaiting(on: slot) != nil {}
+        while throttle.popWaiting(on: &connections[slot]) != nil {}
         connections.remove(id)
         // Source: NIOServerCnxn.handleFailedRead, ZooKeeper 3.9.5.
         if byClient && former.end == nil { statistics.connectionsDropped += 1 }

@@ -138,7 +138,7 @@ import Zab
         client.disconnect()
         harness.persist()
         #expect(harness.core.outstandingCount == 0)
-        #expect(harness.core.outstandingCost == 0)
+        #expect(harness.core.throttle.outstandingCost == 0)
     }
 
     // MARK: Handshakes

@@ -265,9 +265,9 @@ extension ServerCore {
         if caller.request == .createSession {
             sessionCreated(on: slot, reply: &reply)
         } else {
-            statistics.waitingConnections.add(Int64(waitingConnectionCount))
+            statistics.waitingConnections.add(Int64(throttle.waitingConnectionCount))
             statistics.waitingRequests.add(Int64(connections[slot].waiting.count))
-            guard case .inFlight? = popWaiting(on: slot) else {
+            guard case .inFlight? = throttle.popWaiting(on: &connections[slot]) else {
                 preconditionFailure("a connection waits for each of its writes in order")
             }
             body(&self, &reply, slot)
@@ -302,7 +302,7 @@ extension ServerCore {
                     return
                 }
             }
-            _ = popWaiting(on: slot)
+            _ = throttle.popWaiting(on: &connections[slot])
         }
     }
 

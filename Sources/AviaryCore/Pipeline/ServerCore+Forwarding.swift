@@ -53,7 +53,7 @@ extension ServerCore {
             refuse(request.cxid, .marshallingError, on: slot, reply: &reply)
             return
         }
-        wait(.inFlight(cost: request.body.byteCount), on: slot)
+        throttle.wait(.inFlight(cost: request.body.byteCount), on: &connections[slot])
         let waiting = InFlight(
             zxid: .zero, work: .sync(path: sync.path),
             caller: InFlight.Caller(

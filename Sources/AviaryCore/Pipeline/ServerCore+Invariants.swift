@@ -26,7 +26,7 @@ extension ServerCore {
             precondition(watches.count == 0, "watches are counted")
             precondition(
                 outstandingCount == inFlight.count + forwarded.count, "only connections wait")
-            precondition(outstandingCost == 0 && largeBytes == 0, "nothing waits")
+            precondition(throttle.outstandingCost == 0 && throttle.largeBytes == 0, "nothing waits")
         }
     }
 
@@ -43,13 +43,13 @@ extension ServerCore {
             precondition(own == connection.waitingCost, "what a connection waits for is counted")
             cost += own
             if connection.isHeld {
-                precondition(held.contains(connection.id), "who is held is let go again")
+                precondition(throttle.held.contains(connection.id), "who is held is let go again")
             }
         }
-        precondition(cost == outstandingCost, "what waits is counted")
-        precondition(parked == parkedCount, "parked requests are counted")
+        precondition(cost == throttle.outstandingCost, "what waits is counted")
+        precondition(parked == throttle.parkedCount, "parked requests are counted")
         precondition(
-            connections.all.count { !$0.waiting.isEmpty } == waitingConnectionCount,
+            connections.all.count { !$0.waiting.isEmpty } == throttle.waitingConnectionCount,
             "connections that wait are counted")
         precondition(inFlightCount <= inFlight.count, "each write waits for one proposal")
     }

@@ -18,8 +18,8 @@ extension ServerCore {
         }
         let slot = id.slot
         turnWork = 0
-        connections[slot].hasFrames = false
-        connections[slot].isLate = takeHold(on: slot)
+        connections[slot].isLate = isHeldTooLong(slot)
+        connections[slot].input = .consumed
         let before = statistics.packetsReceived
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].outbox)
@@ -45,7 +45,7 @@ extension ServerCore {
                     reply.readableBytes >= settings.maximumReplyBatchBytes
                     || turnWork >= settings.maximumTurnWork
                 if isEnough || isThrottled(slot, frameBytes: range.count) {
-                    connections[slot].hasFrames = true
+                    connections[slot].input = .pending
                     connections[slot].leftFrameBytes = range.count
                     break
                 }
@@ -114,7 +114,8 @@ extension ServerCore {
             try request(frame, on: slot, reply: &reply)
         case .new: try handshake(frame, on: slot, reply: &reply)
         case .establishing:
-            wait(.frame([UInt8](copying: frame), cost: frame.byteCount), on: slot)
+            throttle.wait(
+                .frame([UInt8](copying: frame), cost: frame.byteCount), on: &connections[slot])
         case .ending, .closing, .vacant: break
         }
     }
@@ -148,7 +149,7 @@ extension ServerCore {
                 statistics.readLatency.add(0)
             } else if let code {
                 let cost = frame.byteCount + estimatedReplyBytes(code, reader)
-                wait(.frame([UInt8](copying: frame), cost: cost), on: slot)
+                throttle.wait(.frame([UInt8](copying: frame), cost: cost), on: &connections[slot])
             }
         case .ofServers, .part, nil:
             // Apache sends this before whatever is pending, and closes.

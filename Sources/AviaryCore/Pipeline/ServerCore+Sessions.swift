@@ -191,7 +191,9 @@ extension ServerCore {
     /// What the client sent before its session was established.
     mutating func takeEarlyFrames(on slot: UInt32, reply: inout ByteBuffer) {
         var early: [[UInt8]] = []
-        while case .frame(let frame, _)? = popWaiting(on: slot) { early.append(frame) }
+        while case .frame(let frame, _)? = throttle.popWaiting(on: &connections[slot]) {
+            early.append(frame)
+        }
         for frame in early {
             guard connections[slot].phase == .established else { return }
             if reply.readableBytes > settings.maximumOutboxBytes {

@@ -16,7 +16,7 @@ extension ServerCore {
         let session = connections[slot].session
         let connection = connections[slot].id
         let reader = reader
-        if isTooLarge(reader.remaining) {
+        if throttle.isTooLarge(reader.remaining) {
             statistics.largeRequestsRejected += 1
             close(slot, .largeRequests(limit: settings.largeRequestMaximumBytes))
             return
@@ -69,7 +69,7 @@ extension ServerCore {
     mutating func awaitTransaction(
         _ xid: Int32, _ code: OpCode, _ body: JuteReader, on slot: UInt32
     ) {
-        wait(.inFlight(cost: body.remaining), on: slot)
+        throttle.wait(.inFlight(cost: body.remaining), on: &connections[slot])
         if settings.audits { noteForAudit(xid, code, body, on: slot) }
     }
 
@@ -187,7 +187,7 @@ extension ServerCore {
         if connections[slot].waiting.isEmpty {
             writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
         } else {
-            wait(.refusal(xid: xid, error), on: slot)
+            throttle.wait(.refusal(xid: xid, error), on: &connections[slot])
         }
     }
 
@@ -213,7 +213,7 @@ extension ServerCore {
             ) { $0.write(request.path?.bytes) }
             return
         }
-        wait(.inFlight(cost: request.path?.bytes.count ?? 0), on: slot)
+        throttle.wait(.inFlight(cost: request.path?.bytes.count ?? 0), on: &connections[slot])
         inFlight.append(
             InFlight(
                 zxid: lastProposed, work: .sync(path: request.path, round: round),

@@ -43,7 +43,8 @@ extension ServerCore {
         if connections[slot].waiting.isEmpty {
             localSessionClosed(header.xid, on: slot, reply: &reply)
         } else {
-            wait(.frame([UInt8](copying: frame), cost: frame.byteCount), on: slot)
+            throttle.wait(
+                .frame([UInt8](copying: frame), cost: frame.byteCount), on: &connections[slot])
         }
     }
 

@@ -1,0 +1,67 @@
+/// Counts the requests that connections wait for, and decides when a connection is not read. Nothing is refused for
+/// load: the connection resumes when some requests have completed.
+///
+/// Source: RequestThrottler and ZooKeeperServer.shouldThrottle, ZooKeeper 3.9.5. The bounds in bytes
+/// are Aviary's own.
+struct RequestThrottle: Sendable {
+    private static let smallFrameBytes = 4096
+
+    private let settings: ServerSettings
+    /// Requests that wait on their connections without being in flight themselves.
+    private(set) var parkedCount = 0
+    /// Connections that wait for anything.
+    private(set) var waitingConnectionCount = 0
+    /// The sum of all connections' `waitingCost`.
+    private(set) var outstandingCost = 0
+    /// Bytes of large writes in flight.
+    private(set) var largeBytes = 0
+    /// Connections that are not read for now.
+    var held: [ConnectionID] = []
+
+    init(_ settings: ServerSettings) { self.settings = settings }
+
+    /// Queues a request behind those that a connection waits for.
+    mutating func wait(_ next: Connection.Waiting, on connection: inout Connection) {
+        if case .inFlight = next {} else { parkedCount += 1 }
+        outstandingCost += next.cost
+        if isLarge(next.cost) { largeBytes += next.cost }
+        if connection.waiting.isEmpty { waitingConnectionCount += 1 }
+        connection.wait(next)
+    }
+
+    mutating func popWaiting(on connection: inout Connection) -> Connection.Waiting? {
+        guard let first = connection.popWaiting() else { return nil }
+        if case .inFlight = first {} else { parkedCount -= 1 }
+        outstandingCost -= first.cost
+        if isLarge(first.cost) { largeBytes -= first.cost }
+        if connection.waiting.isEmpty { waitingConnectionCount -= 1 }
+        return first
+    }
+
+    /// Whether a request would be one large one too many.
+    @inline(__always)
+    func isTooLarge(_ bytes: Int) -> Bool {
+        isLarge(bytes) && largeBytes + bytes > settings.largeRequestMaximumBytes
+    }
+
+    /// Whether a connection's next frame has to wait.
+    ///
+    /// - Parameters:
+    ///   - waitingCost: of the connection; nil if it waits for nothing.
+    ///   - outstanding: the number of requests on the whole server.
+    @inline(__always)
+    func holds(frameBytes: Int, waitingCost: Int?, outstanding: Int) -> Bool {
+        let limit = settings.requestThrottleMaxRequests
+        if limit > 0 && outstanding >= limit { return true }
+        let isFull = outstandingCost > settings.maximumOutstandingBytes
+        // An idle connection may always send one small request.
+        guard let waitingCost else { return isFull && frameBytes > Self.smallFrameBytes }
+        return isFull || outstanding > settings.globalOutstandingLimit
+            || waitingCost > settings.maximumWaitingBytes
+    }
+
+    @inline(__always)
+    private func isLarge(_ bytes: Int) -> Bool {
+        settings.largeRequestThresholdBytes > 0 && bytes > settings.largeRequestThresholdBytes
+    }
+}
