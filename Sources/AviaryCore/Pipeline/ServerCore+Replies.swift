@@ -1,0 +1,237 @@
+import AviaryWire
+import NIOCore
+import Zab
+
+/// Answers committed requests, and then the reads that waited behind them.
+extension ServerCore {
+    /// What replies take from a transaction beside its result.
+    struct Record: ~Escapable {
+        /// After the header.
+        let reader: JuteReader
+        /// Of a multi.
+        var parts: TxnParts?
+        /// Which of the parts are one.
+        var create2s: Set<Int>
+
+        @_lifetime(copy reader)
+        init(_ reader: JuteReader, _ create2s: Set<Int>) {
+            self.reader = reader
+            self.create2s = create2s
+        }
+
+        /// What most records begin with.
+        var path: RawSpan {
+            @_lifetime(copy self) get { Self.path(at: reader) }
+        }
+
+        /// Of a setData or reconfig.
+        var data: RawSpan {
+            @_lifetime(copy self) get {
+                var reader = reader
+                guard let record = try? SetDataRecord(from: &reader), let data = record.data else {
+                    return self.reader.span(0..<0)
+                }
+                return data
+            }
+        }
+
+        /// What a client asked for with a part.
+        func code(_ index: Int, of part: TxnParts.Part) -> OpCode {
+            part.type == .create && create2s.contains(index) ? .create2 : part.type
+        }
+
+        @_lifetime(copy self)
+        func path(of part: TxnParts.Part) -> RawSpan {
+            Self.path(at: JuteReader(reader.span(part.record)))
+        }
+
+        @_lifetime(copy source)
+        private static func path(at source: JuteReader) -> RawSpan {
+            var reader = source
+            guard let range = try? reader.readRange() else { return source.span(0..<0) }
+            return source.span(range)
+        }
+    }
+
+    mutating func answer(
+        _ caller: InFlight.Caller, _ header: TxnHeader, _ result: TxnResult,
+        of record: borrowing Record
+    ) {
+        switch header.type {
+        case .createSession:
+            complete(caller) { _, _, _ in }
+        case .closeSession:
+            complete(caller) { core, reply, slot in
+                core.writeReply(
+                    caller.xid, header.zxid, to: &reply, slot, arrivedAt: caller.arrivedAt)
+            }
+            sessionEnded(header.session)
+        case .error
+        where result == .one(.failed(ZooKeeperError.sessionMoved.rawValue))
+            || caller.request == .createSession:
+            // Its client is at another server, or never got a session: there is nothing to say.
+            // Source: FinalRequestProcessor.processRequest, ZooKeeper 3.9.5.
+            if let id = caller.connection, connections.contains(id) {
+                close(id.slot, .movedOn)
+            }
+        default:
+            complete(caller) { core, reply, slot in
+                core.writeResult(caller, header.zxid, result, of: record, to: &reply, slot)
+            }
+        }
+    }
+
+    mutating func completeSync(_ sync: InFlight) {
+        guard case .sync(let path, _) = sync.work else { return }
+        complete(sync.caller) { core, reply, slot in
+            core.writeReply(
+                sync.caller.xid, core.tree.lastProcessedZxid, to: &reply, slot,
+                arrivedAt: sync.caller.arrivedAt, byteCount: JuteFields.byteCount(of: path?.bytes)
+            ) { $0.write(path?.bytes) }
+        }
+    }
+
+    /// Lets `body` write the reply of a request whose turn it is, and then answers what waited
+    /// behind it.
+    private mutating func complete(
+        _ caller: InFlight.Caller, body: (inout ServerCore, inout ByteBuffer, UInt32) -> Void
+    ) {
+        guard let id = caller.connection, connections.contains(id),
+            connections[id.slot].phase != .closing
+        else { return }
+        let slot = id.slot
+        statistics.updateLatency.add(now.monotonicMilliseconds - caller.arrivedAt)
+        var reply = ByteBuffer()
+        swap(&reply, &connections[slot].outbox)
+        if caller.request == .createSession {
+            sessionCreated(on: slot, reply: &reply)
+        } else {
+            statistics.waitingConnections.add(Int64(throttle.waitingConnectionCount))
+            statistics.waitingRequests.add(Int64(connections[slot].waiting.count))
+            guard case .inFlight? = throttle.popWaiting(on: &connections[slot]) else {
+                preconditionFailure("a connection waits for each of its writes in order")
+            }
+            body(&self, &reply, slot)
+            answerWaiting(on: slot, reply: &reply)
+        }
+        swap(&reply, &connections[slot].outbox)
+        limitOutbox(of: slot)
+        list(slot)
+    }
+
+    private mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
+        while let next = connections[slot].waiting.first {
+            switch next {
+            case .inFlight: return
+            case .refusal(let xid, let error):
+                writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
+            case .frame(let frame, _):
+                if reply.readableBytes > settings.maximumOutboxBytes {
+                    close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
+                    return
+                }
+                var reader = JuteReader(frame.raw)
+                do throws(WireError) {
+                    let header = try RequestHeader(from: &reader)
+                    if header.type == OpCode.closeSession.rawValue {
+                        localSessionClosed(header.xid, on: slot, reply: &reply)
+                    } else {
+                        answer(header, reader, on: slot, reply: &reply)
+                    }
+                } catch {
+                    close(slot, .malformed(error))
+                    return
+                }
+            }
+            _ = throttle.popWaiting(on: &connections[slot])
+        }
+    }
+
+    private mutating func writeResult(
+        _ caller: InFlight.Caller, _ zxid: Zxid, _ result: TxnResult, of record: borrowing Record,
+        to reply: inout ByteBuffer, _ slot: UInt32
+    ) {
+        switch result {
+        case .one(.done):
+            writeReply(caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt)
+        case .one(.failed(let code)):
+            writeReply(
+                caller.xid, zxid, error: ZooKeeperError(rawValue: code) ?? .runtimeInconsistency,
+                to: &reply, slot, arrivedAt: caller.arrivedAt)
+        case .one(.created(let stat)):
+            let hasStat = caller.request != .create
+            let path = record.path
+            writeReply(
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
+                byteCount: JuteFields.byteCount(of: path) + (hasStat ? Stat.byteCount : 0)
+            ) { fields in
+                fields.write(path)
+                if hasStat { stat.write(to: &fields) }
+            }
+        case .one(.changed(let stat)) where caller.request == .reconfig:
+            let data = record.data
+            writeReply(
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
+                byteCount: JuteFields.byteCount(of: data) + Stat.byteCount
+            ) { fields in
+                fields.write(data)
+                stat.write(to: &fields)
+            }
+        case .one(.changed(let stat)):
+            writeReply(
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
+                byteCount: Stat.byteCount
+            ) { stat.write(to: &$0) }
+        case .multi(let results):
+            guard let parts = record.parts?.list else { return }
+            var byteCount = MultiHeader.byteCount
+            for index in parts.indices {
+                byteCount += Self.byteCount(of: results[index], parts[index], index, record)
+            }
+            writeReply(
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
+                byteCount: byteCount
+            ) { fields in
+                for index in parts.indices {
+                    Self.write(results[index], parts[index], index, record, to: &fields)
+                }
+                MultiHeader.end.write(to: &fields)
+            }
+        }
+    }
+
+    private static func byteCount(
+        of result: OperationResult, _ part: TxnParts.Part, _ index: Int,
+        _ record: borrowing Record
+    ) -> Int {
+        switch result {
+        case .failed: MultiHeader.byteCount + 4
+        case .created:
+            MultiHeader.byteCount + JuteFields.byteCount(of: record.path(of: part))
+                + (record.code(index, of: part) == .create ? 0 : Stat.byteCount)
+        case .changed: MultiHeader.byteCount + Stat.byteCount
+        case .done: MultiHeader.byteCount
+        }
+    }
+
+    private static func write(
+        _ result: OperationResult, _ part: TxnParts.Part, _ index: Int,
+        _ record: borrowing Record, to fields: inout JuteFields
+    ) {
+        switch result {
+        case .failed(let error):
+            MultiHeader(type: -1, done: false, error: error).write(to: &fields)
+            fields.write(error)
+        case .created(let stat):
+            let form: OpCode = record.code(index, of: part) == .create ? .create : .create2
+            MultiHeader(type: form.rawValue, done: false, error: 0).write(to: &fields)
+            fields.write(record.path(of: part))
+            if form == .create2 { stat.write(to: &fields) }
+        case .changed(let stat):
+            MultiHeader(type: part.type.rawValue, done: false, error: 0).write(to: &fields)
+            stat.write(to: &fields)
+        case .done:
+            MultiHeader(type: part.type.rawValue, done: false, error: 0).write(to: &fields)
+        }
+    }
+}

@@ -1,0 +1,72 @@
+import AviaryWire
+import NIOCore
+
+/// Sends the events of a committed transaction to the connections that watch them.
+extension ServerCore {
+    mutating func notifyOfEvents(_ zxid: Zxid, isObserved: Bool) {
+        var fired = WatchEvents()
+        swap(&fired, &events)
+        for event in fired.list {
+            notify(event.type, fired.path(of: event), event.acl, zxid)
+            if isObserved {
+                let path = Path(repairing: fired.path(of: event))
+                let isPublic =
+                    preparer.access.permits(event.acl, .read, []) && mayDiscover(path, as: [])
+                    && path.parent.map { tree.find($0) != nil } ?? true
+                effects.notices.append(
+                    .treeChanged(event.type, ByteString(path.bytes), zxid, isPublic: isPublic))
+            }
+        }
+        if isObserved { observedChanges?.told(fired.list.count) }
+        fired.removeAll()
+        swap(&fired, &events)
+    }
+
+    /// Puts an event into the outbox of each connection that watches and may read the node.
+    private mutating func notify(
+        _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ zxid: Zxid
+    ) {
+        watches.fire(type, at: path, into: &firedSlots)
+        if firedSlots.isEmpty { return }
+        statistics.countWatches(firedSlots.count, of: type)
+        var frame = ByteBuffer()
+        Self.writeNotification(type, path, zxid, to: &frame)
+        let isOpen = acl == ACL.openToAll
+        for slot in firedSlots {
+            guard isOpen || preparer.access.permits(acl, .read, connections[slot].identities) else {
+                continue
+            }
+            if connections[slot].outbox.readableBytes == 0 {
+                // All who watch and have nothing else to hear share one frame.
+                connections[slot].outbox = frame
+            } else {
+                connections[slot].outbox.writeImmutableBuffer(frame)
+            }
+            connections[slot].statistics.sent += 1
+            statistics.packetsSent += 1
+            statistics.watchBytes += frame.readableBytes
+            limitOutbox(of: slot)
+            list(slot)
+        }
+        firedSlots.removeAllForReuse()
+    }
+
+    static func writeNotification(
+        _ type: WatchEventType, _ path: RawSpan, _ zxid: Zxid, to buffer: inout ByteBuffer
+    ) {
+        let syncConnected: Int32 = 3
+        let start = buffer.beginReply(ReplyHeader(xid: SpecialXid.notification, zxid: zxid))
+        buffer.writeInteger(type.rawValue)
+        buffer.writeInteger(syncConnected)
+        buffer.writeJute(path)
+        buffer.endFrame(start)
+    }
+
+    /// A client that does not read what it is sent loses its connection, not our memory.
+    mutating func limitOutbox(of slot: UInt32) {
+        if connections[slot].outbox.readableBytes > settings.maximumOutboxBytes {
+            connections[slot].outbox.clear()
+            close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
+        }
+    }
+}
