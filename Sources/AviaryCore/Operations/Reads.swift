@@ -34,9 +34,22 @@ extension ServerCore {
         _ code: OpCode, _ reader: inout JuteReader, on slot: UInt32, to reply: inout ByteBuffer
     ) throws(ZooKeeperError) {
         switch code {
-        case .getData, .exists, .getChildren, .getChildren2:
+        case .getData:
             let request = try readRequest(from: &reader)
-            try writeNode(code, request, on: slot, to: &reply)
+            writeData(of: try readable(request.path, on: slot), at: request.path, to: &reply)
+            if request.watch { watch(request.path, .data, on: slot) }
+        case .exists:
+            let request = try readRequest(from: &reader)
+            try checkExists(request, on: slot)
+            let id = try readable(request.path, on: slot)
+            countRead(request.path, bytes: 0)
+            tree.stat(of: id).write(to: &reply)
+        case .getChildren, .getChildren2:
+            let request = try readRequest(from: &reader)
+            let id = try readable(request.path, on: slot)
+            writeChildren(of: id, at: request.path, to: &reply)
+            if code == .getChildren2 { tree.stat(of: id).write(to: &reply) }
+            if request.watch { watch(request.path, .child, on: slot) }
         case .ping: break
         case .getACL:
             try writeACL(try decode(PathRequest.self, from: &reader), on: slot, to: &reply)
@@ -61,31 +74,14 @@ extension ServerCore {
         case .multiRead:
             try writeMultiRead(
                 try decode(MultiRequest.self, from: &reader), on: slot, to: &reply)
-        default: throw .unimplemented
+        case .notification, .create, .delete, .setData, .setACL, .sync, .check, .multi, .create2,
+            .reconfig, .createContainer, .deleteContainer, .createTTL, .auth, .setWatches, .sasl,
+            .setWatches2, .createSession, .closeSession, .error:
+            throw .unimplemented
         }
     }
 
     // MARK: One node
-
-    private mutating func writeNode(
-        _ code: OpCode, _ request: borrowing ReadRequest, on slot: UInt32,
-        to reply: inout ByteBuffer
-    ) throws(ZooKeeperError) {
-        if code == .exists { try checkExists(request, on: slot) }
-        let id = try readable(request.path, on: slot)
-        switch code {
-        case .getData:
-            writeData(of: id, at: request.path, to: &reply)
-            if request.watch { watch(request.path, .data, on: slot) }
-        case .exists:
-            countRead(request.path, bytes: 0)
-            tree.stat(of: id).write(to: &reply)
-        default:
-            writeChildren(of: id, at: request.path, to: &reply)
-            if code == .getChildren2 { tree.stat(of: id).write(to: &reply) }
-            if request.watch { watch(request.path, .child, on: slot) }
-        }
-    }
 
     private mutating func writeData(of id: NodeID, at path: RawSpan, to reply: inout ByteBuffer) {
         let start = reply.writerIndex

@@ -57,28 +57,20 @@ extension ServerCore {
         _ caller: InFlight.Caller, _ header: TxnHeader, _ result: TxnResult,
         of record: borrowing Record
     ) {
-        switch header.type {
-        case .createSession:
-            complete(caller) { _, _, _ in }
-        case .closeSession:
-            complete(caller) { core, reply, slot in
-                core.writeReply(
-                    caller.xid, header.zxid, to: &reply, slot, arrivedAt: caller.arrivedAt)
-            }
-            sessionEnded(header.session)
-        case .error
-        where result == .one(.failed(ZooKeeperError.sessionMoved.rawValue))
-            || caller.request == .createSession:
+        if header.type == .createSession { return complete(caller) { _, _, _ in } }
+        if header.type == .error,
+            result == .one(.failed(ZooKeeperError.sessionMoved.rawValue))
+                || caller.request == .createSession
+        {
             // Its client is at another server, or never got a session: there is nothing to say.
             // Source: FinalRequestProcessor.processRequest, ZooKeeper 3.9.5.
-            if let id = caller.connection, connections.contains(id) {
-                close(id.slot, .movedOn)
-            }
-        default:
-            complete(caller) { core, reply, slot in
-                core.writeResult(caller, header.zxid, result, of: record, to: &reply, slot)
-            }
+            if let id = caller.connection, connections.contains(id) { close(id.slot, .movedOn) }
+            return
         }
+        complete(caller) { core, reply, slot in
+            core.writeResult(caller, header.zxid, result, of: record, to: &reply, slot)
+        }
+        if header.type == .closeSession { sessionEnded(header.session) }
     }
 
     mutating func completeSync(_ sync: InFlight) {

@@ -62,7 +62,11 @@ extension ServerCore {
                 ? Self.smallReplyBytes + tree.nodes[id].dataLength
                 : Self.smallReplyBytes + Int(tree.nodes[id].numChildren) * perChild
         case .multiRead, .getEphemerals: return settings.maximumReplyBatchBytes
-        default: return Self.smallReplyBytes
+        case .notification, .create, .delete, .exists, .setData, .getACL, .setACL, .sync, .ping,
+            .check, .multi, .create2, .reconfig, .checkWatches, .removeWatches, .createContainer,
+            .deleteContainer, .createTTL, .auth, .setWatches, .sasl, .getAllChildrenNumber,
+            .setWatches2, .addWatch, .whoAmI, .createSession, .closeSession, .error:
+            return Self.smallReplyBytes
         }
     }
 

@@ -41,27 +41,23 @@ extension ServerCore {
             proposeError(.sessionMoved, code, for: origin)
             return
         }
-        switch code {
-        case .closeSession:
+        if code == .sync { return submitSync(header, reader, on: slot, reply: &reply) }
+        if code == .closeSession {
             connections[slot].phase = .ending
             awaitTransaction(header.xid, code, reader, on: slot)
-            proposeClose(of: session, xid: header.xid, for: connection)
-        case .sync:
-            submitSync(header, reader, on: slot, reply: &reply)
-        default:
-            do throws(WireError) {
-                let body = try WriteBody(code, reader)
-                awaitTransaction(header.xid, code, reader, on: slot)
-                submit(body, for: origin)
-            } catch {
-                // What Apache stumbles over only after it has given a zxid.
-                if code == .multi || error == .unexpectedNull {
-                    awaitTransaction(header.xid, code, reader, on: slot)
-                    proposeError(.marshallingError, code, for: origin)
-                } else {
-                    refuse(header.xid, .marshallingError, on: slot, reply: &reply)
-                }
+            return proposeClose(of: session, xid: header.xid, for: connection)
+        }
+        do throws(WireError) {
+            let body = try WriteBody(code, reader)
+            awaitTransaction(header.xid, code, reader, on: slot)
+            submit(body, for: origin)
+        } catch {
+            // What Apache stumbles over only after it has given a zxid.
+            guard code == .multi || error == .unexpectedNull else {
+                return refuse(header.xid, .marshallingError, on: slot, reply: &reply)
             }
+            awaitTransaction(header.xid, code, reader, on: slot)
+            proposeError(.marshallingError, code, for: origin)
         }
     }
 
@@ -95,14 +91,13 @@ extension ServerCore {
         var entry = LogEntryWriter(header, bodyByteCount: body.reader.remaining)
         do throws(ZooKeeperError) {
             var reader = body.reader
-            switch code {
-            case .multi: preparer.prepareMulti(body, for: asker, in: tree, into: &entry)
-            case .reconfig:
-                guard let body = try? ReconfigRequest(from: &reader) else {
-                    throw .marshallingError
-                }
-                try prepareReconfiguration(body, for: asker, into: &entry)
-            default: try preparer.prepare(code, &reader, for: asker, in: tree, into: &entry)
+            if code == .multi {
+                preparer.prepareMulti(body, for: asker, in: tree, into: &entry)
+            } else if code == .reconfig {
+                let request = try decode(ReconfigRequest.self, from: &reader)
+                try prepareReconfiguration(request, for: asker, into: &entry)
+            } else {
+                try preparer.prepare(code, &reader, for: asker, in: tree, into: &entry)
             }
             var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
             if settings.audits, isMember { tag(&bytes, of: body, from: origin) }

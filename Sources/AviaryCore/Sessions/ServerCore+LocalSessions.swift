@@ -88,7 +88,12 @@ extension ServerCore {
                 guard case .create(let code, let create) = operation else { return false }
                 return (code == .create || code == .create2) && create.isEphemeral
             }
-        default: return false
+        case .notification, .delete, .exists, .getData, .setData, .getACL, .setACL, .getChildren,
+            .sync, .ping, .getChildren2, .check, .reconfig, .checkWatches, .removeWatches,
+            .createContainer, .deleteContainer, .createTTL, .multiRead, .auth, .setWatches, .sasl,
+            .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI, .createSession,
+            .closeSession, .error:
+            return false
         }
     }
 }

@@ -94,7 +94,12 @@ extension DataTree {
             _ = try CreateRecord(type, from: &reader)
         case .setData: _ = try SetDataRecord(from: &reader)
         case .check: _ = try VersionRecord(from: &reader)
-        default: _ = try Txn(type: type, from: &reader)
+        case .notification, .delete, .exists, .getData, .getACL, .setACL, .getChildren, .sync,
+            .ping, .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches,
+            .deleteContainer, .multiRead, .auth, .setWatches, .sasl, .getEphemerals,
+            .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI, .createSession, .closeSession,
+            .error:
+            _ = try Txn(type: type, from: &reader)
         }
     }
 
@@ -114,7 +119,10 @@ extension DataTree {
         case .check:
             _ = try VersionRecord(from: &reader)
             return .done
-        default:
+        case .notification, .exists, .getData, .getACL, .setACL, .getChildren, .sync, .ping,
+            .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches, .multiRead, .auth,
+            .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch,
+            .whoAmI, .createSession, .closeSession, .error:
             return applyPart(header, type, try Txn(type: type, from: &reader), firing: &events)
         }
     }
@@ -130,8 +138,12 @@ extension DataTree {
             let record = SetDataRecord(path: path.bytes.raw, data: data?.raw, version: version)
             return applySetData(header, record, firing: &events)
         case .setACL(let path, let acl, let version): return applySetACL(path, acl, version)
-        case .check, .createSession, .closeSession:
-            applySession(header, txn, firing: &events)
+        case .check: return .done
+        case .createSession(let timeout):
+            sessions[header.session] = timeout
+            return .done
+        case .closeSession(let listed):
+            applyCloseSession(header, listed ?? [], firing: &events)
             return .done
         case .error(let code): return .failed(code)
         case .multi: preconditionFailure("no multi is part of another")
@@ -241,22 +253,15 @@ extension DataTree {
         return .changed(stat(of: id))
     }
 
-    private mutating func applySession(
-        _ header: TxnHeader, _ txn: Txn, firing events: inout WatchEvents
+    private mutating func applyCloseSession(
+        _ header: TxnHeader, _ listed: [Path], firing events: inout WatchEvents
     ) {
-        switch txn {
-        case .createSession(let timeout): sessions[header.session] = timeout
-        case .closeSession(let listed):
-            for path in listed ?? [] {
-                _ = applyDelete(path.bytes.raw, header.zxid, firing: &events)
-            }
-            for path in ephemeralPaths(of: header.session) {
-                _ = applyDelete(path.bytes.raw, header.zxid, firing: &events)
-            }
-            sessions[header.session] = nil
-            sessions.giveBackRoom()
-        default: break
+        for path in listed { _ = applyDelete(path.bytes.raw, header.zxid, firing: &events) }
+        for path in ephemeralPaths(of: header.session) {
+            _ = applyDelete(path.bytes.raw, header.zxid, firing: &events)
         }
+        sessions[header.session] = nil
+        sessions.giveBackRoom()
     }
 
     // MARK: Nodes
@@ -360,10 +365,8 @@ extension DataTree {
 extension CreateRecord {
     /// Who the node belongs to, which also says what kind it is.
     func owner(_ type: OpCode, session: SessionID) -> NodeOwner {
-        switch type {
-        case .createContainer: .container
-        case .createTTL: .ttl(milliseconds: ttlMilliseconds & NodeOwner.maximumTTL)
-        default: isEphemeral ? .session(session) : .none
-        }
+        if type == .createContainer { return .container }
+        if type == .createTTL { return .ttl(milliseconds: ttlMilliseconds & NodeOwner.maximumTTL) }
+        return isEphemeral ? .session(session) : .none
     }
 }

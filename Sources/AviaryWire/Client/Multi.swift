@@ -99,7 +99,11 @@ package struct MultiRequest: WireRecord, Hashable {
         case .getData: return .getData(try reader.readPath(), watch: try reader.readBool())
         case .getChildren:
             return .getChildren(try reader.readPath(), watch: try reader.readBool())
-        default: throw .unknownType(type)
+        case .notification, .exists, .getACL, .setACL, .sync, .ping, .getChildren2, .multi,
+            .reconfig, .checkWatches, .removeWatches, .deleteContainer, .multiRead, .auth,
+            .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch,
+            .whoAmI, .createSession, .closeSession, .error:
+            throw .unknownType(type)
         }
     }
 

@@ -82,7 +82,11 @@ package enum MultiReply: Hashable, Sendable {
         case .getData: self = .data(try DataReply(from: &reader))
         case .getChildren: self = .children(try reader.readStrings())
         case .error: self = .error(try reader.readInt())
-        default: throw .unknownType(type)
+        case .notification, .exists, .getACL, .setACL, .sync, .ping, .getChildren2, .multi,
+            .reconfig, .checkWatches, .removeWatches, .deleteContainer, .multiRead, .auth,
+            .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch,
+            .whoAmI, .createSession, .closeSession:
+            throw .unknownType(type)
         }
     }
 }

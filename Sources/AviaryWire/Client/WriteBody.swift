@@ -82,7 +82,11 @@ package struct WriteBody: ~Escapable {
         case .setData: _ = try SetDataRecord(from: &probe)
         case .setACL: _ = try SetACLRecord(from: &probe)
         case .reconfig: _ = try ReconfigRequest(from: &probe)
-        default: throw .unknownType(code.rawValue)
+        case .notification, .exists, .getData, .getACL, .getChildren, .sync, .ping, .getChildren2,
+            .check, .checkWatches, .removeWatches, .deleteContainer, .multiRead, .auth, .setWatches,
+            .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI,
+            .createSession, .closeSession, .error:
+            throw .unknownType(code.rawValue)
         }
         self.code = code
         self.reader = reader
@@ -99,7 +103,11 @@ package struct WriteBody: ~Escapable {
             try check(CreateBody(code, from: &reader).flags, code)
         case .delete, .check: _ = try VersionRecord(from: &reader)
         case .setData: _ = try SetDataRecord(from: &reader)
-        default: throw .unknownType(code.rawValue)
+        case .notification, .exists, .getData, .getACL, .setACL, .getChildren, .sync, .ping,
+            .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches, .deleteContainer,
+            .multiRead, .auth, .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber,
+            .setWatches2, .addWatch, .whoAmI, .createSession, .closeSession, .error:
+            throw .unknownType(code.rawValue)
         }
     }
 

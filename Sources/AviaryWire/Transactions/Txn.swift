@@ -149,7 +149,10 @@ extension Txn {
             self = .check(path: Path(repairing: record.path), version: record.version)
         case .multi: self = .multi(try Self.readParts(from: &reader))
         case .error: self = .error(try reader.readInt())
-        default: throw .unknownType(type.rawValue)
+        case .notification, .exists, .getData, .getACL, .getChildren, .sync, .ping, .getChildren2,
+            .checkWatches, .removeWatches, .multiRead, .auth, .setWatches, .sasl, .getEphemerals,
+            .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI:
+            throw .unknownType(type.rawValue)
         }
     }
 
