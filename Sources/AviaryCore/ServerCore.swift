@@ -167,7 +167,7 @@ package struct ServerCore: ~Copyable, Sendable {
             if let readOnlyFrom, readOnlyFrom <= now.monotonicMilliseconds {
                 beginReadOnly()
             }
-            expireSessions()
+            for id in sessions.expired(at: now) { expire(id) }
             if isLeading { reap() }
             if isLeading { settleAudits() }
         }

@@ -71,31 +71,25 @@ extension ServerCore {
     private mutating func rearm(
         _ request: SetWatchesRequest, on slot: UInt32, reply: inout ByteBuffer
     ) {
-        let unknownZxid = Zxid(-1)
-        for path in request.data {
-            let stat = tree.find(path).map { tree.persistedStat(of: $0) }
-            if let stat, stat.mzxid <= request.relativeZxid {
-                watch(path.bytes.raw, .data, on: slot)
-            } else {
-                let type: WatchEventType = stat == nil ? .nodeDeleted : .nodeDataChanged
-                Self.writeNotification(type, path.bytes.raw, unknownZxid, to: &reply)
+        func rearm(_ paths: [Path], _ mode: WatchModes, missed: (StatPersisted?) -> WatchEventType?)
+        {
+            for path in paths {
+                if let type = missed(tree.find(path).map { tree.persistedStat(of: $0) }) {
+                    Self.writeNotification(type, path.bytes.raw, .none, to: &reply)
+                } else {
+                    watch(path.bytes.raw, mode, on: slot)
+                }
             }
         }
-        for path in request.exist {
-            if tree.find(path) == nil {
-                watch(path.bytes.raw, .data, on: slot)
-            } else {
-                Self.writeNotification(.nodeCreated, path.bytes.raw, unknownZxid, to: &reply)
-            }
+        let seen = request.relativeZxid
+        rearm(request.data, .data) { stat in
+            guard let stat else { return .nodeDeleted }
+            return stat.mzxid > seen ? .nodeDataChanged : nil
         }
-        for path in request.child {
-            let stat = tree.find(path).map { tree.persistedStat(of: $0) }
-            if let stat, stat.pzxid <= request.relativeZxid {
-                watch(path.bytes.raw, .child, on: slot)
-            } else {
-                let type: WatchEventType = stat == nil ? .nodeDeleted : .nodeChildrenChanged
-                Self.writeNotification(type, path.bytes.raw, unknownZxid, to: &reply)
-            }
+        rearm(request.exist, .data) { $0 == nil ? nil : .nodeCreated }
+        rearm(request.child, .child) { stat in
+            guard let stat else { return .nodeDeleted }
+            return stat.pzxid > seen ? .nodeChildrenChanged : nil
         }
         for path in request.persistent?.plain ?? [] {
             watch(path.bytes.raw, .persistent, on: slot)

@@ -20,7 +20,8 @@ extension ServerCore {
                 }
             case .sync: completeSync(next)
             case .refusal(let session, let link):
-                completeRefusal(of: session, for: next.caller.connection, link)
+                if let link { drive(.answer(.revalidated(session, isValid: false), link)) }
+                if let id = next.caller.connection { revalidated(session, false, for: id) }
             }
         }
         releaseHeld()

@@ -10,21 +10,17 @@ extension ServerCore {
     /// Gives the leader a write, or a session's beginning or end.
     mutating func forward(_ request: ForwardedRequest, for connection: ConnectionID?) {
         guard let code = OpCode(rawValue: request.type) else { return }
+        // The leader refuses a multi that cannot be read.
+        var create2s: Set<Int> = []
+        if code == .multi, let body = try? WriteBody(.multi, JuteReader(request.body)) {
+            create2s = body.create2s
+        }
         forwarded.add(
             ForwardedRequests.Write(
                 session: request.session, cxid: request.cxid, request: code,
-                create2s: code == .multi ? create2s(in: request.body) : [],
+                create2s: create2s,
                 connection: connection, arrivedAt: now.monotonicMilliseconds))
         drive(.forward(.request(request)))
-    }
-
-    /// None in a multi that cannot be read, which the leader will refuse.
-    private func create2s(in multi: RawSpan) -> Set<Int> {
-        do throws(WireError) {
-            return try WriteBody(.multi, JuteReader(multi)).create2s
-        } catch {
-            return []
-        }
     }
 
     /// A client's write, unread: what is wrong with it the leader says.

@@ -55,16 +55,21 @@ extension ServerCore {
         connections[slot].phase = .establishing
         connections[slot].statistics.lastOperation = .createSession
         let connection = connections[slot].id
-        if makesLocalSessions {
-            createLocalSession(id, on: slot, reply: &reply)
-            return
+        if makesLocalSessions { return createLocalSession(id, on: slot, reply: &reply) }
+        if !isLearner {
+            sessions.add(id, timeoutMilliseconds: timeout, owner: .connection(connection), at: now)
         }
+        submitSession(id, timeoutMilliseconds: timeout, for: connection)
+    }
+
+    /// Proposes a createSession, or forwards it to the leader.
+    mutating func submitSession(
+        _ id: SessionID, timeoutMilliseconds timeout: Int32, for connection: ConnectionID?
+    ) {
         if isLearner {
-            forward(ForwardedRequest(creating: id, timeoutMilliseconds: timeout), for: connection)
-            return
+            return forward(
+                ForwardedRequest(creating: id, timeoutMilliseconds: timeout), for: connection)
         }
-        sessions.add(
-            id, timeoutMilliseconds: timeout, owner: .connection(connection), at: now)
         propose(
             .createSession(timeoutMilliseconds: timeout), as: .createSession, session: id, xid: 0,
             for: connection)
@@ -90,18 +95,14 @@ extension ServerCore {
             return
         }
         if isKnown && (!isLearner || sessions[id]?.isLocal == true) {
-            resume(id, on: slot, reply: &reply)
-        } else if isLearner {
-            connections[slot].session = id
-            connections[slot].phase = .establishing
+            return resume(id, on: slot, reply: &reply)
+        }
+        connections[slot].session = id
+        connections[slot].phase = .establishing
+        if isLearner {
             revalidate(id, on: slot)
-        } else {
-            connections[slot].session = id
-            connections[slot].phase = .establishing
-            let isDecided = decideEnd(of: id, for: connections[slot].id)
-            if isDecided {
-                refuseSession(on: slot, .unknownSession(id), reply: &reply)
-            }
+        } else if decideEnd(of: id, for: connections[slot].id) {
+            refuseSession(on: slot, .unknownSession(id), reply: &reply)
         }
     }
 
@@ -134,16 +135,6 @@ extension ServerCore {
         return false
     }
 
-    mutating func completeRefusal(of id: SessionID, for connection: ConnectionID?, _ link: LinkID?)
-    {
-        if let link {
-            drive(.answer(.revalidated(id, isValid: false), link))
-        }
-        if let connection {
-            revalidated(id, false, for: connection)
-        }
-    }
-
     mutating func refuseSession(on slot: UInt32, _ end: ConnectionEnd, reply: inout ByteBuffer) {
         connections[slot].session = .none
         writeConnectResponse(.refused(readOnly: connections[slot].readOnlyByte), to: &reply)
@@ -165,11 +156,7 @@ extension ServerCore {
             sessions.attach(id, to: owner, timeoutMilliseconds: timeout, at: now)
         }
         connections[slot].session = id
-        connections[slot].phase = .established
-        writeConnectResponse(
-            ConnectResponse(
-                timeoutMilliseconds: timeout, session: id, password: id.password,
-                readOnly: connections[slot].readOnlyByte), to: &reply)
+        establish(on: slot, reply: &reply)
     }
 
     /// The createSession of a connection is committed.
@@ -180,12 +167,17 @@ extension ServerCore {
             let owner = SessionTracker.Owner.connection(connections[slot].id)
             sessions.add(id, timeoutMilliseconds: timeout, owner: owner, at: now)
         }
+        establish(on: slot, reply: &reply)
+        takeEarlyFrames(on: slot, reply: &reply)
+    }
+
+    private mutating func establish(on slot: UInt32, reply: inout ByteBuffer) {
+        let id = connections[slot].session
+        connections[slot].phase = .established
         writeConnectResponse(
             ConnectResponse(
-                timeoutMilliseconds: timeout, session: id, password: id.password,
-                readOnly: connections[slot].readOnlyByte), to: &reply)
-        connections[slot].phase = .established
-        takeEarlyFrames(on: slot, reply: &reply)
+                timeoutMilliseconds: connections[slot].timeoutMilliseconds, session: id,
+                password: id.password, readOnly: connections[slot].readOnlyByte), to: &reply)
     }
 
     /// What the client sent before its session was established.
@@ -215,11 +207,6 @@ extension ServerCore {
         response.write(to: &reply)
         reply.endFrame(start)
         statistics.packetsSent += 1
-    }
-
-    /// Closes the sessions whose time is up.
-    mutating func expireSessions() {
-        for id in sessions.expired(at: now) { expire(id) }
     }
 
     /// Ends a session as if its time were up.

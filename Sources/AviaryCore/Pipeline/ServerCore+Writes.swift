@@ -193,12 +193,8 @@ extension ServerCore {
         reply: inout ByteBuffer
     ) {
         var reader = source
-        let request: PathRequest
-        do throws(WireError) {
-            request = try PathRequest(from: &reader)
-        } catch {
-            refuse(header.xid, .marshallingError, on: slot, reply: &reply)
-            return
+        guard let request = try? PathRequest(from: &reader) else {
+            return refuse(header.xid, .marshallingError, on: slot, reply: &reply)
         }
         let round = peer.nextSyncRound
         if round == 0 && inFlight.isEmpty && connections[slot].waiting.isEmpty {

@@ -66,14 +66,7 @@ extension ServerCore {
             return false
         }
         sessions.upgrade(id)
-        let timeout = connections[slot].timeoutMilliseconds
-        if isLearner {
-            forward(ForwardedRequest(creating: id, timeoutMilliseconds: timeout), for: nil)
-        } else {
-            propose(
-                .createSession(timeoutMilliseconds: timeout), as: .createSession, session: id,
-                xid: 0, for: nil)
-        }
+        submitSession(id, timeoutMilliseconds: connections[slot].timeoutMilliseconds, for: nil)
         return true
     }
 

@@ -1,12 +1,6 @@
 package import AviaryWire
 
 extension TreeSnapshot {
-    /// A node in its parent's list.
-    package struct Child: Sendable {
-        package let name: ByteString
-        package let stat: Stat
-    }
-
     /// The names of a node's children, sorted by their bytes, with where the nodes are.
     package func childNames(of parent: NodeID) -> [(name: ByteString, id: NodeID)] {
         var children: [(name: ByteString, id: NodeID)] = []

@@ -3,19 +3,10 @@ package import AviaryWire
 extension ServerCore {
     /// All that is needed to list what is below a node, without the lock.
     package struct Branch: Sendable {
-        private let tree: TreeSnapshot
-        private let root: NodeID
-        private let path: Path
-        private let reader: Reader
-
-        fileprivate init(
-            _ tree: TreeSnapshot, _ root: NodeID, _ path: Path, for reader: Reader
-        ) {
-            self.tree = tree
-            self.root = root
-            self.path = path
-            self.reader = reader
-        }
+        fileprivate let tree: TreeSnapshot
+        fileprivate let root: NodeID
+        fileprivate let path: Path
+        fileprivate let reader: Reader
 
         /// The paths of all nodes below it, each before its parent.
         ///
@@ -40,8 +31,7 @@ extension ServerCore {
     package func branch(
         at path: Path, for identities: [Identity]
     ) throws(ZooKeeperError) -> Branch {
-        guard let id = tree.find(path) else { throw .noNode }
-        try preparer.access.check(tree.acl(of: id), .read, identities)
-        return Branch(tree.snapshot, id, path, for: reader(with: identities))
+        let id = try readable(path, for: identities)
+        return Branch(tree: tree.snapshot, root: id, path: path, reader: reader(with: identities))
     }
 }

@@ -16,8 +16,7 @@ extension ServerCore {
     package func nodeView(
         at path: Path, for identities: [Identity]
     ) throws(ZooKeeperError) -> NodeView {
-        guard let id = tree.find(path) else { throw .noNode }
-        try preparer.access.check(tree.acl(of: id), .read, identities)
+        let id = try readable(path, for: identities)
         let stat = tree.stat(of: id)
         let owner = stat.ephemeralOwner
         return NodeView(
@@ -45,8 +44,12 @@ extension ServerCore {
     package func children(
         at path: Path, for identities: [Identity]
     ) throws(ZooKeeperError) -> (TreeSnapshot, NodeID) {
+        (tree.snapshot, try readable(path, for: identities))
+    }
+
+    func readable(_ path: Path, for identities: [Identity]) throws(ZooKeeperError) -> NodeID {
         guard let id = tree.find(path) else { throw .noNode }
         try preparer.access.check(tree.acl(of: id), .read, identities)
-        return (tree.snapshot, id)
+        return id
     }
 }
