@@ -86,12 +86,3 @@ package enum SyncPlan: Hashable, Sendable {
         return .truncate(after: zxid, rest)
     }
 }
-
-extension Zxid {
-    /// No transaction has this zxid: it stands for all that came before its epoch.
-    var beginsEpoch: Bool { counter == 0 }
-
-    package init(epoch: Int64) {
-        self.init(epoch << 32)
-    }
-}

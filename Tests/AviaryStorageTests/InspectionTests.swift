@@ -126,7 +126,7 @@ struct InspectionTests {
         #expect(largest.subtrees.first?.dataBytes == sizes.reduce(0, +))
         #expect(largest.subtrees.first?.nodes == views.count)
         for item in largest.subtrees {
-            let below = views.filter { Path([UInt8]($0.key.utf8)).isAtOrBelow(item.path) }
+            let below = views.filter { Path([UInt8]($0.key.utf8)).isWithin(item.path) }
             #expect(below.count == item.nodes)
             #expect(below.values.reduce(0) { $0 + ($1.data?.count ?? 0) } == item.dataBytes)
         }

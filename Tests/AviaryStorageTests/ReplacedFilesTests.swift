@@ -34,7 +34,7 @@ struct ReplacedFilesTests {
         #expect(kept?.inspection == "aviary log \(path)/replaced.1.log.*")
         let logs = ["replaced.1.log.1", "replaced.1.log.b"]
         #expect(replaced(directory) == logs + ["replaced.1.snapshot.0", "replaced.1.snapshot.a"])
-        #expect(logs.allSatisfy(LogName.isLog))
+        #expect(logs.allSatisfy(LogFile.isLog))
         #expect(try zxids(logs, in: directory) == Array(1...14))
         var recovery = Recovery(Recovery.Settings(hashSeed: 42))
         let loaded = try recovery.loadSnapshot(
@@ -46,7 +46,7 @@ struct ReplacedFilesTests {
         try LogCheck.checkLogs(in: directory.files(), names: logs) { checks.append($0) }
         #expect(checks.map(\.count) == [10, 4])
         #expect(checks.allSatisfy { $0.findings.isEmpty })
-        let all = try LogName.all(in: directory.files())
+        let all = try LogFile.names(in: directory.files())
         #expect(all.isEmpty)
     }
 

@@ -21,7 +21,7 @@ struct NodeHistory {
     init(of path: Path, in directory: String) throws(StorageError) {
         let files = try PosixFiles(reading: directory)
         var left = Self.mostBytes
-        for name in try LogName.all(in: files).reversed() {
+        for name in try LogFile.names(in: files).reversed() {
             guard left > 0 else {
                 isWhole = false
                 break

@@ -18,7 +18,7 @@ extension Simulator {
         let inUse = image.files.indices.filter {
             !image.files[$0].bytes.isEmpty && !image.files[$0].name.hasPrefix("replaced.")
         }
-        let logs = inUse.filter { LogName.isLog(image.files[$0].name) }
+        let logs = inUse.filter { LogFile.isLog(image.files[$0].name) }
         if let name = lastLogOfAnEpoch(in: image), !oneIn(4) {
             note("\(member.id): \(name) is deleted")
             image.files.removeAll { $0.name == name }
@@ -42,7 +42,7 @@ extension Simulator {
 
     /// The loss that is hardest to notice: no zxid in the next log shows it. Few disks have such a log.
     private func lastLogOfAnEpoch(in image: SimulatedDisk.Image) -> String? {
-        let logs = image.files.map(\.name).filter { LogName.isLog($0) }.sorted()
+        let logs = image.files.map(\.name).filter { LogFile.isLog($0) }.sorted()
         return zip(logs, logs.dropFirst()).reversed().first { $1.hasSuffix("00000001") }?.0
     }
 
@@ -64,7 +64,7 @@ extension Simulator {
             image.files.remove(at: file)
         default:
             note("\(id): all logs are lost")
-            image.files.removeAll { LogName.isLog($0.name) }
+            image.files.removeAll { LogFile.isLog($0.name) }
         }
     }
 

@@ -60,7 +60,7 @@ final class SimulatedMember {
         set {
             for each in disks {
                 let files = newValue.files.filter {
-                    each === (LogName.isLog($0.name) ? logDisk : disk)
+                    each === (LogFile.isLog($0.name) ? logDisk : disk)
                 }
                 each.becomes(SimulatedDisk.Image(files: files))
             }

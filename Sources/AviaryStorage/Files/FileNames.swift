@@ -25,7 +25,7 @@ enum FileNames {
 }
 
 /// A transaction log by its name: the zxid is that of its first entry.
-struct LogFile: Hashable, Sendable {
+package struct LogFile: Hashable, Sendable {
     let zxid: Zxid
     let name: String
     let size: Int
@@ -48,6 +48,24 @@ struct LogFile: Hashable, Sendable {
     /// By ascending zxid.
     static func sorted(_ entries: [FileEntry]) -> [LogFile] {
         entries.compactMap { LogFile($0) }.sorted { $0.zxid < $1.zxid }
+    }
+
+    /// The names of a directory's logs, by ascending zxid.
+    package static func names<Files: FileSystem & ~Copyable>(
+        in files: borrowing Files
+    ) throws(StorageError) -> [String] {
+        sorted(try files.list()).map(\.name)
+    }
+
+    /// Whether a file of this name is a log, be it one that a leader's history has replaced.
+    package static func isLog(_ name: String) -> Bool {
+        let entry = FileEntry(name: name, size: 0)
+        return LogFile(entry) != nil || LogFile(replaced: entry) != nil
+    }
+
+    /// What an operator should hear who named a directory without logs: they may be elsewhere.
+    package static func noteThatNoneIs(in directory: String) -> String {
+        "there is no log in \(directory); if the server has a dataLogDir, name it with --log-dir"
     }
 
     /// Those that a start from a snapshot does not need.
@@ -75,9 +93,9 @@ struct LogFile: Hashable, Sendable {
 }
 
 /// A snapshot by its name: what is after the zxid has to be replayed on it.
-struct SnapshotFile: Hashable, Sendable {
+package struct SnapshotFile: Hashable, Sendable {
     let zxid: Zxid
-    let name: String
+    package let name: String
     let size: Int
     let compression: SnapshotCompression
 
@@ -112,5 +130,11 @@ struct SnapshotFile: Hashable, Sendable {
     /// By ascending zxid.
     static func sorted(_ entries: [FileEntry]) -> [SnapshotFile] {
         entries.compactMap { SnapshotFile($0) }.sorted { ($0.zxid, $0.name) < ($1.zxid, $1.name) }
+    }
+
+    package static func all<Files: FileSystem & ~Copyable>(
+        in files: borrowing Files
+    ) throws(StorageError) -> [SnapshotFile] {
+        sorted(try files.list())
     }
 }

@@ -144,9 +144,3 @@ struct RecentEntries: Sendable {
         last = nil
     }
 }
-
-extension Zxid {
-    /// Whether a learner that has a transaction takes this one next. No leader proposes one with a
-    /// counter of 0, which a standalone server of Apache's may have logged.
-    fileprivate func follows(_ last: Zxid) -> Bool { counter > 0 && self == successor(of: last) }
-}

@@ -126,7 +126,7 @@ package struct Backup: Sendable {
         _ pause: () -> Void
     ) throws(StorageError) {
         let all = try LogFile.settled(in: files)
-        if all.isEmpty { notes.append(LogName.noteThatNoneIs(in: files.directory)) }
+        if all.isEmpty { notes.append(LogFile.noteThatNoneIs(in: files.directory)) }
         let firstNeeded = all.lastIndex { $0.zxid <= snapshot } ?? 0
         for log in settings.includesAll ? all[...] : all.dropFirst(firstNeeded) {
             let content = try measure(log, isLast: log == all.last, files, pause)

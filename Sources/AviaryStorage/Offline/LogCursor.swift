@@ -126,26 +126,6 @@ package struct LogCursor: Sendable {
     }
 }
 
-package enum LogName {
-    /// The names of a directory's logs, by ascending zxid.
-    package static func all<Files: FileSystem & ~Copyable>(
-        in files: borrowing Files
-    ) throws(StorageError) -> [String] {
-        LogFile.sorted(try files.list()).map(\.name)
-    }
-
-    /// Whether a file of this name is a log, be it one that a leader's history has replaced.
-    package static func isLog(_ name: String) -> Bool {
-        let entry = FileEntry(name: name, size: 0)
-        return LogFile(entry) != nil || LogFile(replaced: entry) != nil
-    }
-
-    /// What an operator should hear who named a directory without logs: they may be elsewhere.
-    package static func noteThatNoneIs(in directory: String) -> String {
-        "there is no log in \(directory); if the server has a dataLogDir, name it with --log-dir"
-    }
-}
-
 extension LogCursor {
     /// When a transaction was made; nil if the logs do not have it, or are damaged before it.
     package static func time<Files: FileSystem & ~Copyable>(

@@ -27,12 +27,12 @@ package struct LogFilter: Hashable, Sendable {
 
     private func touches(_ top: Path, _ txn: Txn) -> Bool {
         switch txn {
-        case .create(let create): create.path.isAtOrBelow(top)
+        case .create(let create): create.path.isWithin(top)
         case .delete(let path), .setData(let path, _, _), .setACL(let path, _, _),
             .check(let path, _):
-            path.isAtOrBelow(top)
+            path.isWithin(top)
         case .closeSession(let ephemerals):
-            ephemerals?.contains { $0.isAtOrBelow(top) } ?? false
+            ephemerals?.contains { $0.isWithin(top) } ?? false
         case .multi(let parts): parts.contains { touches(top, $0.txn) }
         case .createSession, .error: false
         }

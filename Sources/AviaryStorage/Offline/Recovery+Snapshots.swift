@@ -1,23 +1,6 @@
 package import AviaryCore
 package import AviaryWire
 
-/// A snapshot file by its name.
-package struct SnapshotName: Hashable, Sendable {
-    package let name: String
-    package let zxid: Zxid
-    /// In bytes.
-    package let size: Int
-
-    /// Those of a directory, by ascending zxid.
-    package static func all<Files: FileSystem & ~Copyable>(
-        in files: borrowing Files
-    ) throws(StorageError) -> [SnapshotName] {
-        SnapshotFile.sorted(try files.list()).map {
-            SnapshotName(name: $0.name, zxid: $0.zxid, size: $0.size)
-        }
-    }
-}
-
 extension Recovery {
     /// One snapshot and nothing of the logs; `start` then says more about it.
     package mutating func loadSnapshot<Files: FileSystem & ~Copyable>(

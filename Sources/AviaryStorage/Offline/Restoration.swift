@@ -162,7 +162,7 @@ package struct Coverage: Hashable, Sendable, CustomStringConvertible {
         settings: Recovery.Settings
     ) throws(StorageError) {
         let runs = try Self.runs(logFiles)
-        for snapshot in try SnapshotName.all(in: files) {
+        for snapshot in try SnapshotFile.all(in: files) {
             var recovery = Recovery(settings)
             let reach: Zxid
             do throws(StorageError) {

@@ -67,12 +67,12 @@ package struct Subtree: Hashable, Sendable {
             let own = [ReservedPath.zookeeper, ReservedPath.quota, ReservedPath.config]
             return own.contains(source) ? source : nil
         }
-        if source.isAtOrBelow(path) {
+        if source.isWithin(path) {
             let rest = path == .root ? source.bytes[...] : source.bytes.dropFirst(path.bytes.count)
             let base = newPath == .root ? [] : newPath.bytes
             return Path(base + rest)
         }
-        if source.bytes.isEmpty || path == newPath && path.isAtOrBelow(source) { return source }
+        if source.bytes.isEmpty || path == newPath && path.isWithin(source) { return source }
         return nil
     }
 
@@ -92,14 +92,5 @@ package struct Subtree: Hashable, Sendable {
         var stat = StatPersisted(createdBy: zxid, at: time, owner: .none)
         stat.cversion = 1
         tree.load(path: parent.bytes, data: [], acl: ACL.openToAll, stat: stat)
-    }
-}
-
-extension Path {
-    /// Whether this is a path or one below it, by whole names.
-    package func isAtOrBelow(_ top: Path) -> Bool {
-        if top.bytes.count <= 1 { return true }
-        guard bytes.starts(with: top.bytes) else { return false }
-        return bytes.count == top.bytes.count || bytes[top.bytes.count] == UInt8(ascii: "/")
     }
 }

@@ -104,7 +104,7 @@ package enum TreeDifference: Hashable, Sendable {
             repeat {
                 node = walk.next()
                 path = node == nil ? nil : walk.path.isEmpty ? .root : Path(walk.path)
-            } while path.map { !$0.isAtOrBelow(top) } ?? false
+            } while path.map { !$0.isWithin(top) } ?? false
         }
     }
 }

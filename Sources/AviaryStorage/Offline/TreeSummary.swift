@@ -61,9 +61,9 @@ package struct LargestNodes: Hashable, Sendable {
         var walk = snapshot.sorted
         while let node = walk.next() {
             let path = walk.path.isEmpty ? Path.root : Path(walk.path)
-            if !path.isAtOrBelow(top) { continue }
+            if !path.isWithin(top) { continue }
             let size = node.data?.count ?? 0
-            while let last = open.last, !path.isAtOrBelow(last.path) { close(&open) }
+            while let last = open.last, !path.isWithin(last.path) { close(&open) }
             Self.insert(Item(path: path, dataBytes: size, nodes: 1), into: &byData, limit)
             open.append(Open(path: path, dataBytes: size))
         }

@@ -223,17 +223,3 @@ extension Recovery {
         }
     }
 }
-
-extension Zxid {
-    /// What has to be here if it follows another without a gap: the next one, or the first of a later
-    /// epoch, which has the counter 1.
-    func successor(of last: Zxid) -> Zxid {
-        // A standalone server of Apache's begins no epoch, and counts on when the counter is used up.
-        if epoch == last.epoch || self == last.next { return last.next }
-        return Zxid(epoch: epoch, counter: 1)
-    }
-
-    private init(epoch: UInt32, counter: UInt32) {
-        self.init(Int64(bitPattern: UInt64(epoch) << 32 | UInt64(counter)))
-    }
-}

@@ -141,20 +141,6 @@ package enum LearnerMessage: Hashable, Sendable {
     }
 }
 
-extension Zxid {
-    /// Where a packet has no zxid.
-    package static let none = Zxid(-1)
-    /// As the end of a learner's log, it makes any leader send a snapshot. Unlike `none`, the learner still
-    /// counts towards the quorum.
-    package static let beforeAll = Zxid(-2)
-
-    /// The zxid of the ping for `LeaderMessage.confirm`, and of its answer.
-    package init(round: Int64) { self.init(.min + round) }
-
-    /// Nil unless this zxid stands for a confirmation round.
-    package var round: Int64? { self < .beforeAll ? rawValue - .min : nil }
-}
-
 extension QuorumPacket {
     /// Reads the data, which must be there; bytes that follow what is read are ignored.
     func payload<Value>(

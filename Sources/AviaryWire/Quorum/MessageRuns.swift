@@ -44,13 +44,3 @@ extension LearnerMessage {
         return .ack(first, count: count + more)
     }
 }
-
-extension Zxid {
-    /// Whether this is so many further in the same epoch.
-    package func comes(_ count: Int, after first: Zxid) -> Bool {
-        epoch == first.epoch && rawValue - first.rawValue == Int64(count)
-    }
-
-    /// The last of so many in a row.
-    package func last(of count: Int) -> Zxid { Zxid(rawValue + Int64(count - 1)) }
-}

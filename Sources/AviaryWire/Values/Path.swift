@@ -69,6 +69,12 @@ public struct Path: Hashable, Comparable, Sendable, ExpressibleByStringInterpola
         parent.child(name.utf8)
     }
 
+    /// Whether this is `top` or a path below it, by whole names.
+    package func isWithin(_ top: Path) -> Bool {
+        if top == .root || self == top { return true }
+        return bytes.starts(with: top.bytes) && bytes[top.bytes.count] == UInt8(ascii: "/")
+    }
+
     package var containsNull: Bool { bytes.raw.containsNull }
 
     /// Whether this is a path that may be created.

@@ -36,4 +36,44 @@ public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
 
     /// As in file names: no prefix, no leading zeros.
     public var hexadecimal: String { String(UInt64(bitPattern: rawValue), radix: 16) }
+
+    // MARK: Order within and across epochs
+
+    package init(epoch: Int64) { self.init(epoch << 32) }
+
+    /// No transaction has this zxid: it stands for all that came before its epoch.
+    package var beginsEpoch: Bool { counter == 0 }
+
+    /// What has to be here if it follows another without a gap: the next one, or the first of a later
+    /// epoch, which has the counter 1.
+    package func successor(of last: Zxid) -> Zxid {
+        // A standalone server of Apache's begins no epoch, and counts on when the counter is used up.
+        epoch == last.epoch || self == last.next ? last.next : Zxid(epoch: Int64(epoch)).next
+    }
+
+    /// Whether a learner that has a transaction takes this one next. No leader proposes one with a
+    /// counter of 0, which a standalone server of Apache's may have logged.
+    package func follows(_ last: Zxid) -> Bool { counter > 0 && self == successor(of: last) }
+
+    /// Whether this is so many further in the same epoch.
+    package func comes(_ count: Int, after first: Zxid) -> Bool {
+        epoch == first.epoch && rawValue - first.rawValue == Int64(count)
+    }
+
+    /// The last of so many in a row.
+    package func last(of count: Int) -> Zxid { Zxid(rawValue + Int64(count - 1)) }
+
+    // MARK: Special values in quorum packets
+
+    /// Where a packet has no zxid.
+    package static let none = Zxid(-1)
+    /// As the end of a learner's log, it makes any leader send a snapshot. Unlike `none`, the learner still
+    /// counts towards the quorum.
+    package static let beforeAll = Zxid(-2)
+
+    /// The zxid of the ping for `LeaderMessage.confirm`, and of its answer.
+    package init(round: Int64) { self.init(.min + round) }
+
+    /// Nil unless this zxid stands for a confirmation round.
+    package var round: Int64? { self < .beforeAll ? rawValue - .min : nil }
 }

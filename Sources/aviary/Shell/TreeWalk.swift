@@ -50,10 +50,4 @@ enum TreeWalk {
 extension Path {
     /// How many names it has.
     var depth: Int { self == .root ? 0 : bytes.count { $0 == UInt8(ascii: "/") } }
-
-    /// Whether it is the other or below it.
-    func isWithin(_ other: Path) -> Bool {
-        if other == .root || self == other { return true }
-        return bytes.starts(with: other.bytes) && bytes[other.bytes.count] == UInt8(ascii: "/")
-    }
 }

@@ -96,7 +96,7 @@ struct BackupCommand: ParsableCommand {
     /// Without a log, a dataDir looks the same whether the server has logged nothing yet or logs elsewhere.
     /// Only its zoo.cfg or the operator can say which.
     private func requireLog(in logs: borrowing ServerFiles) throws(StorageError) {
-        guard try LogName.all(in: logs).isEmpty else { return }
+        guard try LogFile.names(in: logs).isEmpty else { return }
         let isStated = logDir != nil || FileKind(source) == .file
         if isStated && logs.directory.hasSuffix("/\(Place.versionDirectory)") { return }
         throw StorageError(

@@ -55,7 +55,7 @@ struct VerifyDataCommand: ParsableCommand {
             let logs = try Place.open(directories.logs, progress)
             var recovery = Recovery(.tools)
             let tree = try rehearse(&recovery, files, logs)
-            let hasLogs = try !LogName.all(in: logs).isEmpty
+            let hasLogs = try !LogFile.names(in: logs).isEmpty
             let epoch = try EpochFiles.epoch(EpochFiles.names[0], in: files)
             progress.finish()
             report(
@@ -103,7 +103,7 @@ struct VerifyDataCommand: ParsableCommand {
     private func notes(
         _ epoch: Int64?, _ directoryWithoutLogs: String?, _ tree: borrowing DataTree
     ) -> [String] {
-        var notes = directoryWithoutLogs.map { [LogName.noteThatNoneIs(in: $0)] } ?? []
+        var notes = directoryWithoutLogs.map { [LogFile.noteThatNoneIs(in: $0)] } ?? []
         let last = tree.lastProcessedZxid
         if let epoch, epoch < Int64(last.epoch) {
             notes.append(

@@ -147,8 +147,8 @@ struct LogCommand: ParsableCommand {
     private func checkNames(
         _ group: Group, _ files: borrowing ServerFiles
     ) throws(StorageError) {
-        let known = try LogName.all(in: files)
-        for name in group.names ?? [] where !LogName.isLog(name) {
+        let known = try LogFile.names(in: files)
+        for name in group.names ?? [] where !LogFile.isLog(name) {
             throw StorageError(
                 .failed,
                 "\(files.directory)/\(name) is not named as a log is (log. and a hexadecimal zxid)")

@@ -144,8 +144,8 @@ struct RestoreCommand: ParsableCommand {
             let logDirectory = try Place.directory(logDir ?? backup)
             let files = try Place.open(directory, progress)
             let logs = try Place.open(logDirectory, progress)
-            if try LogName.all(in: logs).isEmpty {
-                writeToStandardError("aviary: \(LogName.noteThatNoneIs(in: logs.directory))\n")
+            if try LogFile.names(in: logs).isEmpty {
+                writeToStandardError("aviary: \(LogFile.noteThatNoneIs(in: logs.directory))\n")
             }
             var restoration = Restoration(try settings())
             var tree = try restoration.prepare(snapshots: files, logs: logs)

@@ -134,7 +134,7 @@ struct SnapshotCommand: ParsableCommand {
         _ place: Place, _ output: Output, _ progress: Progress
     ) throws(StorageError) -> Bool {
         let files = try place.open(progress)
-        var names = try SnapshotName.all(in: files).map(\.name)
+        var names = try SnapshotFile.all(in: files).map(\.name)
         if let file = place.file { names = [file] }
         if names.isEmpty {
             throw StorageError(.failed, "there is no snapshot in \(files.directory)")

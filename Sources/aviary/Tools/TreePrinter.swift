@@ -16,7 +16,7 @@ struct TreePrinter {
         var walk = snapshot.sorted
         while let node = walk.next() {
             let path = walk.path.isEmpty ? Path.root : Path(walk.path)
-            if !path.isAtOrBelow(top) { continue }
+            if !path.isWithin(top) { continue }
             summary.add(node)
             if isJSON {
                 output.json { write(path, node, snapshot.acls[node.acl], to: &$0) }
