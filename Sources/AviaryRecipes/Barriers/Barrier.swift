@@ -28,9 +28,9 @@ public struct Barrier: Sendable {
     /// - Parameter timeout: nil for no limit. With zero it only checks.
     /// - Throws: ``RecipeError/timedOut``, or the client's error.
     public func wait(timeout: Duration? = nil) async throws {
-        try await zk.within(timeout) { [zk, path] isPatient in
-            if isPatient { return try await zk.untilGone(path) }
-            if try await zk.readPatiently(.exists(path)) != nil { throw RecipeError.timedOut }
+        try await zk.within(timeout) { [zk, path] mayBlock in
+            if mayBlock { return try await zk.untilGone(path) }
+            if try await zk.readRetrying(.exists(path)) != nil { throw RecipeError.timedOut }
         }
     }
 }

@@ -58,11 +58,11 @@ public struct DoubleBarrier: Sendable {
 
     // MARK: entering
 
-    private func enter(_ own: Path, _ isPatient: Bool) async throws {
+    private func enter(_ own: Path, _ mayBlock: Bool) async throws {
         do {
             try await removeOldReady()
             _ = try await zk.createOwn(own, parents: .container)
-            guard try await untilReady(isPatient) else { throw RecipeError.timedOut }
+            guard try await untilReady(mayBlock) else { throw RecipeError.timedOut }
         } catch {
             // Who gives up in the moment in which the others begin has entered as well.
             if Task.isCancelled, try await zk.currentStat(of: ready) != nil { return }
@@ -73,7 +73,7 @@ public struct DoubleBarrier: Sendable {
 
     /// A member that crashed as the last one has left `ready` behind.
     private func removeOldReady() async throws {
-        guard let old = try await zk.readPatiently(.exists(ready)),
+        guard let old = try await zk.readRetrying(.exists(ready)),
             try await zk.childPaths(of: [path], scope: .background) == [ready]
         else { return }
         try await zk.deleteOnce(ready, czxid: old.czxid)
@@ -82,15 +82,15 @@ public struct DoubleBarrier: Sendable {
     /// Counts after every event: none of them says by itself that there are enough.
     ///
     /// - Returns: false if it would have to wait, and is not patient.
-    private func untilReady(_ isPatient: Bool) async throws -> Bool {
+    private func untilReady(_ mayBlock: Bool) async throws -> Bool {
         while true {
-            let found = try await zk.readPatiently(.existsAndWatch(ready))
+            let found = try await zk.readRetrying(.existsAndWatch(ready))
             if found.value != nil { return true }
             if try await zk.childPaths(of: [path], scope: .background).count >= count {
                 try await zk.make(ready, .persistent)
                 return true
             }
-            if !isPatient { return false }
+            if !mayBlock { return false }
             try await found.watch.nextEvent()
         }
     }
@@ -102,7 +102,7 @@ public struct DoubleBarrier: Sendable {
     private func leave(_ own: Path) async throws {
         var round: Zxid?
         var newcomers: Set<Path> = []
-        let begun = try await zk.readPatiently(.exists(ready))?.czxid
+        let begun = try await zk.readRetrying(.exists(ready))?.czxid
         while let children = try await zk.readIfExists(.getChildrenWithStat(path)) {
             let last = round ?? children.stat.pzxid
             round = last
@@ -112,7 +112,7 @@ public struct DoubleBarrier: Sendable {
             if lowest != own || highest == own { try await zk.deleteGuaranteed(own) }
             if highest == own && lowest == own { break }
             let other = lowest == own ? highest : lowest
-            let found = try await zk.readPatiently(.existsAndWatch(other))
+            let found = try await zk.readRetrying(.existsAndWatch(other))
             guard let stat = found.value else { continue }
             if stat.czxid > last {
                 newcomers.insert(other)

@@ -48,7 +48,7 @@ struct NodeCopy {
             watch = found.watch
             node = CachedNode(path: path, data: found.value.data, stat: found.value.stat)
         } else {
-            let missing = try await zk.readPatiently(.existsAndWatch(path))
+            let missing = try await zk.readRetrying(.existsAndWatch(path))
             guard missing.value == nil else { return false }
             watch = missing.watch
             node = nil

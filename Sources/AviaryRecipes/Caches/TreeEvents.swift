@@ -22,7 +22,7 @@ struct TreeEvents: Sendable {
         if watch == nil {
             var request = Request.addWatch(root, mode: .persistentRecursive)
             request.keepsFirstZxid = true
-            watch = try await zk.readPatiently(request)
+            watch = try await zk.readRetrying(request)
         }
         collect()
         while pending.isEmpty, !needsReload, let watch {

@@ -1,47 +1,49 @@
 import Synchronization
 
-/// Something that comes once, for any number of tasks to wait for.
-final class Occasion: Sendable {
+/// An event that is signaled once, and that any number of tasks can wait for.
+final class OneShotEvent: Sendable {
     private enum State {
         case awaited([UInt64: CheckedContinuation<Void, Never>])
-        case come
+        case signaled
     }
 
     private let state = Mutex(State.awaited([:]))
     private let lastWaiter = Atomic<UInt64>(0)
 
-    var hasCome: Bool { state.withLock { if case .come = $0 { true } else { false } } }
+    var isSignaled: Bool { state.withLock { if case .signaled = $0 { true } else { false } } }
 
-    func come() {
+    func signal() {
         let waiters = state.withLock { state -> [UInt64: CheckedContinuation<Void, Never>] in
             guard case .awaited(let waiters) = state else { return [:] }
-            state = .come
+            state = .signaled
             return waiters
         }
         for waiter in waiters.values { waiter.resume() }
     }
 
-    /// Returns when it has come, or the task is cancelled.
+    /// Returns when it is signaled, or the task is cancelled.
     func wait() async {
         let number = lastWaiter.wrappingAdd(1, ordering: .relaxed).newValue
         await withTaskCancellationHandler {
-            await withCheckedContinuation { wait($0, number, isPatient: false) }
+            await withCheckedContinuation { wait($0, number, ignoresCancellation: false) }
         } onCancel: {
             forget(number)?.resume()
         }
     }
 
-    /// Returns when it has come, also if the task is cancelled.
-    func waitPatiently() async {
+    /// Returns when it is signaled, also if the task is cancelled.
+    func waitIgnoringCancellation() async {
         let number = lastWaiter.wrappingAdd(1, ordering: .relaxed).newValue
-        await withCheckedContinuation { wait($0, number, isPatient: true) }
+        await withCheckedContinuation { wait($0, number, ignoresCancellation: true) }
     }
 
     private func wait(
-        _ continuation: CheckedContinuation<Void, Never>, _ number: UInt64, isPatient: Bool
+        _ continuation: CheckedContinuation<Void, Never>, _ number: UInt64,
+        ignoresCancellation: Bool
     ) {
         let isOver = state.withLock { state in
-            guard case .awaited(var waiters) = state, isPatient || !Task.isCancelled else {
+            guard case .awaited(var waiters) = state, ignoresCancellation || !Task.isCancelled
+            else {
                 return true
             }
             waiters[number] = continuation

@@ -22,6 +22,19 @@ func supervised<Result: Sendable>(
     }
 }
 
+/// Does what must be done also in a task that is cancelled.
+func shielded<Value: Sendable, Failure>(
+    _ body: @escaping @Sendable () async throws(Failure) -> Value
+) async throws(Failure) -> Value {
+    try await Task { () -> Result<Value, Failure> in
+        do throws(Failure) {
+            return .success(try await body())
+        } catch {
+            return .failure(error)
+        }
+    }.value.get()
+}
+
 extension ZooKeeper {
     /// Returns when the task is cancelled.
     ///

@@ -49,7 +49,7 @@ extension ZooKeeper {
     ///   - discard: undoes `work` if it succeeds too late.
     /// - Throws: ``RecipeError/timedOut``, a `CancellationError`, or what `work` throws.
     func within<Value: Sendable>(
-        _ timeout: Duration?, _ work: @escaping @Sendable (_ isPatient: Bool) async throws -> Value,
+        _ timeout: Duration?, _ work: @escaping @Sendable (_ mayBlock: Bool) async throws -> Value,
         discard: @escaping @Sendable (Value) async throws -> Void = { _ in }
     ) async throws -> Value {
         guard let timeout, timeout < Self.longestTimeout else {
@@ -59,11 +59,11 @@ extension ZooKeeper {
                 throw error.isCancellation ? CancellationError() : error
             }
         }
-        let (wakeUp, end) = (Occasion(), Occasion())
+        let (wakeUp, end) = (OneShotEvent(), OneShotEvent())
         let task = Task {
             defer {
-                end.come()
-                wakeUp.come()
+                end.signal()
+                wakeUp.signal()
             }
             return try await work(timeout > .zero)
         }
@@ -71,15 +71,15 @@ extension ZooKeeper {
             await untilTimeIsUp(timeout)
             task.cancel()
             if state.isConnected { await sleep(until: .now + Self.timeoutGrace) }
-            wakeUp.come()
+            wakeUp.signal()
         }
         defer { timer.cancel() }
         await withTaskCancellationHandler {
-            await wakeUp.waitPatiently()
+            await wakeUp.waitIgnoringCancellation()
         } onCancel: {
             task.cancel()
         }
-        if end.hasCome {
+        if end.isSignaled {
             let result = await task.result
             guard case .failure(let error) = result, error.isCancellation else {
                 return try result.get()

@@ -34,11 +34,11 @@ public struct ReadyConfiguration: Sendable {
     }
 
     private func snapshot(_ scope: Retry.Scope) async throws(ClientError) -> Snapshot? {
-        while let before = try await zk.readPatiently(.exists(ready), scope: scope) {
+        while let before = try await zk.readRetrying(.exists(ready), scope: scope) {
             let paths = try await zk.childPaths(of: [root], scope: scope).filter { $0 != ready }
             let nodes = try await zk.readNodes(paths, scope: scope)
             // Whoever changes anything deletes this node first.
-            if try await zk.readPatiently(.exists(ready), scope: scope)?.czxid == before.czxid {
+            if try await zk.readRetrying(.exists(ready), scope: scope)?.czxid == before.czxid {
                 return Snapshot(entries: nodes.dataByName, zxid: before.czxid)
             }
         }

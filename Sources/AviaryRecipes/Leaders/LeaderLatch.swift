@@ -23,8 +23,8 @@ public struct LeaderLatch: Sendable {
         case kazoo
     }
 
-    public var path: Path { line.path }
-    private let line: Line
+    public var path: Path { queue.path }
+    private let queue: LockQueue
 
     /// - Parameter id: what others see of this process, such as its address; nil for
     ///   ``LockOptions/data``.
@@ -34,7 +34,7 @@ public struct LeaderLatch: Sendable {
     ) {
         var options = options
         options.data = id ?? options.data
-        line = Line(
+        queue = LockQueue(
             zk, path, layout == .latch ? .latch : .mutex, layout == .kazoo ? .kazoo : .curator,
             options)
     }
@@ -55,12 +55,12 @@ public struct LeaderLatch: Sendable {
         timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
-        try await line.hold(timeout, body)
+        try await queue.hold(timeout, body)
     }
 
     /// The leader and the waiting processes, in order.
     public func participants() async throws(ClientError) -> [Contender] {
-        try await line.zk.contenders(at: path)
+        try await queue.zk.contenders(at: path)
     }
 
     /// The current leader, then each new one; nil while there is none. Processes that do not take
@@ -68,7 +68,7 @@ public struct LeaderLatch: Sendable {
     ///
     /// It only watches the leader's node, or the path while there is none.
     public var leaders: Updates<Contender?> {
-        Updates { [zk = line.zk, path] in
+        Updates { [zk = queue.zk, path] in
             var search = LeaderSearch(zk: zk, path: path)
             return { try await search.next() }
         }
@@ -104,23 +104,23 @@ private struct LeaderSearch {
     private func find() async throws -> (leader: Contender?, watch: Watch) {
         while true {
             do throws(ClientError) {
-                let names = try await zk.readPatiently(.getChildren(path))
+                let names = try await zk.readRetrying(.getChildren(path))
                 if let first = names.compactMap({ ContenderName($0) }).min() {
-                    let node = try await zk.readPatiently(.getDataAndWatch(path / first.name))
+                    let node = try await zk.readRetrying(.getDataAndWatch(path / first.name))
                     return (
                         Contender(
                             first, at: path, text: node.value.text, node.value.stat, isHolding: true
                         ), node.watch
                     )
                 }
-                let children = try await zk.readPatiently(.getChildrenAndWatch(path))
+                let children = try await zk.readRetrying(.getChildrenAndWatch(path))
                 if !children.value.names.contains(where: { ContenderName($0) != nil }) {
                     return (nil, children.watch)
                 }
             } catch {
                 guard error.refusal == .noNode else { throw error }
                 // The leader's node is gone, or the path.
-                let parent = try await zk.readPatiently(.existsAndWatch(path))
+                let parent = try await zk.readRetrying(.existsAndWatch(path))
                 if parent.value == nil { return (nil, parent.watch) }
             }
         }

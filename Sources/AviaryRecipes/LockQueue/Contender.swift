@@ -30,11 +30,11 @@ extension ZooKeeper {
     ///
     /// - Parameter capacity: how many hold at a time.
     func contenders(at path: Path, capacity: Int = 1) async throws(ClientError) -> [Contender] {
-        let line = try await childPaths(of: [path]).compactMap { ContenderName($0.lastComponent) }
+        let queue = try await childPaths(of: [path]).compactMap { ContenderName($0.lastComponent) }
             .sorted()
         var contenders: [Contender] = []
         var areAllReaders = true
-        for node in try await readNodes(line.map { path / $0.name }) {
+        for node in try await readNodes(queue.map { path / $0.name }) {
             // One transaction creates both nodes of `LockLayout.both`.
             guard let name = ContenderName(node.path.lastComponent),
                 contenders.last?.token != node.stat.czxid.rawValue

@@ -27,25 +27,25 @@ final class Hold: Sendable {
     }
 
     let zk: ZooKeeper
-    let line: Path
+    let queue: Path
     let isShared: Bool
     let nodes: [CreatedNode]
     let isNameReused: Bool
     let token: Zxid
     private let timeout: Duration
     private let state: Mutex<State>
-    private let lost = Occasion()
-    private let unused = Occasion()
+    private let lost = OneShotEvent()
+    private let unused = OneShotEvent()
 
-    init(_ place: Place, in line: Line) {
-        zk = line.zk
-        self.line = line.path
-        isShared = line.claim.isShared
-        nodes = place.nodes
-        isNameReused = place.isNameReused
-        token = place.token
-        timeout = line.zk.negotiatedTimeout
-        state = Mutex(State(confirmed: place.confirmed, watches: place.watches))
+    init(_ ticket: Ticket, in queue: LockQueue) {
+        zk = queue.zk
+        self.queue = queue.path
+        isShared = queue.claim.isShared
+        nodes = ticket.nodes
+        isNameReused = ticket.isNameReused
+        token = ticket.token
+        timeout = queue.zk.negotiatedTimeout
+        state = Mutex(State(confirmed: ticket.confirmed, watches: ticket.watches))
     }
 
     var isValid: Bool {
@@ -75,7 +75,7 @@ final class Hold: Sendable {
             if !state.isLost { state.loss = reason }
             state.isLost = true
         }
-        lost.come()
+        lost.signal()
     }
 }
 
@@ -110,7 +110,7 @@ extension Hold {
             state.users -= 1
             return state.users == 0
         }
-        if isLast { unused.come() }
+        if isLast { unused.signal() }
     }
 
     /// Takes no more bodies, and waits for those that run: tasks may have outlived the one they are of.
@@ -119,7 +119,7 @@ extension Hold {
             state.isOver = true
             return state.users > 0
         }
-        if isUsed { await unused.waitPatiently() }
+        if isUsed { await unused.waitIgnoringCancellation() }
         let revocations = state.withLock { state in
             defer { state.revocations = [] }
             return state.revocations
@@ -232,7 +232,7 @@ extension Hold {
                 _ = try await events.next()
                 if Task.isCancelled || !state.withLock({ $0.isUsed }) { return }
                 let node = nodes[index]
-                let next = try await zk.readPatiently(.getDataAndWatch(node.path))
+                let next = try await zk.readRetrying(.getDataAndWatch(node.path))
                 if next.value.stat.czxid != node.stat.czxid {
                     throw ClientError(.refused(.noNode), operation: "getData", path: node.path)
                 }

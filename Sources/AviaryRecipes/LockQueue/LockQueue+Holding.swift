@@ -1,6 +1,6 @@
 import AviaryClient
 
-extension Line {
+extension LockQueue {
     /// Waits for the turn and runs `body` while it lasts. Within a body that holds the same, there is
     /// nothing to wait for.
     func hold<Result: Sendable>(
@@ -11,9 +11,9 @@ extension Line {
         }
     }
 
-    func take(within timeout: Duration?) async throws -> Place {
+    func take(within timeout: Duration?) async throws -> Ticket {
         try await zk.within(timeout) {
-            try await take(isPatient: $0)
+            try await take(mayBlock: $0)
         } discard: {
             try await leave($0)
         }
@@ -21,9 +21,9 @@ extension Line {
 
     /// Does `work` while the place is kept, and gives it up.
     func hold<Result: Sendable>(
-        _ place: Place, _ work: (Hold) async throws -> Result
+        _ ticket: Ticket, _ work: (Hold) async throws -> Result
     ) async throws -> Result {
-        let hold = Hold(place, in: self)
+        let hold = Hold(ticket, in: self)
         var hasTimedOut = false
         return try await hold.keep(options.whenSuspended) {
             let result = await outcome { try await work(hold) }
@@ -31,13 +31,14 @@ extension Line {
             return try result.get()
         } finally: {
             // The timeout of an inner lock must not be held up by the release of this one.
-            try await zk.within(hasTimedOut ? .nanoseconds(1) : nil) { _ in try await leave(place) }
+            try await zk.within(hasTimedOut ? .nanoseconds(1) : nil) { _ in try await leave(ticket)
+            }
         }
     }
 
     /// What this task, or the one that it is a child of, holds here already. It counts one body more.
     func heldByTask() throws(ClientError) -> Hold? {
-        let held = Hold.ofTask.last { $0.zk === zk && $0.line == path && !$0.isOver }
+        let held = Hold.ofTask.last { $0.zk === zk && $0.queue == path && !$0.isOver }
         guard let hold = held else { return nil }
         guard claim.isShared || !hold.isShared else {
             throw ClientError(

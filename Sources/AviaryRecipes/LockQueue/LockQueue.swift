@@ -10,7 +10,7 @@ typealias Obstacle = @Sendable () async throws -> Bool
 ///
 /// Who waits watches one node, the nearest that excludes it, and looks again when that is gone: whoever
 /// had it may have given up its place. Only who was next to the first need not look.
-struct Line: Sendable {
+struct LockQueue: Sendable {
     let zk: ZooKeeper
     let path: Path
     let claim: Claim
@@ -31,28 +31,28 @@ struct Line: Sendable {
     /// Lines up, and returns when it is this one's turn. Whenever it throws, no node is left.
     ///
     /// - Parameters:
-    ///   - isPatient: false throws ``RecipeError/timedOut`` where there is something to wait for.
+    ///   - mayBlock: false throws ``RecipeError/timedOut`` where there is something to wait for.
     ///   - obstacle: what that is, from the names of all nodes and of the own ones; nil: nothing.
     func take(
-        isPatient: Bool, obstacle: (_ names: [String], _ own: [String]) async throws -> Obstacle?
-    ) async throws -> Place {
+        mayBlock: Bool, obstacle: (_ names: [String], _ own: [String]) async throws -> Obstacle?
+    ) async throws -> Ticket {
         while true {
             try Task.checkCancellation()
-            var place = try await enter()
+            var ticket = try await enter()
             do {
-                if try await waitForTurn(&place, isPatient, obstacle) { return place }
+                if try await waitForTurn(&ticket, mayBlock, obstacle) { return ticket }
             } catch {
-                try await leave(place)
+                try await leave(ticket)
                 throw error
             }
             // Somebody removed the node, or one of two. Begin again at the end of the line.
-            try await leave(place)
+            try await leave(ticket)
         }
     }
 
     /// The same for a lock, where one waits for whoever came before and excludes this one.
-    func take(isPatient: Bool) async throws -> Place {
-        try await take(isPatient: isPatient, obstacle: predecessor)
+    func take(mayBlock: Bool) async throws -> Ticket {
+        try await take(mayBlock: mayBlock, obstacle: predecessor)
     }
 
     func predecessor(among names: [String], of own: [String]) -> Obstacle? {
@@ -61,9 +61,9 @@ struct Line: Sendable {
     }
 
     /// Deletes the nodes, and returns when they are surely gone.
-    func leave(_ place: Place) async throws(ClientError) {
-        if place.nodes.count > 1, try await deleteTogether(place.nodes) { return }
-        for node in place.nodes { try await zk.release(node.path, czxid: nil) }
+    func leave(_ ticket: Ticket) async throws(ClientError) {
+        if ticket.nodes.count > 1, try await deleteTogether(ticket.nodes) { return }
+        for node in ticket.nodes { try await zk.release(node.path, czxid: nil) }
     }
 
     /// - Returns: false if it has to be done one by one.
@@ -81,7 +81,7 @@ struct Line: Sendable {
 
 // MARK: Lining up
 
-extension Line {
+extension LockQueue {
     private static let firstWorry = Int32(1 << 30)
 
     /// At the end of a parent's numbers a server gives the last one to all who come, and each of them
@@ -90,21 +90,21 @@ extension Line {
         number.map { (0...Int32.max - (1 << 20)).contains($0) } ?? false
     }
 
-    private func enter() async throws -> Place {
+    private func enter() async throws -> Ticket {
         let nodes = try await zk.withParents(of: path / "-", options.parents, acl: options.acl) {
             () throws(ClientError) in
             let id = ProtectionID()
             return try await create(claim.names(layout, id), id, .ephemeralSequential)
         }
-        let place = Place(nodes)
-        guard Self.isUsable(place.number) else {
-            try await leave(place)
+        let ticket = Ticket(nodes)
+        guard Self.isUsable(ticket.number) else {
+            try await leave(ticket)
             throw RecipeError.numbersExhausted(path)
         }
-        if place.number ?? 0 >= Self.firstWorry, told.ofNumbers.isFirst {
+        if ticket.number ?? 0 >= Self.firstWorry, told.ofNumbers.isFirst {
             zk.notice("half of the numbers for nodes below this one are used up", about: path)
         }
-        return place
+        return ticket
     }
 
     /// All of the nodes or none, also over lost replies. The id is in each name.
@@ -142,45 +142,45 @@ extension Line {
 
 // MARK: Waiting
 
-extension Line {
+extension LockQueue {
     /// - Returns: false if an own node is gone.
     private func waitForTurn(
-        _ place: inout Place, _ isPatient: Bool,
+        _ ticket: inout Ticket, _ mayBlock: Bool,
         _ obstacle: (_ names: [String], _ own: [String]) async throws -> Obstacle?
     ) async throws -> Bool {
-        let own = place.nodes.map(\.path.lastComponent)
+        let own = ticket.nodes.map(\.path.lastComponent)
         // Together with the first look, so that it takes no time, and later none from whoever takes over.
-        let watches = submitWatches(place.nodes)
-        var names = try await children(&place)
-        guard try await keep(watches, in: &place) else { return false }
+        let watches = submitWatches(ticket.nodes)
+        var names = try await children(&ticket)
+        guard try await keep(watches, in: &ticket) else { return false }
         while own.allSatisfy(names.contains) {
             if let wait = try await obstacle(names, own) {
-                guard isPatient else { throw RecipeError.timedOut }
-                if try await wait(), isFresh(place), place.isUntouched { return true }
-            } else if .now < place.confirmed + zk.negotiatedTimeout / 3 {
+                guard mayBlock else { throw RecipeError.timedOut }
+                if try await wait(), isFresh(ticket), ticket.isUntouched { return true }
+            } else if .now < ticket.confirmed + zk.negotiatedTimeout / 3 {
                 // After a longer delay, too little time would be left for the next confirmation.
                 return true
             }
-            names = try await children(&place)
+            names = try await children(&ticket)
         }
         return false
     }
 
     /// Whether the session has proven that it lives so lately that it need not do it again to hold.
-    private func isFresh(_ place: Place) -> Bool {
-        .now < place.confirmed + zk.negotiatedTimeout / Hold.confirmationsInTimeout
+    private func isFresh(_ ticket: Ticket) -> Bool {
+        .now < ticket.confirmed + zk.negotiatedTimeout / Hold.confirmationsInTimeout
     }
 
     /// As new as the session's proof of life, without which nobody holds.
-    private func children(_ place: inout Place) async throws -> [String] {
+    private func children(_ ticket: inout Ticket) async throws -> [String] {
         try Task.checkCancellation()
         let request = Request.getChildren(path)
         do throws(ClientError) {
-            if isFresh(place) {
-                return try await zk.readPatiently(request)
+            if isFresh(ticket) {
+                return try await zk.readRetrying(request)
             }
             let (replies, sentAt) = try await zk.readSurely([request])
-            place.confirmed = sentAt
+            ticket.confirmed = sentAt
             return replies[0]
         } catch {
             // The parent is gone, and our nodes with it.
@@ -218,12 +218,12 @@ extension Line {
 
     /// - Returns: false if a node is gone already.
     func keep(
-        _ watches: [Pending<Watched<NodeData>>], in place: inout Place
+        _ watches: [Pending<Watched<NodeData>>], in ticket: inout Ticket
     ) async throws(ClientError) -> Bool {
-        for (node, pending) in zip(place.nodes, watches) {
+        for (node, pending) in zip(ticket.nodes, watches) {
             do throws(ClientError) {
-                place.watches.append(
-                    try await zk.readPatiently(.getDataAndWatch(node.path), pending))
+                ticket.watches.append(
+                    try await zk.readRetrying(.getDataAndWatch(node.path), pending))
             } catch {
                 if error.refusal == .noNode { return false }
                 throw error
@@ -239,7 +239,7 @@ extension Line {
     private func isDeleted(_ other: Path) async throws -> Bool {
         let watched: Watched<NodeData>
         do throws(ClientError) {
-            watched = try await zk.readPatiently(.getDataAndWatch(other))
+            watched = try await zk.readRetrying(.getDataAndWatch(other))
         } catch {
             if error.refusal == .noNode { return false }
             throw error

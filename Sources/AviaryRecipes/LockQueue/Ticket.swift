@@ -1,7 +1,7 @@
 import AviaryClient
 
-/// A place in line: the node or nodes by which this session waits and then holds.
-struct Place: Sendable {
+/// A position in a `LockQueue`: the node or nodes by which this session waits and then holds.
+struct Ticket: Sendable {
     /// One, or two with neighbouring numbers.
     let nodes: [CreatedNode]
     /// What tells this holder's late work from the next one's.
@@ -14,7 +14,7 @@ struct Place: Sendable {
     var isNameReused = false
 
     init(_ nodes: [CreatedNode], token: Zxid? = nil) {
-        precondition(!nodes.isEmpty, "a place is a node")
+        precondition(!nodes.isEmpty, "a ticket has a node")
         self.nodes = nodes
         self.token = token ?? nodes[0].stat.czxid
         confirmed = nodes.map(\.sentAt).min() ?? .now

@@ -39,7 +39,7 @@ extension ZooKeeper {
     func untilGone(_ path: Path, czxid: Zxid? = nil) async throws(ClientError) {
         var czxid = czxid
         while true {
-            let node = try await readPatiently(.existsAndWatch(path))
+            let node = try await readRetrying(.existsAndWatch(path))
             guard let stat = node.value, stat.czxid == czxid ?? stat.czxid else { return }
             czxid = stat.czxid
             if try await node.watch.nextEvent().kind == .deleted { return }
@@ -100,18 +100,18 @@ extension ZooKeeper {
         _ node: CreatedNode, _ body: @escaping @Sendable (Grant) async throws -> Result,
         finally release: (_ hasSucceeded: Bool) async throws -> Void
     ) async throws -> Result {
-        var place = Place([node])
-        place.isNameReused = true
+        var ticket = Ticket([node])
+        ticket.isNameReused = true
         do {
             guard let watch = try await readIfExists(.getDataAndWatch(node.path)),
                 watch.value.stat.czxid == node.stat.czxid
             else { throw RecipeError.lockLost(ClientError(.refused(.noNode), path: node.path)) }
-            place.watches = [watch]
+            ticket.watches = [watch]
         } catch {
             try await release(false)
             throw error
         }
-        let hold = Hold(place, in: Line(self, node.path, .mutex, .curator, LockOptions()))
+        let hold = Hold(ticket, in: LockQueue(self, node.path, .mutex, .curator, LockOptions()))
         var hasSucceeded = false
         return try await hold.keep(.goOn) {
             let result = try await hold.begin(body)

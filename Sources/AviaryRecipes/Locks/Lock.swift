@@ -13,14 +13,14 @@ public import AviaryClient
 ///
 /// <doc:Locks> describes its nodes, its writes, and the clients that it excludes.
 public struct Lock: Sendable {
-    public var path: Path { line.path }
-    private let line: Line
+    public var path: Path { queue.path }
+    private let queue: LockQueue
 
     public init(
         _ zk: ZooKeeper, at path: Path, layout: LockLayout = .curator,
         options: LockOptions = LockOptions()
     ) {
-        line = Line(zk, path, .mutex, layout, options)
+        queue = LockQueue(zk, path, .mutex, layout, options)
     }
 
     /// Waits for the lock, runs `body` while it is held, and releases it.
@@ -40,11 +40,11 @@ public struct Lock: Sendable {
         timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
-        try await line.hold(timeout, body)
+        try await queue.hold(timeout, body)
     }
 
     /// The holder and the waiting clients, in order.
     public func contenders() async throws(ClientError) -> [Contender] {
-        try await line.zk.contenders(at: path)
+        try await queue.zk.contenders(at: path)
     }
 }

@@ -8,15 +8,15 @@ public import AviaryClient
 /// <doc:Locks> describes its nodes, its writes, and the clients that it excludes.
 public struct ReadWriteLock: Sendable {
     public var path: Path { writers.path }
-    private let readers: Line
-    private let writers: Line
+    private let readers: LockQueue
+    private let writers: LockQueue
 
     public init(
         _ zk: ZooKeeper, at path: Path, layout: LockLayout = .curator,
         options: LockOptions = LockOptions()
     ) {
-        readers = Line(zk, path, .read, layout, options)
-        writers = Line(zk, path, .write, layout, options)
+        readers = LockQueue(zk, path, .read, layout, options)
+        writers = LockQueue(zk, path, .write, layout, options)
     }
 
     /// Runs `body` together with other readers. Timeouts, cancellation and errors are those of
@@ -59,13 +59,13 @@ public struct ReadWriteLock: Sendable {
         if let hold = try writers.heldByTask() {
             return try await hold.run { grant in try await read(grant, try await write(grant)) }
         }
-        let place = try await writers.take(within: timeout)
-        var reading: Place?
+        let ticket = try await writers.take(within: timeout)
+        var reading: Ticket?
         let written: Written
         do {
-            written = try await writers.hold(place) { hold in
+            written = try await writers.hold(ticket) { hold in
                 let written = try await hold.begin(write)
-                reading = try await readers.follow(place)
+                reading = try await readers.follow(ticket)
                 return written
             }
         } catch {
@@ -84,12 +84,12 @@ public struct ReadWriteLock: Sendable {
     }
 }
 
-extension Line {
+extension LockQueue {
     /// A reader's place where a writer has its own: with the writer's numbers, so that the next writer
     /// stays behind it, and with the writer's token, since its own is younger than the next writer's.
     ///
     /// It is made only while the writer's nodes are there: else the next writer may have begun.
-    fileprivate func follow(_ writer: Place) async throws -> Place {
+    fileprivate func follow(_ writer: Ticket) async throws -> Ticket {
         let id = ProtectionID()
         let names = zip(claim.names(layout, id), writer.nodes).map { name, node in
             name + node.path.lastComponent.suffix(10)
@@ -100,14 +100,14 @@ extension Line {
         } catch {
             throw error.refusal == .noNode ? RecipeError.lockLost(error) : error
         }
-        var place = Place(nodes, token: writer.token)
+        var ticket = Ticket(nodes, token: writer.token)
         do {
-            if try await keep(submitWatches(nodes), in: &place) { return place }
+            if try await keep(submitWatches(nodes), in: &ticket) { return ticket }
         } catch {
-            try await leave(place)
+            try await leave(ticket)
             throw error
         }
-        try await leave(place)
+        try await leave(ticket)
         throw RecipeError.lockLost(nil)
     }
 }

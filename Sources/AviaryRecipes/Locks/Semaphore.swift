@@ -16,8 +16,8 @@ public struct Semaphore: Sendable {
     public let path: Path
     public let limit: Limit
     private let zk: ZooKeeper
-    private let turns: Line
-    private let leases: Line
+    private let turns: LockQueue
+    private let leases: LockQueue
 
     public init(
         _ zk: ZooKeeper, at path: Path, limit: Limit, options: LockOptions = LockOptions()
@@ -25,8 +25,8 @@ public struct Semaphore: Sendable {
         self.zk = zk
         self.path = path
         self.limit = limit
-        turns = Line(zk, path / "locks", .mutex, .curator, options)
-        leases = Line(zk, path / "leases", .lease, .curator, options)
+        turns = LockQueue(zk, path / "locks", .mutex, .curator, options)
+        leases = LockQueue(zk, path / "leases", .lease, .curator, options)
     }
 
     /// Waits for a lease, runs `body` while it is held, and returns it. Timeouts, cancellation and
@@ -40,26 +40,26 @@ public struct Semaphore: Sendable {
         timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
-        let place = try await zk.within(timeout) { isPatient in
+        let ticket = try await zk.within(timeout) { mayBlock in
             try await refuseOtherRecipes()
             // Whoever waits here waits in order, and only the first looks at the leases.
-            let turn = try await takeTurn(isPatient: isPatient)
+            let turn = try await takeTurn(mayBlock: mayBlock)
             let lease = await outcome {
-                try await leases.take(isPatient: isPatient) { names, _ in
+                try await leases.take(mayBlock: mayBlock) { names, _ in
                     try await obstacle(names.count)
                 }
             }
             do {
                 try await turns.leave(turn)
             } catch {
-                if case .success(let place) = lease { try await leases.leave(place) }
+                if case .success(let ticket) = lease { try await leases.leave(ticket) }
                 throw error
             }
             return try lease.get()
         } discard: {
             try await leases.leave($0)
         }
-        return try await leases.hold(place) { hold in
+        return try await leases.hold(ticket) { hold in
             try await hold.begin(body)
         }
     }
@@ -76,10 +76,10 @@ public struct Semaphore: Sendable {
     }
 
     /// Without patience it still waits for the others, which are quick as long as there are free leases.
-    private func takeTurn(isPatient: Bool) async throws -> Place {
-        try await turns.take(isPatient: true) { names, own in
+    private func takeTurn(mayBlock: Bool) async throws -> Ticket {
+        try await turns.take(mayBlock: true) { names, own in
             guard let wait = turns.predecessor(among: names, of: own) else { return nil }
-            if isPatient { return wait }
+            if mayBlock { return wait }
             return {
                 try await race(wait) {
                     while true {
@@ -118,7 +118,7 @@ extension Semaphore {
                 return false
             }
         case .shared(let node):
-            let limit = try await zk.readPatiently(.getDataAndWatch(node))
+            let limit = try await zk.readRetrying(.getDataAndWatch(node))
             let number = try Self.number(limit.value, at: node)
             if count <= number { return nil }
             return {
@@ -134,7 +134,7 @@ extension Semaphore {
 
     /// Returns when the leases have changed, or are no more than the limit.
     private func waitForLeases(_ limit: Int) async throws {
-        let leases = try await zk.readPatiently(.getChildrenAndWatch(leases.path))
+        let leases = try await zk.readRetrying(.getChildrenAndWatch(leases.path))
         if leases.value.names.count <= limit { return }
         for try await _ in leases.watch { return }
     }

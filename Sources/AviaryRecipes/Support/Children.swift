@@ -9,7 +9,7 @@ extension ZooKeeper {
             if let found = try await readIfExists(.getChildrenAndWatch(path)) {
                 return (found.value, found.watch)
             }
-            let missing = try await readPatiently(.existsAndWatch(path))
+            let missing = try await readRetrying(.existsAndWatch(path))
             if missing.value == nil { return (nil, missing.watch) }
         }
     }

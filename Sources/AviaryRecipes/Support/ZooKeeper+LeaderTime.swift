@@ -1,18 +1,5 @@
 import AviaryClient
 
-/// Does what must be done also in a task that is cancelled.
-func shielded<Value: Sendable, Failure>(
-    _ body: @escaping @Sendable () async throws(Failure) -> Value
-) async throws(Failure) -> Value {
-    try await Task { () -> Result<Value, Failure> in
-        do throws(Failure) {
-            return .success(try await body())
-        } catch {
-            return .failure(error)
-        }
-    }.value.get()
-}
-
 extension ZooKeeper {
     /// The leader's clock, in milliseconds since 1970: by it all of an ensemble's clients can agree.
     /// Takes a transaction that leaves nothing behind.

@@ -69,7 +69,7 @@ extension ZooKeeper {
             return error.code == .sessionExpired || error.code == .connectionLost
         case RecipeError.nameTaken(let path) where !predecessors.isEmpty:
             do throws(ClientError) {
-                guard let stat = try await readPatiently(.exists(path)) else { return true }
+                guard let stat = try await readRetrying(.exists(path)) else { return true }
                 guard predecessors.contains(SessionID(stat.ephemeralOwner)) else { return false }
                 try await untilGone(path, czxid: stat.czxid)
                 return true

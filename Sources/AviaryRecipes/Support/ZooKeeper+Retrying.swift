@@ -4,7 +4,7 @@ extension ZooKeeper {
     /// Reads, and retries after transient errors. In the background the request timeout does not apply.
     ///
     /// - Parameter first: the request, where it has been submitted already.
-    func readPatiently<Reply>(
+    func readRetrying<Reply>(
         _ request: Request<Reply>, _ first: Pending<Reply>? = nil, scope: Retry.Scope = .background
     ) async throws(ClientError) -> Reply {
         var first = first
@@ -18,7 +18,7 @@ extension ZooKeeper {
         _ request: Request<Reply>, _ first: Pending<Reply>? = nil, scope: Retry.Scope = .background
     ) async throws(ClientError) -> Reply? {
         do throws(ClientError) {
-            return try await readPatiently(request, first, scope: scope)
+            return try await readRetrying(request, first, scope: scope)
         } catch {
             guard error.refusal == .noNode else { throw error }
             return nil

@@ -32,9 +32,11 @@ struct ContenderNameTests {
     }
 
     @Test func `numbers that a server may give twice are refused`() {
-        #expect(Line.isUsable(0) && Line.isUsable(1 << 30) && Line.isUsable(Int32.max - 1 << 20))
+        #expect(
+            LockQueue.isUsable(0) && LockQueue.isUsable(1 << 30)
+                && LockQueue.isUsable(Int32.max - 1 << 20))
         for number: Int32? in [nil, -1, .min, .max, .max - (1 << 20) + 1] {
-            #expect(!Line.isUsable(number))
+            #expect(!LockQueue.isUsable(number))
         }
     }
 }
