@@ -120,15 +120,39 @@ let package = Package(
             swiftSettings: strict),
         .target(
             name: "AviaryStorage",
-            dependencies: ["AviaryCore", "AviaryWire", "CChecksums", "CZlib", nioCore],
+            dependencies: [
+                "AviaryCore", "AviaryText", "AviaryWire", "CChecksums", "CZlib", nioCore,
+            ],
+            swiftSettings: strict),
+        .target(name: "AviaryText", dependencies: ["AviaryWire"], swiftSettings: strict),
+        .target(
+            name: "AviarySystem",
+            dependencies: [
+                "AviaryText", "AviaryStorage", "AviaryCore", "AviaryWire", "CGlibc", "CJob",
+            ],
+            swiftSettings: strict),
+        .target(
+            name: "AviaryConfiguration",
+            dependencies: [
+                "AviarySystem", "AviaryText", "AviaryTLS", "AviaryStorage", "AviaryCore", "Zab",
+                "AviaryDigests", "AviaryWire", nioCore, logging, crypto,
+            ],
+            swiftSettings: strict),
+        .target(
+            name: "AviaryDoctor", dependencies: ["AviaryText", "Zab", "AviaryWire"],
             swiftSettings: strict),
         .target(
             name: "AviaryServer",
             dependencies: [
-                "AviaryWire", "AviaryDigests", "AviarySockets", "AviaryTLS", "Zab", "AviaryCore",
-                "AviaryStorage", "CBuildDate", "CConsole", "CGlibc", nioCore, nioHTTP1, nioPosix,
-                logging, crypto,
-            ], swiftSettings: strict),
+                "AviaryConfiguration", "AviarySystem", "AviaryText", "AviaryTLS", "AviaryStorage",
+                "AviaryCore", "Zab", "AviaryDigests", "AviarySockets", "AviaryWire", nioCore,
+                nioPosix, logging,
+            ],
+            swiftSettings: strict),
+        .target(
+            name: "AviaryAdmin",
+            dependencies: ["AviaryServer", "AviaryDoctor", "CConsole", nioHTTP1],
+            swiftSettings: strict),
         .target(
             name: "AviarySimulation",
             dependencies: [
@@ -144,15 +168,24 @@ let package = Package(
         .target(
             name: "AviaryRecipes", dependencies: ["AviaryClient", deque, logging],
             swiftSettings: strict),
+        .target(
+            name: "AviaryCommandLine",
+            dependencies: ["AviaryClient", "AviaryConfiguration", arguments], swiftSettings: strict),
+        .target(
+            name: "AviaryShell", dependencies: ["AviaryCommandLine", signals], swiftSettings: strict
+        ),
+        .target(
+            name: "AviaryTools",
+            dependencies: [
+                "AviaryCommandLine", "AviaryRecipes", "AviaryDoctor", histogram, signals,
+            ], swiftSettings: strict),
         .executableTarget(
             name: "aviary",
             dependencies: [
-                "AviaryClient", "AviaryRecipes", "AviaryServer", "AviarySimulation",
-                "AviaryStorage", "AviaryCore", "AviaryDigests", "AviarySockets", "AviaryTLS",
-                "AviaryWire", "Zab",
-                "CGlibc", "CJob", arguments, histogram, logging, lifecycle, nioCore, nioPosix,
-                signals,
-            ], swiftSettings: strict, linkerSettings: standsAlone),
+                "AviaryAdmin", "AviaryServer", "AviaryShell", "AviaryTools", "AviarySimulation",
+                lifecycle, signals,
+            ],
+            swiftSettings: strict, linkerSettings: standsAlone),
         .executableTarget(
             name: "Presence", dependencies: ["AviaryClient"], path: "Examples/Presence",
             swiftSettings: relaxed),
@@ -178,7 +211,8 @@ let package = Package(
         // Servers for the tests of those who use Aviary.
         .target(
             name: "AviaryTesting",
-            dependencies: ["AviaryServer", "AviaryWire", logging], swiftSettings: strict),
+            dependencies: ["AviaryAdmin", "AviaryServer", "AviaryWire", logging],
+            swiftSettings: strict),
 
         // gzip for snapshots; its header comes with what Swift itself needs on Linux.
         .systemLibrary(
@@ -189,11 +223,10 @@ let package = Package(
         .target(name: "CDigests"),
         // What NIOSSL does not expose of its BoringSSL.
         .target(name: "CCertificates", dependencies: [nioSSL]),
-        // When a build was made.
-        .target(name: "CBuildDate"),
+
         // The files of the console, in the program.
         .target(name: "CConsole", exclude: ["files"]),
-        // Functions of glibc that Swift does not see.
+        // Functions of glibc that Swift does not see, and the date of the build.
         .target(name: "CGlibc"),
         // Signals, fork and exec for `aviary lock`.
         .target(name: "CJob"),
@@ -201,8 +234,8 @@ let package = Package(
         .target(
             name: "AviaryFuzzing",
             dependencies: [
-                "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "AviaryWire",
-                "AviaryDigests", "AviaryRecipes", "Zab", nioCore, nioHTTP1, logging,
+                "AviaryAdmin", "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore",
+                "AviaryWire", "AviaryDigests", "AviaryRecipes", "Zab", nioCore, nioHTTP1, logging,
             ],
             swiftSettings: relaxed),
         // Clocks, random numbers and threads that one seed decides; linked into RecipeSimulation only.
@@ -246,7 +279,8 @@ let package = Package(
             name: "AviaryServerTests",
             dependencies: [
                 "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "Zab", "AviaryWire",
-                "AviaryDigests", "AviaryTesting", "CAllocationCounter", nioCore, nioEmbedded,
+                "AviaryDigests", "AviaryAdmin", "AviaryTesting", "CAllocationCounter", nioCore,
+                nioEmbedded,
                 nioPosix, logging,
             ], swiftSettings: relaxed),
         .testTarget(
@@ -271,7 +305,9 @@ let package = Package(
 // apply to every dependency as well: this way one build serves the release and its tests.
 let testable = [
     "AviaryWire", "AviaryTLS", "Zab", "AviaryCore", "AviaryStorage", "AviaryServer",
-    "AviarySimulation", "AviaryClient", "AviaryRecipes",
+    "AviarySimulation", "AviaryClient", "AviaryRecipes", "AviaryText", "AviarySystem",
+    "AviaryConfiguration", "AviaryDoctor", "AviaryAdmin", "AviaryCommandLine", "AviaryShell",
+    "AviaryTools",
 ]
 for target in package.targets where testable.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-enable-testing"]))
@@ -295,7 +331,7 @@ if Context.environment["AVIARY_DOCS"] != nil {
 if Context.environment["AVIARY_FUZZING"] != nil {
     let ours = [
         "AviaryWire", "AviaryTLS", "Zab", "AviaryCore", "AviaryStorage", "AviaryServer",
-        "AviaryRecipes", "AviaryFuzzing",
+        "AviaryRecipes", "AviaryFuzzing", "AviaryText", "AviaryConfiguration", "AviaryAdmin",
     ]
     for target in package.targets where ours.contains(target.name) {
         target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-sanitize=fuzzer"])]

@@ -1,3 +1,5 @@
+import AviaryAdmin
+import AviaryConfiguration
 import AviaryServer
 import FoundationEssentials
 import Glibc

@@ -1,5 +1,5 @@
 import AviaryRecipes
-import AviaryServer
+import AviaryText
 
 /// An input is any text.
 func fuzzJSON(_ bytes: [UInt8]) {

@@ -1,3 +1,4 @@
+import AviarySystem
 import AviaryWire
 import Glibc
 package import Logging

@@ -49,11 +49,6 @@ extension Host {
         }
     }
 
-    /// What the learners of this server have sent and taken.
-    func learnerTraffic(on loop: any EventLoop) -> EventLoopFuture<[LearnerTraffic]> {
-        loops[0].submit { self.links.value?.learnerTraffic ?? [] }.hop(to: loop)
-    }
-
     func carryOutPeerOrders() {
         var orders: [StepEffects.Peer] = []
         state.withLock { swap(&orders, &$0.peers) }

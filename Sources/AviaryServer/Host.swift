@@ -1,4 +1,6 @@
+import AviaryConfiguration
 import AviaryCore
+import AviarySystem
 import AviaryWire
 import Logging
 import NIOCore
@@ -55,9 +57,9 @@ final class Host: Sendable {
     let logger: Logger
     /// Locked only when there is something to say.
     private let clientReports: Mutex<ClientReports>
-    private let auditLog: AuditLog?
-    /// Those who look at the console.
-    let viewers = Viewers()
+    let auditLog: AuditLog?
+    /// See `Monitor.observeChanges`.
+    let treeObserver = Mutex<(any TreeObserver)?>(nil)
     private let voterNotices = Mutex(NoticePace(perMinute: 1))
     /// What to do when this server must not go on.
     private let failed: @Sendable (LaunchError) -> Void
@@ -138,7 +140,7 @@ final class Host: Sendable {
 
     /// A client without a socket has its replies on the first loop.
     func connect(
-        _ client: InnerClient, from remote: RemoteAddress, as identities: [Identity]
+        _ client: InProcessClient, from remote: RemoteAddress, as identities: [Identity]
     ) -> ConnectionID? {
         guard let id = connect(from: remote, onLoop: 0) else { return nil }
         state.withLock { $0.core.identify(id, as: identities) }
@@ -191,18 +193,6 @@ final class Host: Sendable {
                 "remote": "\(former.remote.text)", "session": "\(former.session)",
                 "requests": "\(former.received)", "reason": "\(reason)",
             ])
-    }
-
-    /// Notes in the audit log what is no transaction.
-    func audit(
-        _ operation: AuditEntry.Operation, of session: SessionID = .none, by visitor: Visitor,
-        isSuccess: Bool
-    ) {
-        let identities = enter { core, _, _ in core.auditIdentities(visitor.identities) }
-        auditLog?.write(
-            AuditEntry(
-                operation: operation, path: nil, session: session, identities: identities,
-                host: visitor.remote.host, isSuccess: isSuccess), for: self)
     }
 
     var droppedAuditLines: Int? { auditLog?.droppedCount }
@@ -371,7 +361,7 @@ final class Host: Sendable {
                 "Authentication failed for scheme: \(attempt.scheme)\(user)"
                     + (isThrottled ? "; throttled after too many failures from this address" : ""))
         case .treeChanged(let type, let path, let zxid, let isPublic):
-            viewers.note(type, path, zxid, isPublic: isPublic, of: self)
+            treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, isPublic: isPublic)
         case .roleChanged(let role): tell(role)
         case .quorum(let report): logger.log(report, dataArguments: disk.dataArguments)
         case .readOnlyBegun: logger.notice("serves clients that only read, until there is a leader")

@@ -1,6 +1,8 @@
+package import AviaryConfiguration
 import AviaryCore
 import AviarySockets
 import AviaryStorage
+import AviarySystem
 import AviaryWire
 import Glibc
 package import Logging
@@ -14,23 +16,26 @@ package struct Server: Sendable {
     private let group: MultiThreadedEventLoopGroup
     let host: Host
     let words: FourLetterWords
-    private let admin: AdminServer?
+    private let admin: (any AdminService)?
     private let auditLog: AuditLog?
     private let disk: DiskThreads
     private let logger: Logger
 
     /// Recovers the data and begins to listen.
     ///
-    /// - Parameter failed: called when nothing more can be written; the server is of no use then.
+    /// - Parameters:
+    ///   - adminService: serves the admin port; nil: the port stays closed.
+    ///   - failed: called when nothing more can be written; the server is of no use then.
     package static func start(
-        _ configuration: ServerConfiguration, logger: Logger,
+        _ configuration: ServerConfiguration, admin adminService: (any AdminService.Type)? = nil,
+        logger: Logger,
         failed: @escaping @Sendable (LaunchError) -> Void
     ) async throws(LaunchError) -> Server {
         let fileLimit = raiseFileLimit()
         Memory.tune(loops: loopCount)
         var configuration = configuration
         let authentication = try authentication(configuration, logger)
-        let tls = try ClientTLS(configuration, logger)
+        let tls = try ClientPortTLS(configuration, logger)
         let memberTLS = try MemberTLS(configuration, tls, logger)
         let memberSASL = try MemberSASL(configuration)
         let auditLog = try AuditLog(configuration, logger)
@@ -76,8 +81,7 @@ package struct Server: Sendable {
             on: loop, logger)
         do throws(LaunchError) {
             let socket = try await clients.open()
-            let admin = try await AdminServer.start(
-                configuration, words.monitor, clients: tls?.context, logger)
+            let admin = try await adminService?.start(words.monitor, clients: tls?.context, logger)
             auditLog?.write(server: "serverStart", result: "success")
             return Server(
                 clients: clients, socket: socket, group: group, host: host, words: words,
@@ -132,11 +136,13 @@ package struct Server: Sendable {
     /// The port for clients with TLS; nil: there is none.
     package var securePort: Int? { clients.secure?.number }
 
+    package var monitor: Monitor { words.monitor }
+
     /// To be called once it is said where clients connect.
     package func announceAdminServer() { admin?.announce() }
 
     /// What the words `mntr` and `cons` say, one line a value and one a connection.
-    package var report: String { words.report(host) }
+    package var report: String { words.report() }
 
     /// Closes the port and every connection; the sessions live on in the data.
     package func stop() async {
@@ -194,14 +200,9 @@ extension ServerConfiguration {
     fileprivate func inspection(after error: StorageError) -> String? {
         guard error.code == .corrupt || error.code == .missing else { return nil }
         if let file = error.file, file.hasPrefix("log.") {
-            return "aviary log --verify \(dataLogDir)/\(DataDirectory.versionDirectory)/\(file)"
+            return "aviary log --verify \(dataLogDir)/\(Recovery.versionDirectory)/\(file)"
         }
         let logs = dataLogDir == dataDir ? "" : " --log-dir \(dataLogDir)"
         return "aviary data verify \(dataDir)\(logs)"
-    }
-
-    /// Where clients connect, for messages.
-    package func clientEndpoint(port: Int) -> PeerAddress.Endpoint {
-        PeerAddress.Endpoint(clientPortAddress ?? "0.0.0.0", port)
     }
 }

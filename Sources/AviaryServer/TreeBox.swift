@@ -1,11 +1,11 @@
-import AviaryCore
+package import AviaryCore
 import Synchronization
 
 /// Hands a tree from one thread to another: it is put in once and taken out once.
-final class TreeBox: Sendable {
+package final class TreeBox: Sendable {
     private let tree: Mutex<DataTree?>
 
-    init(_ tree: consuming sending DataTree) {
+    package init(_ tree: consuming sending DataTree) {
         self.tree = Mutex(tree)
     }
 

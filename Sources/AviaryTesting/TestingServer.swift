@@ -1,3 +1,5 @@
+import AviaryAdmin
+import AviaryConfiguration
 import AviaryServer
 public import AviaryWire
 public import Logging
@@ -120,7 +122,8 @@ public final class TestingServer: Sendable {
         let server: Server
         do throws(LaunchError) {
             let logger = logger
-            server = try await Server.start(configuration, logger: logger) { error in
+            server = try await Server.start(configuration, admin: AdminServer.self, logger: logger)
+            { error in
                 logger.critical("the server is of no use any more", metadata: ["error": "\(error)"])
             }
         } catch {

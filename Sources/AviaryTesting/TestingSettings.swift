@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryServer
 
 /// Makes the configuration of a testing server, from the text of a `zoo.cfg`.

@@ -36,3 +36,5 @@ int aviary_look(int directory, const char *name, int flags, struct aviary_file *
     file->is_directory = S_ISDIR(info.st_mode);
     return 0;
 }
+
+const char *aviary_build_date(void) { return __DATE__; }

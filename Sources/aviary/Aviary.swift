@@ -1,5 +1,8 @@
 import ArgumentParser
 import AviaryServer
+import AviaryShell
+import AviarySystem
+import AviaryTools
 
 @main
 struct Aviary: AsyncParsableCommand {
@@ -42,12 +45,11 @@ struct Aviary: AsyncParsableCommand {
             docs/tools.md shows what the commands print that work on a server's files.
             """,
         version: "aviary \(AviaryVersion.number)",
-        subcommands: [
-            ServerCommand.self, InitCommand.self, CertificatesCommand.self, ConfigCommand.self,
-            ShellCommand.self, CShellCommand.self, TreeCommand.self, LockCommand.self,
-            ElectCommand.self, MembersCommand.self, StatusCommand.self, DoctorCommand.self,
-            EnsembleCommand.self, BenchCommand.self, LogCommand.self, SnapshotCommand.self,
-            DataCommand.self, BackupCommand.self, RestoreCommand.self, SimulateCommand.self,
+        groupedSubcommands: [
+            CommandGroup(name: "Server", subcommands: [ServerCommand.self, ConfigCommand.self]),
+            ToolCommands.setup, ShellCommands.nodes, ToolCommands.coordination,
+            ToolCommands.operations, ToolCommands.data,
+            CommandGroup(name: "Development", subcommands: [SimulateCommand.self]),
         ])
 
     /// As the library's, but for the status of wrong use: 2, as for any value that cannot be used.

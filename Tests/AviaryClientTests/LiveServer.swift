@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryConfiguration
 import AviaryServer
 import Foundation
 import Logging

@@ -3,6 +3,7 @@ import AviaryWire
 import NIOHTTP1
 import Testing
 
+@testable import AviaryAdmin
 @testable import AviaryServer
 
 @Suite struct AdminLoginTests {
@@ -28,7 +29,7 @@ import Testing
         try await withServer(in: directory.path) { server in
             try body(
                 AdminRoutes(
-                    monitor: server.words.monitor, heartbeat: Heartbeat(server.host),
+                    monitor: server.monitor, heartbeat: Heartbeat(server.monitor),
                     browserGuard: BrowserGuard(isLocal: false), commandPath: "/commands"))
         }
     }

@@ -4,6 +4,8 @@ import AviaryWire
 import NIOHTTP1
 import Testing
 
+@testable import AviaryAdmin
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 /// Every row of the table, for every kind of visitor.
@@ -89,7 +91,7 @@ struct AdminRoleTests {
         configuration.security.enforceAuthSchemes = "digest"
         try await withServer(configuration) { server in
             let routes = AdminRoutes(
-                monitor: server.words.monitor, heartbeat: Heartbeat(server.host),
+                monitor: server.monitor, heartbeat: Heartbeat(server.monitor),
                 browserGuard: BrowserGuard(isLocal: true), commandPath: "/commands")
             let callers = Caller.allCases.map { ($0, Self.headers(of: $0, routes)) }
             let expected = Self.expected(enforcesLogins: enforcesLogins)

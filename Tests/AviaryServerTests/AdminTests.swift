@@ -4,6 +4,8 @@ import Logging
 import NIOHTTP1
 import Testing
 
+@testable import AviaryAdmin
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 @Suite struct AdminTests {
@@ -18,10 +20,10 @@ import Testing
     private func withRoutes(_ body: (AdminRoutes) throws -> Void) async throws {
         let directory = try TemporaryDirectory()
         try await withServer(in: directory.path) { server in
-            let monitor = server.words.monitor
+            let monitor = server.monitor
             try body(
                 AdminRoutes(
-                    monitor: monitor, heartbeat: Heartbeat(server.host),
+                    monitor: monitor, heartbeat: Heartbeat(server.monitor),
                     browserGuard: BrowserGuard(isLocal: true), commandPath: "/commands"))
         }
     }

@@ -3,7 +3,9 @@ import AviaryWire
 import Foundation
 import Testing
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
+@testable import AviarySystem
 
 struct DataDirectoryTests {
     private func member(in directory: TemporaryDirectory) throws -> ServerConfiguration {

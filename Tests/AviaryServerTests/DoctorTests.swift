@@ -3,6 +3,7 @@ import AviaryWire
 import Testing
 import Zab
 
+@testable import AviaryDoctor
 @testable import AviaryServer
 
 @Suite struct DoctorTests {
@@ -11,7 +12,7 @@ import Zab
         let modes = ["follower", "leader", "follower"]
         var facts = EnsembleFacts(
             members: modes.enumerated().map { index, mode in
-                var look = MemberLook()
+                var look = MemberSample()
                 look.server = [
                     "Mode": mode, "Zxid": "0x500000100", "Connections": "3", "Node count": "5",
                     "Zookeeper version":
@@ -217,7 +218,7 @@ import Zab
             need("behind") { $0.members = [$0.members[0]] } == "the other members")
         #expect(
             need("pauses") { facts in
-                for index in facts.members.indices { facts.members[index].now = MemberLook() }
+                for index in facts.members.indices { facts.members[index].now = MemberSample() }
             } == "a server that serves clients")
     }
 

@@ -3,6 +3,7 @@ import Foundation
 import Testing
 import Zab
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 /// Reads lines as those of `list.cfg`.

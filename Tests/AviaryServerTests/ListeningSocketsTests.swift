@@ -4,6 +4,7 @@ import NIOCore
 import NIOPosix
 import Testing
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 /// Ports that are opened on more than one address.

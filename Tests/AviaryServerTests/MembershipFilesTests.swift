@@ -3,6 +3,7 @@ import Foundation
 import Testing
 import Zab
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 /// What a reconfiguration leaves beside a `zoo.cfg`, for this server and for Apache's.

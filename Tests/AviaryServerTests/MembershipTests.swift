@@ -2,7 +2,9 @@ import AviaryWire
 import Foundation
 import Testing
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
+@testable import AviarySystem
 
 /// `dataDir=/data` on the first line, then `lines`.
 func parseMember(

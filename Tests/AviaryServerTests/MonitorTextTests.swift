@@ -2,6 +2,7 @@ import Testing
 import Zab
 
 @testable import AviaryServer
+@testable import AviarySystem
 
 struct MonitorTextTests {
     @Test func `values about a namespace or a learner have its name before theirs`() {

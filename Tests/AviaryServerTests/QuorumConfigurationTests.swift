@@ -2,6 +2,7 @@ import AviaryWire
 import Testing
 import Zab
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 @Suite struct `The keys of an ensemble` {

@@ -3,6 +3,7 @@ import AviaryWire
 import Foundation
 import Testing
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 @Suite struct DigestMD5Tests {

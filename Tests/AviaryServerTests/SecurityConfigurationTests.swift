@@ -1,6 +1,6 @@
 import Testing
 
-@testable import AviaryServer
+@testable import AviaryConfiguration
 
 @Suite struct `Security in a zoo.cfg` {
     @Test func `every key about authentication reaches its field`() throws {

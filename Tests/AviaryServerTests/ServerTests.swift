@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryServer
 import AviaryWire
 import NIOCore

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import AviaryServer
+@testable import AviaryConfiguration
 
 @Suite struct `Settings outside of a zoo.cfg` {
     private func parse(

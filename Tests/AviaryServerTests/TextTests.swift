@@ -2,7 +2,8 @@ import AviaryWire
 import Foundation
 import Testing
 
-@testable import AviaryServer
+@testable import AviarySystem
+@testable import AviaryText
 
 struct TextTests {
     @Test(arguments: [

@@ -1,7 +1,8 @@
 import AviaryDigests
 import Testing
 
-@testable import AviaryServer
+@testable import AviaryConfiguration
+@testable import AviarySystem
 
 /// There is no file but the one that is parsed.
 func noFiles(_ path: String) throws(TextFileError) -> String {

@@ -3,6 +3,7 @@ import Testing
 
 @testable import AviaryCore
 @testable import AviaryStorage
+@testable import AviaryText
 
 /// What the tools find without changing anything, and what they show of trees.
 struct InspectionTests {

@@ -1,10 +1,10 @@
-import AviaryServer
 import AviaryWire
 import Foundation
 import Glibc
 import Testing
 
 @testable import AviaryStorage
+@testable import AviarySystem
 
 struct PosixFilesTests {
     @Test func `two servers cannot use one directory`() throws {

@@ -1,9 +1,9 @@
-import AviaryServer
 import AviaryWire
 import Foundation
 
 @testable import AviaryCore
 @testable import AviaryStorage
+@testable import AviarySystem
 
 /// A data directory that Apache ZooKeeper left, in `Tests/Fixtures/storage`.
 struct StorageFixture {

@@ -1,9 +1,9 @@
-import AviaryServer
 import AviaryWire
 import Testing
 
 @testable import AviaryCore
 @testable import AviaryStorage
+@testable import AviarySystem
 
 /// A member's directory, and its log and snapshots as they are while it runs.
 struct MemberDirectory: ~Copyable {

@@ -1,4 +1,5 @@
 import AviaryCore
+import AviaryText
 import AviaryWire
 import Glibc
 

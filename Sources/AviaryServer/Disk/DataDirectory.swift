@@ -1,5 +1,7 @@
+import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
+import AviarySystem
 import AviaryWire
 import Zab
 
@@ -26,12 +28,9 @@ struct DataDirectory: ~Copyable {
     /// The members to start with; nil in a standalone server.
     let membership: StoredMembership?
 
-    /// Where ZooKeeper keeps its files below the directories that are configured.
-    static let versionDirectory = "version-2"
-
     init(_ configuration: ServerConfiguration) throws(StorageError) {
-        let dataPath = "\(configuration.dataDir)/\(Self.versionDirectory)"
-        let logPath = "\(configuration.dataLogDir)/\(Self.versionDirectory)"
+        let dataPath = "\(configuration.dataDir)/\(Recovery.versionDirectory)"
+        let logPath = "\(configuration.dataLogDir)/\(Recovery.versionDirectory)"
         if !configuration.dataDirAutocreate {
             for path in [dataPath, logPath] { _ = try PosixFiles(reading: path) }
         }

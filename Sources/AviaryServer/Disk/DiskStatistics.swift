@@ -1,10 +1,10 @@
-import Zab
+package import Zab
 
 /// What the log and the snapshots took since the start or the last `srst`; times in milliseconds.
-struct DiskStatistics: Sendable {
-    var syncTimes = Distribution()
+package struct DiskStatistics: Sendable {
+    package var syncTimes = Distribution()
     /// Those above `fsync.warningthresholdms`.
-    var slowSyncs = 0
+    package var slowSyncs = 0
     /// Transactions of one sync.
     var batchSizes = Distribution()
     var log = LogQueue()

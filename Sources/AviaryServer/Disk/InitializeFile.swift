@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryStorage
 import Glibc
 

@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryStorage
+import AviarySystem
 import AviaryWire
 import Zab
 

@@ -1,5 +1,7 @@
+import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
+import AviarySystem
 import AviaryWire
 import Zab
 

@@ -1,4 +1,6 @@
+import AviaryConfiguration
 import AviaryStorage
+import AviarySystem
 import AviaryWire
 import Zab
 

@@ -3,7 +3,7 @@ import AviaryWire
 import Zab
 
 /// A value that monitoring asks for, by ZooKeeper's name, and apart from how any page shows it.
-struct Metric: Sendable {
+package struct Metric: Sendable {
     enum Value: Sendable {
         case text(String)
         /// Goes up only, until a reset.
@@ -15,7 +15,7 @@ struct Metric: Sendable {
         case distribution(Distribution)
     }
 
-    let name: String
+    package let name: String
     /// The namespace, or the number of the learner, that the value is about.
     let key: String?
     let value: Value
@@ -23,7 +23,7 @@ struct Metric: Sendable {
 
 /// The metrics of a server, in the order in which `mntr` has them: those that most people want come
 /// first, as some scripts read no more than 2,048 bytes.
-struct Metrics: Sendable {
+package struct Metrics: Sendable {
     private(set) var list: [Metric] = []
 
     mutating func text(_ name: String, _ value: String) { add(name, .text(value)) }
@@ -46,7 +46,7 @@ struct Metrics: Sendable {
         add(name, .distribution(value), of: key)
     }
 
-    func filter(_ isIncluded: (Metric) -> Bool) -> Metrics {
+    package func filter(_ isIncluded: (Metric) -> Bool) -> Metrics {
         Metrics(list: list.filter(isIncluded))
     }
 

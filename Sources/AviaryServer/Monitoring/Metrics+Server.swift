@@ -1,4 +1,5 @@
 import AviaryCore
+import AviarySystem
 import AviaryWire
 import Zab
 
@@ -109,7 +110,7 @@ extension Metrics {
 
 extension ServerCore {
     /// As monitoring knows it.
-    var mode: String {
+    package var mode: String {
         switch role {
         case .leading: isMember ? "leader" : "standalone"
         case .following: "follower"

@@ -1,16 +1,19 @@
-import AviaryCore
+package import AviaryConfiguration
+package import AviaryCore
+import AviarySystem
 import AviaryWire
-import Synchronization
+package import NIOCore
+package import Synchronization
 import Zab
 
 /// What the four letter words, the admin server and Prometheus tell of a server's values.
-final class Monitor: Sendable {
+package final class Monitor: Sendable {
     let host: Host
-    let configuration: ConfigurationText
+    package let configuration: ConfigurationText
     private let startedAt: Int64
     private let history = Mutex(MetricHistory())
     /// What `stmk` set. Nothing is traced by it; 306 is Apache's at rest.
-    let traceMask = Mutex<Int64>(306)
+    package let traceMask = Mutex<Int64>(306)
 
     init(_ host: Host, _ configuration: ConfigurationText) {
         self.host = host
@@ -18,12 +21,34 @@ final class Monitor: Sendable {
         startedAt = Clock.now.monotonicMilliseconds
     }
 
-    var uptimeMilliseconds: Int64 { Clock.now.monotonicMilliseconds - startedAt }
+    package var settings: ServerConfiguration { configuration.configuration }
 
-    var metrics: Metrics { Metrics(host, configuration, startedAt: startedAt) }
+    /// Copies values out of the core. Clients wait meanwhile, so `body` must be short.
+    package func read<Value>(_ body: (borrowing ServerCore) -> Value) -> Value {
+        host.state.withLock { body($0.core) }
+    }
+
+    /// The event loops that serve clients.
+    package var loops: [any EventLoop] { host.loops }
+    package var diskStatistics: DiskStatistics { host.diskStatistics }
+    package var isLogWritable: Bool { host.isLogWritable }
+
+    package func learnerTraffic(on loop: any EventLoop) -> EventLoopFuture<[LearnerTraffic]> {
+        host.loops[0].submit { self.host.links.value?.learnerTraffic ?? [] }.hop(to: loop)
+    }
+
+    /// The answer to a four letter word, whatever the whitelist says.
+    package func answer(to word: String) -> String? {
+        FourLetterWords(whitelist: .all, self).answer(
+            to: word, mask: nil, port: settings.clientPort, nil)
+    }
+
+    package var uptimeMilliseconds: Int64 { Clock.now.monotonicMilliseconds - startedAt }
+
+    package var metrics: Metrics { Metrics(host, configuration, startedAt: startedAt) }
 
     /// Begins to count anew, but for Prometheus.
-    func reset() {
+    package func reset() {
         let before = metrics
         history.withLock { $0.carry(before) }
         host.resetStatistics()
@@ -32,12 +57,12 @@ final class Monitor: Sendable {
     /// The page for Prometheus.
     ///
     /// - Parameter names: the samples that are wanted; none: all.
-    func page(of names: [String], for visitor: Visitor) -> String {
+    package func page(of names: [String], where isVisible: (Metric) -> Bool) -> String {
         let now = Clock.now.monotonicMilliseconds
         let current = metrics
         let totals = history.withLock { $0.totals(of: current, at: now) }
         let isServing = host.enter { core, _, _ in core.role != .looking }
-        let isVisible = metricFilter(for: visitor)
+
         return PrometheusText(
             totals.filter { isVisible($0.metric) }, own: ownMetrics, isServing: isServing,
             names: Set(names)

@@ -3,8 +3,8 @@ import Zab
 /// The answer to `mntr`: a line for each value.
 ///
 /// Source: MonitorCommand and DefaultMetricsProvider, ZooKeeper 3.9.5.
-struct MonitorText {
-    enum Value {
+package struct MonitorText {
+    package enum Value {
         case text(String)
         case integer(Int64)
         /// With four decimals at most.
@@ -12,11 +12,11 @@ struct MonitorText {
     }
 
     /// By the names without `zk_`.
-    private(set) var values: [(name: String, value: Value)] = []
+    package private(set) var values: [(name: String, value: Value)] = []
     /// The key that each word stands for.
     private var keys: [String: [UInt8]] = [:]
 
-    init(_ metrics: Metrics) {
+    package init(_ metrics: Metrics) {
         for key in metrics.list.compactMap(\.key) where Self.word(key) == key {
             keys[key] = Array(key.utf8)
         }
@@ -87,5 +87,5 @@ extension Double {
     /// Four decimals at most, one at least, as Java prints them.
     var javaText: String { "\(toFourDecimals)" }
 
-    var toFourDecimals: Double { (self * 10_000).rounded() / 10_000 }
+    package var toFourDecimals: Double { (self * 10_000).rounded() / 10_000 }
 }

@@ -1,8 +1,8 @@
 import AviaryCore
-import Zab
+package import Zab
 
 /// What ports see and the core does not, counted since the start or the last `srst`.
-struct PortStatistics: Sendable {
+package struct PortStatistics: Sendable {
     /// TLS handshakes of clients that are under way.
     var handshakes = 0
     /// How often no more clients were accepted until some handshakes were over.
@@ -11,14 +11,14 @@ struct PortStatistics: Sendable {
     private(set) var plainFromHere = 0
     private(set) var plainFromElsewhere = 0
     /// Connections without TLS to an admin port that takes both.
-    var plainVisitors = 0
+    package var plainVisitors = 0
     /// Snapshots that were asked for too soon after another.
-    var snapshotsRefused = 0
+    package var snapshotsRefused = 0
     /// How long it took to go on from a snapshot, in milliseconds.
-    var restorations = Distribution()
-    var restorationErrors = 0
+    package var restorations = Distribution()
+    package var restorationErrors = 0
     /// Snapshots that came while another was being uploaded.
-    var restorationsRefused = 0
+    package var restorationsRefused = 0
 
     mutating func addPlain(from remote: RemoteAddress) {
         if HostText.isLoopback(canonical: "\(remote.host)") {

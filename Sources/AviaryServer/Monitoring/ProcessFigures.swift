@@ -1,3 +1,4 @@
+import AviarySystem
 import Glibc
 
 /// What every exporter for Prometheus tells of its process.

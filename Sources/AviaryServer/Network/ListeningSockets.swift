@@ -1,13 +1,14 @@
+package import AviaryConfiguration
 import AviarySockets
 import Glibc
-import NIOCore
-import NIOPosix
+package import NIOCore
+package import NIOPosix
 
 /// The sockets of a port: one for each address that its host names have.
 ///
 /// Deviation: Java listens on one address of a name, IPv4's if there is one, and connects to that one
 /// too. Who takes another one first would find nobody.
-struct ListeningSockets: Sendable {
+package struct ListeningSockets: Sendable {
     struct Failure: Error, CustomStringConvertible {
         enum Reason: Hashable {
             /// The name has no address, at least for now.
@@ -24,12 +25,12 @@ struct ListeningSockets: Sendable {
         fileprivate var isAbsence: Bool { reason == .unknownName || reason == .absentAddress }
     }
 
-    let channels: [any Channel]
+    package let channels: [any Channel]
     /// What this machine does not have of the names and their addresses.
     let absences: [Failure]
 
     /// Fails with a `Failure` if an address is taken, or none is this machine's; nothing is open then.
-    static func open(
+    package static func open(
         _ endpoints: [PeerAddress.Endpoint], with bootstrap: ServerBootstrap, on loop: any EventLoop
     ) -> EventLoopFuture<ListeningSockets> {
         // Who asks a name server may wait for many seconds.

@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryWire
 import Glibc
 import NIOCore
@@ -5,7 +6,7 @@ import NIOPosix
 
 /// What went wrong on the network, as the system names it: not which function of which library has
 /// noticed.
-func plainText(of error: any Error) -> String {
+package func plainText(of error: any Error) -> String {
     switch error {
     case let error as IOError: plainText(ofCode: error.errnoCode)
     case let error as NIOConnectionError: plainText(of: error)

@@ -1,4 +1,6 @@
+import AviaryConfiguration
 import AviaryCore
+import AviarySystem
 import AviaryWire
 import Logging
 import NIOCore

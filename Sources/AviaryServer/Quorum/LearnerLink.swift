@@ -1,21 +1,23 @@
+import AviaryConfiguration
 import AviaryCore
-import AviaryWire
+import AviarySystem
+package import AviaryWire
 import Logging
 import NIOCore
 import Zab
 
 /// What has passed between this server and a learner since it came.
-struct LearnerTraffic: Sendable {
-    let learner: ServerID
-    let remote: String
+package struct LearnerTraffic: Sendable {
+    package let learner: ServerID
+    package let remote: String
     /// In milliseconds since 1970.
-    let since: Int64
+    package let since: Int64
     /// Messages, here and below.
-    let received: Int
-    let requests: Int
-    let sent: Int
-    let queued: Int
-    let queuedByteCount: Int
+    package let received: Int
+    package let requests: Int
+    package let sent: Int
+    package let queued: Int
+    package let queuedByteCount: Int
 }
 
 /// One connection of a learner to this server's quorum port.

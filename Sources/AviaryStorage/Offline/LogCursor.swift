@@ -1,3 +1,4 @@
+package import AviaryText
 package import AviaryWire
 
 /// A transaction, and where it stands.

@@ -1,4 +1,5 @@
 package import AviaryCore
+import AviaryText
 package import AviaryWire
 
 /// Goes back to what a backup, or any data directory, held after one transaction.

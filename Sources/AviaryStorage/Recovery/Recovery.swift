@@ -65,6 +65,9 @@ package struct Recovery: Sendable {
     /// The newest snapshot, if it was passed over.
     var missed: (zxid: Zxid, reason: StorageError)?
 
+    /// Where ZooKeeper keeps its files below `dataDir` and `dataLogDir`.
+    package static let versionDirectory = "version-2"
+
     /// In the parent of the log directory: an operator's word that an empty database is meant to be
     /// one. Whoever starts a server removes it once the database is there.
     package static let initializeFile = "initialize"

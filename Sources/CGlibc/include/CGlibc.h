@@ -36,4 +36,7 @@ struct aviary_file {
 /// flags: 0 or AT_SYMLINK_NOFOLLOW.
 int aviary_look(int directory, const char *name, int flags, struct aviary_file *file);
 
+/// As `__DATE__` has it: `Feb  1 2026`.
+const char *aviary_build_date(void);
+
 #endif

@@ -1,5 +1,8 @@
 import ArgumentParser
+import AviaryConfiguration
 import AviaryServer
+import AviarySystem
+import AviaryText
 
 struct ConfigCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,7 @@
 import ArgumentParser
+import AviaryConfiguration
 import AviaryServer
+import AviarySystem
 import Glibc
 
 /// Where a server's settings come from: a file, the command line, and Java's variables.

@@ -1,5 +1,7 @@
 public import ArgumentParser
+import AviaryConfiguration
 import AviaryServer
+import AviarySystem
 public import Logging
 
 struct ServerCommand: AsyncParsableCommand {

@@ -1,6 +1,8 @@
 import ArgumentParser
+import AviaryCommandLine
 import AviaryServer
 import AviarySimulation
+import AviarySystem
 import Glibc
 
 struct SimulateCommand: ParsableCommand {

@@ -1,4 +1,7 @@
+import AviaryCommandLine
 import AviarySimulation
+import AviarySystem
+import AviaryText
 import Glibc
 
 /// What came of one seed after the other.

@@ -4,7 +4,7 @@ import NIOCore
 import Testing
 import Zab
 
-@testable import AviaryServer
+@testable import AviaryConfiguration
 
 /// Who keeps which connection of the election port, and what is sent on it.
 struct ElectionLinksTests {

@@ -4,6 +4,7 @@ import NIOCore
 import Testing
 import Zab
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 /// What anybody may send to an election port, and what it costs.

@@ -7,6 +7,7 @@ import Synchronization
 import Testing
 import Zab
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 /// One server's links on a loop of its own, and what they have delivered.

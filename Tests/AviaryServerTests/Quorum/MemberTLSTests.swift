@@ -5,6 +5,7 @@ import NIOCore
 import Testing
 import Zab
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 /// Who is let in between members with TLS. `Tests/Live/tests/test_member_security.py` asks whole servers.

@@ -4,6 +4,7 @@ import NIOCore
 import Testing
 import Zab
 
+@testable import AviaryConfiguration
 @testable import AviaryServer
 
 /// A learner and a leader on the quorum port: who hears of which link, and when.

@@ -1,0 +1,145 @@
+package import AviaryConfiguration
+package import AviaryServer
+import AviarySockets
+package import AviaryTLS
+import Glibc
+package import Logging
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import Zab
+
+/// Answers people and programs that watch the server, by HTTP. It has a thread of its own: it answers when those of
+/// clients are stuck, and delays nobody.
+package struct AdminServer: AdminService {
+    private let group: MultiThreadedEventLoopGroup
+    /// Runs the handlers, so that the event loop stays free for health checks.
+    private let worker: NIOThreadPool
+    private let channels: [any Channel]
+    /// Where it is, or why it is not.
+    private let notes: [Logger.Message]
+    private let logger: Logger
+
+    package static func start(
+        _ monitor: Monitor, clients: TLSContext?,
+        _ logger: Logger
+    ) async throws(LaunchError) -> AdminServer? {
+        let configuration = monitor.settings
+        let admin = configuration.admin
+        guard admin.isEnabled || admin.servesMetricsApart else { return nil }
+        UploadPlace.clear(below: configuration.dataDir)
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let worker = NIOThreadPool(numberOfThreads: 1)
+        worker.start()
+        let heartbeat = Heartbeat(monitor)
+        var channels: [any Channel] = []
+        var notes: [Logger.Message] = []
+        do throws(LaunchError) {
+            let tls = try AdminTLS(configuration, clients: clients, on: group.next(), logger)
+            if admin.isEnabled {
+                let host = admin.address ?? "127.0.0.1"
+                let routes = AdminRoutes(
+                    monitor: monitor, heartbeat: heartbeat,
+                    browserGuard: BrowserGuard(isLocal: isLoopback(host)),
+                    commandPath: admin.commandPath)
+                channels += try await open(
+                    host, admin.port ?? AdminConfiguration.defaultPort, routes, tls, admin,
+                    on: group, worker, &notes)
+            }
+            if admin.servesMetricsApart {
+                let routes = AdminRoutes(
+                    monitor: monitor, heartbeat: heartbeat,
+                    browserGuard: BrowserGuard(isLocal: isLoopback(admin.metricsHost)),
+                    commandPath: nil)
+                channels += try await open(
+                    admin.metricsHost, admin.metricsPort, routes, nil, admin, on: group, worker,
+                    &notes)
+            }
+        } catch {
+            for channel in channels { channel.close(promise: nil) }
+            try? await worker.shutdownGracefully()
+            try? await group.shutdownGracefully()
+            throw error
+        }
+        return AdminServer(
+            group: group, worker: worker, channels: channels, notes: notes, logger: logger)
+    }
+
+    package func announce() { for note in notes { logger.info(note) } }
+
+    package func stop() async {
+        for channel in channels { channel.close(promise: nil) }
+        do {
+            try await worker.shutdownGracefully()
+            try await group.shutdownGracefully()
+        } catch {
+            logger.debug("stopping the admin server failed", metadata: ["error": "\(error)"])
+        }
+    }
+
+    private static func isLoopback(_ host: String) -> Bool {
+        HostText.isLoopback(canonical: HostText.canonical(host))
+    }
+
+    /// - Returns: nothing if the port is taken and nobody has asked for it by name.
+    private static func open(
+        _ host: String, _ port: Int, _ routes: AdminRoutes, _ tls: AdminTLS?,
+        _ admin: AdminConfiguration, on group: MultiThreadedEventLoopGroup, _ worker: NIOThreadPool,
+        _ notes: inout [Logger.Message]
+    ) async throws(LaunchError) -> [any Channel] {
+        let endpoint = PeerAddress.Endpoint(host, port)
+        do {
+            let loop = group.next()
+            let sockets = try await loop.flatSubmit {
+                let limits = AdminLimits(
+                    timeout: .milliseconds(Int64(admin.idleMilliseconds)), worker: worker)
+                return ListeningSockets.open(
+                    [endpoint], with: bootstrap(on: loop, limits, routes, tls), on: loop)
+            }.get()
+            let port = sockets.channels.first?.localAddress?.port ?? port
+            let place = PeerAddress.Endpoint(host, port)
+            let others =
+                routes.commandPath == nil ? "" : ", health checks and pages for the browser"
+            notes.append("metrics\(others) are at \(place), by HTTP")
+            return sockets.channels
+        } catch {
+            let isAskedFor =
+                admin.port != nil || routes.commandPath == nil || !isLoopback(host)
+            let reason = "the admin server cannot listen on \(endpoint): \(plainText(of: error))"
+            guard isAskedFor else {
+                notes.append("\(reason); it is left out; admin.serverPort names another port")
+                return []
+            }
+            throw LaunchError(
+                message: "\(reason); set another admin.serverPort, or admin.enableServer=false",
+                exitCode: 1)
+        }
+    }
+
+    private static func bootstrap(
+        on loop: any EventLoop, _ limits: AdminLimits, _ routes: AdminRoutes, _ tls: AdminTLS?
+    ) -> ServerBootstrap {
+        let limits = NIOLoopBound(limits, eventLoop: loop)
+        return ServerBootstrap(group: loop)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelOption(.backlog, value: 1024)
+            .serverChannelInitializer(keptFromChildren)
+            .childChannelOption(.maxMessagesPerRead, value: 1)
+            .childChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.keepFromChildren()
+                    let handler = AdminHandler(channel, routes, limits.value)
+                    let pipeline = channel.pipeline.syncOperations
+                    if let tls {
+                        try pipeline.addHandler(tls.detector(for: handler, routes.monitor))
+                    }
+                    // A head between the two limits gets a response that says what is wrong.
+                    var decoding = NIOHTTPDecoderLimitConfiguration()
+                    decoding.maxHeaderListSize = 2 * AdminRoutes.maximumHeadBytes
+                    try pipeline.configureHTTPServerPipeline(
+                        withEncoderConfiguration: .init(), withDecoderLimitConfiguration: decoding)
+                    try pipeline.addHandler(handler)
+                }
+            }
+    }
+}

@@ -1,0 +1,99 @@
+import AviaryCore
+import AviaryServer
+import AviaryWire
+import Zab
+
+/// Connections, sessions and watches.
+extension AdminCommands {
+    /// - Parameter brief: as `stat` has them, and not as `cons`.
+    func connections(brief: Bool) -> Members {
+        let views = monitor.read { $0.connectionViews }
+        let list = { (isEncrypted: Bool) in
+            JSON.array(
+                views.filter { $0.isEncrypted == isEncrypted }.map { JSON($0, brief: brief) })
+        }
+        return [("connections", list(false)), ("secure_connections", list(true))]
+    }
+
+    func dump(for principal: AdminPrincipal) -> Answer {
+        let ephemerals = monitor.ephemerals(for: principal)
+        let (due, learnerSessions) = monitor.read { core in
+            (core.sessionDueTimes, core.learnerSessions)
+        }
+        var times: Members = due.map { at, sessions in ("\(at)", Self.list(sessions)) }
+        // A follower does not know when sessions end.
+        if let learnerSessions, !learnerSessions.isEmpty {
+            times = [("0", Self.list(learnerSessions.map(\.id)))]
+        }
+        return .members([
+            ("expiry_time_to_session_ids", .object(times)),
+            (
+                "session_id_to_ephemeral_paths",
+                .object(ephemerals.map { ("\($0.rawValue)", .paths($1)) })
+            ),
+        ])
+    }
+
+    var watchSummary: Answer {
+        let summary = monitor.read { $0.watches.dataSummary }
+        return .members([
+            ("num_connections", .number(summary.connections)),
+            ("num_paths", .number(summary.paths)),
+            ("num_total_watches", .number(summary.watches)),
+        ])
+    }
+
+    func watches(for principal: AdminPrincipal) -> Answer {
+        let watches = monitor.watches(for: principal)
+        var paths: [SessionID: [Path]] = [:]
+        for (path, sessions) in watches {
+            for session in sessions { paths[session, default: []].append(path) }
+        }
+        let members = paths.sorted { $0.key < $1.key }.map { ("\($0.rawValue)", JSON.paths($1)) }
+        return .members([("session_id_to_watched_paths", .object(members))])
+    }
+
+    func watchesByPath(for principal: AdminPrincipal) -> Answer {
+        let watches = monitor.watches(for: principal)
+        let members = watches.map { ("\($0)", Self.list($1)) }
+        return .members([("path_to_session_ids", .object(members))])
+    }
+
+    private static func list(_ sessions: [SessionID]) -> JSON {
+        .array(sessions.map { .integer($0.rawValue) })
+    }
+}
+
+extension JSON {
+    fileprivate static func paths(_ paths: [Path]) -> JSON {
+        .array(paths.map { .string("\($0)") })
+    }
+
+    /// Source: ServerCnxn.getConnectionInfo, ZooKeeper 3.9.5.
+    fileprivate init(_ view: ServerCore.ConnectionView, brief: Bool) {
+        let statistics = view.statistics
+        var members: [(key: String, value: JSON)] = [
+            ("remote_socket_address", .string("\(view.remote.host):\(view.remote.port)")),
+            ("interest_ops", .integer(1)), ("outstanding_requests", .number(view.queued)),
+            ("packets_received", .number(statistics.received)),
+            ("packets_sent", .number(statistics.sent)),
+        ]
+        if !brief {
+            let latency = statistics.latency
+            members += [
+                ("session_id", .integer(view.session.rawValue)),
+                ("last_operation", .string(statistics.lastOperation?.shortName ?? "NA")),
+                ("established", .integer(statistics.establishedAt)),
+                ("session_timeout", .number(view.timeoutMilliseconds)),
+                ("last_cxid", .number(statistics.lastCxid)),
+                ("last_zxid", .integer(statistics.lastZxid.rawValue)),
+                ("last_response_time", .integer(statistics.lastResponseAt)),
+                ("last_latency", .integer(latency.last)),
+                ("min_latency", .integer(latency.minimum)),
+                ("avg_latency", .integer(Int64(latency.average))),
+                ("max_latency", .integer(latency.maximum)),
+            ]
+        }
+        self = .object(members)
+    }
+}

@@ -1,0 +1,240 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+import NIOHTTP1
+import NIOPosix
+import Synchronization
+import Zab
+
+/// Compares the tree at two moments for the console, or with another server's. Logs and snapshots are read one
+/// comparison at a time, by a thread that no client waits for; the page asks again until its answer is there.
+final class Comparisons: Sendable {
+    private struct Question: Hashable, Sendable {
+        /// A transaction as in `0x1f`, or a time.
+        let from: String
+        /// Empty: now.
+        let to: String
+    }
+
+    private struct State {
+        var isBusy = false
+        /// Each is given out once. `at` is in monotonic milliseconds.
+        var answers: [(question: Question, answer: AdminResponse, at: Int64)] = []
+    }
+
+    /// A page asks again at once; later the same question may have another answer.
+    private static let longestWait: Int64 = 10_000
+    /// Larger trees would take the memory that clients need: there may be two at a time.
+    private static let maximumTreeBytes = 96 << 20
+    private static let bytesPerSecond = 64 << 20
+
+    private let monitor: Monitor
+    private let state = Mutex(State())
+
+    init(_ monitor: Monitor) {
+        self.monitor = monitor
+    }
+
+    func compareMoments(_ request: AdminRequest) -> AdminResponse {
+        let question = Question(from: request.value("from") ?? "", to: request.value("to") ?? "")
+        let now = Clock.now.monotonicMilliseconds
+        let (answer, isNext) = state.withLock { state -> (AdminResponse?, Bool) in
+            state.answers.removeAll { now - $0.at > Self.longestWait }
+            if let index = state.answers.firstIndex(where: { $0.question == question }) {
+                return (state.answers.remove(at: index).answer, false)
+            }
+            defer { state.isBusy = true }
+            return (nil, !state.isBusy)
+        }
+        if let answer { return answer }
+        if isNext { NIOThreadPool.singleton.submit { _ in self.work(on: question) } }
+        return .json(.object([("isReady", .bool(false))]))
+    }
+
+    private func work(on question: Question) {
+        let answer = Self.answer { () throws(StorageError) in try compare(question) }
+        state.withLock { state in
+            state.isBusy = false
+            state.answers.append((question, answer, Clock.now.monotonicMilliseconds))
+        }
+    }
+
+    private static func answer(_ body: () throws(StorageError) -> JSON) -> AdminResponse {
+        do throws(StorageError) {
+            return .json(try body())
+        } catch {
+            return .json(.object([("error", .string("\(error.message)."))]), status: .badRequest)
+        }
+    }
+
+    /// The tree in a snapshot of another server, beside this server's at the same transaction.
+    func compareUpload(_ request: AdminRequest) -> AdminResponse {
+        guard let upload = request.upload else {
+            return .error(
+                "Another snapshot is being sent, or dataDir cannot be written; try again soon.",
+                .serviceUnavailable)
+        }
+        let isFree = state.withLock { state in
+            defer { state.isBusy = true }
+            return !state.isBusy
+        }
+        guard isFree else {
+            return .error("Another comparison is going on; try again soon.", .serviceUnavailable)
+        }
+        return .later { loop in
+            NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+                defer { self.state.withLock { $0.isBusy = false } }
+                return Self.answer { () throws(StorageError) in
+                    try self.compare(upload)
+                }
+            }
+        }
+    }
+
+    // MARK: Trees
+
+    private func compare(_ question: Question) throws(StorageError) -> JSON {
+        try checkSize()
+        let first = try tree(at: try Self.target(question.from))
+        let second =
+            question.to.isEmpty
+            ? monitor.read { $0.tree.snapshot }
+            : try tree(at: try Self.target(question.to))
+        return differences(of: first, at: first.zxid, and: second)
+    }
+
+    private func compare(
+        _ upload: Upload
+    ) throws(StorageError) -> JSON {
+        let files = try upload.files()
+        try checkSize()
+        var restoration = Restoration(Restoration.Settings(recovery: recoverySettings))
+        let other = try restoration.prepare(snapshots: files, logs: files).snapshot
+        let last = restoration.recovery.start?.reach ?? other.newestVisibleZxid
+        return differences(
+            of: other, at: last, and: try tree(at: .zxid(last)))
+    }
+
+    /// Recovery stops at the limit anyway; this spares it the work.
+    private func checkSize() throws(StorageError) {
+        let bytes = monitor.read { $0.tree.estimatedMemoryBytes }
+        if bytes > Self.maximumTreeBytes { throw .treeTooLarge }
+    }
+
+    private func differences(
+        of first: TreeSnapshot, at zxid: Zxid, and second: TreeSnapshot
+    ) -> JSON {
+        var list = DifferenceList()
+        TreeDifference.forEachNode(of: first, and: second) { path, one, other in
+            list.add(path, one, first.acls, other, second.acls)
+        }
+        return .object(
+            [
+                ("isReady", .bool(true)), ("from", .string("\(zxid)")),
+                ("to", .string("\(second.zxid)")),
+            ] + list.members)
+    }
+
+    private func files(
+        _ directory: KeyPath<ServerConfiguration, String>
+    ) throws(StorageError) -> ReadOnlyFiles<PosixFiles> {
+        let path = monitor.settings[keyPath: directory]
+        var pace = Pace(bytesPerSecond: Self.bytesPerSecond)
+        return ReadOnlyFiles(
+            try PosixFiles(reading: "\(path)/\(Recovery.versionDirectory)")
+        ) { pace.wrote($0) }
+    }
+
+    private var recoverySettings: Recovery.Settings {
+        var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
+        settings.extendedTypes = true
+        settings.maximumTreeBytes = Self.maximumTreeBytes
+        settings.keepsOrphans = monitor.settings.ensemble != nil
+        return settings
+    }
+
+    private static func target(_ moment: String) throws(StorageError) -> Restoration.Target {
+        if moment.hasPrefix("0x"), let zxid = UInt64(moment.dropFirst(2), radix: 16) {
+            return .zxid(Zxid(Int64(bitPattern: zxid)))
+        }
+        if let time = Timestamp(moment) { return .time(time.milliseconds) }
+        throw StorageError(
+            .failed,
+            "Write a moment as a transaction (0x1f), or as a time in UTC (2026-11-21 04:46)")
+    }
+
+    private func tree(at target: Restoration.Target) throws(StorageError) -> TreeSnapshot {
+        var settings = Restoration.Settings(recovery: recoverySettings)
+        settings.target = target
+        var restoration = Restoration(settings)
+        let tree = try restoration.prepare(
+            snapshots: try files(\.dataDir), logs: try files(\.dataLogDir))
+        return tree.snapshot
+    }
+}
+
+/// The differences that a page shows, and how many there are of each kind.
+private struct DifferenceList {
+    private enum Kind: String {
+        case added, removed, changed
+    }
+
+    private struct Item {
+        let kind: Kind
+        let path: Path
+        let before: TreeSnapshot.Node?
+        let after: TreeSnapshot.Node?
+        let hasOtherACL: Bool
+    }
+
+    private static let mostItems = 300
+    private static let longestData = 4 << 10
+
+    private var items: [Item] = []
+    private var counts: [Kind: Int] = [:]
+
+    /// A node of either tree; nil: it has none.
+    mutating func add(
+        _ path: Path, _ one: TreeSnapshot.Node?, _ acls: ACLTable, _ other: TreeSnapshot.Node?,
+        _ otherACLs: ACLTable
+    ) {
+        // A node whose children alone have changed says nothing that these do not.
+        let isAlike =
+            one.map { [$0.stat.czxid, $0.stat.mzxid] }
+            == other.map { [$0.stat.czxid, $0.stat.mzxid] }
+        let list = one.map { acls[$0.acl] }
+        let otherList = other.map { otherACLs[$0.acl] }
+        if isAlike && list == otherList { return }
+        let kind: Kind = one == nil ? .added : other == nil ? .removed : .changed
+        counts[kind, default: 0] += 1
+        guard items.count < Self.mostItems else { return }
+        items.append(
+            Item(
+                kind: kind, path: path, before: one, after: other,
+                hasOtherACL: kind == .changed && list != otherList))
+    }
+
+    var members: [(key: String, value: JSON)] {
+        let list = items.map { item -> JSON in
+            .object([
+                ("kind", .string(item.kind.rawValue)), ("path", .string("\(item.path)")),
+                ("before", Self.data(of: item.before)), ("after", Self.data(of: item.after)),
+                ("hasOtherACL", .bool(item.hasOtherACL)),
+            ])
+        }
+        let numbers = [Kind.added, .removed, .changed].map { kind -> (key: String, value: JSON) in
+            (kind.rawValue, .number(counts[kind] ?? 0))
+        }
+        return numbers + [("differences", .array(list))]
+    }
+
+    /// The beginning of a node's data; null: there is no node, or no data.
+    private static func data(of node: TreeSnapshot.Node?) -> JSON {
+        guard let data = node?.data else { return .null }
+        return .string("\(Base64.encode(Array(data.prefix(longestData))))")
+    }
+}

@@ -1,0 +1,360 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import Synchronization
+import Zab
+
+/// What the console's pages ask for: JSON, with ids as text. Whoever reaches the port sees what a ZooKeeper client from
+/// there could read without logging in.
+struct ConsoleAPI: Sendable {
+    /// Longer data is cut off; clients have the whole.
+    private static let longestData = 64 << 10
+    private static let longestPage = 500
+
+    let monitor: Monitor
+    private let lists = ChildLists()
+    /// Reading a log takes a thread of the shared pool, so there is one reader at a time.
+    private let historyReaders = ConnectionCount(limit: 1)
+    private let subscribers: EventSubscribers
+
+    init(_ monitor: Monitor) {
+        self.monitor = monitor
+        subscribers = EventSubscribers(monitor)
+    }
+
+    /// As an event each second.
+    var state: JSON {
+        let disk = monitor.diskStatistics
+        let core = monitor.read { core in
+            (
+                mode: core.mode, serves: core.servesClients, zxid: core.tree.lastProcessedZxid,
+                nodes: core.tree.nodeCount, bytes: core.tree.approximateDataSize,
+                connections: core.connectionCount, sessions: core.sessionCount,
+                watches: core.watches.count,
+                requests: core.statistics.packetsReceived, waiting: core.outstandingCount
+            )
+        }
+        return .object([
+            ("version", .string(AviaryVersion.number)), ("mode", .string(core.mode)),
+            ("serves", .bool(core.serves)), ("zxid", .string("\(core.zxid)")),
+            ("nodes", .number(core.nodes)), ("bytes", .number(core.bytes)),
+            ("connections", .number(core.connections)), ("sessions", .number(core.sessions)),
+            ("watches", .number(core.watches)), ("requests", .number(core.requests)),
+            ("waiting", .number(core.waiting)), ("syncs", .number(disk.syncTimes.count)),
+            ("syncMilliseconds", .integer(disk.syncTimes.percentile(0.99))),
+            ("logWritable", .bool(monitor.isLogWritable)),
+            ("uptime", .integer(monitor.uptimeMilliseconds)),
+        ])
+    }
+
+    func events(_ request: AdminRequest) -> AdminResponse {
+        let hearsChanges = request.principal.refusalOfNodes(by: monitor) == nil
+        let hearsAll = request.principal.isAdministrator
+        let subscribe = { @Sendable (channel: any Channel) in
+            let isAdmitted = subscribers.add(
+                channel, hearsChanges: hearsChanges, hearsAll: hearsAll
+            ) { state.line }
+            if !isAdmitted { channel.close(promise: nil) }
+        }
+        return AdminResponse(stream: .events(subscribe), contentType: "text/event-stream", body: "")
+    }
+
+    // MARK: The tree
+
+    private func identities(_ request: AdminRequest) -> [Identity] {
+        request.principal.identities
+    }
+
+    private func refusal(_ error: ZooKeeperError) -> AdminResponse {
+        let isAbsent = error == .noNode
+        return .json(
+            .object([
+                (
+                    "error",
+                    .string(
+                        isAbsent
+                            ? "There is no such node."
+                            : "The ACL of this node does not let you read it.")
+                )
+            ]), status: isAbsent ? .notFound : .forbidden)
+    }
+
+    func children(_ request: AdminRequest) -> AdminResponse {
+        let path = Path(request.value("path") ?? "/")
+        let found: (TreeSnapshot, NodeID)
+        do throws(ZooKeeperError) {
+            let own = identities(request)
+            found = try monitor.read { core -> Result<(TreeSnapshot, NodeID), ZooKeeperError> in
+                do throws(ZooKeeperError) {
+                    return .success(try core.children(at: path, for: own))
+                } catch {
+                    return .failure(error)
+                }
+            }.get()
+        } catch {
+            return refusal(error)
+        }
+        let (tree, parent) = found
+        let all = lists.names(of: parent, at: path, in: tree)
+        let match = ByteString(request.value("match") ?? "")
+        let after = request.value("after").map { ByteString($0) }
+        let limit = min(Self.longestPage, request.value("limit").flatMap { Int($0) } ?? 200)
+        let named = match.bytes.isEmpty ? all : all.filter { $0.name.contains(match) }
+        let start =
+            after.map { last in named.partitioningIndex { $0.name > last } }
+            ?? request.value("start").flatMap { Int($0) } ?? 0
+        let reader = monitor.read { core in core.reader(with: identities(request)) }
+        let page = named.dropFirst(max(0, start)).prefix(max(0, limit)).map { child -> JSON in
+            guard reader.mayRead(tree.acl(of: child.id)) else {
+                let hidden = ["children", "bytes", "ephemeral"].map { ($0, JSON.null) }
+                return .object([("name", .string("\(child.name)"))] + hidden)
+            }
+            let stat = tree.stat(of: child.id)
+            return .object([
+                ("name", .string("\(child.name)")), ("children", .number(stat.numChildren)),
+                ("bytes", .number(stat.dataLength)), ("ephemeral", .bool(stat.ephemeralOwner != 0)),
+            ])
+        }
+        return .json(
+            .object([
+                ("path", .string("\(path)")), ("count", .number(named.count)),
+                ("children", .array(page)),
+            ]))
+    }
+
+    func node(_ request: AdminRequest) -> AdminResponse {
+        let path = Path(request.value("path") ?? "/")
+        let own = identities(request)
+        let found = monitor.read { core -> Result<ServerCore.NodeView, ZooKeeperError> in
+            do throws(ZooKeeperError) {
+                return .success(try core.nodeView(at: path, for: own))
+            } catch {
+                return .failure(error)
+            }
+        }
+        do throws(ZooKeeperError) {
+            return .json(Self.json(of: try found.get(), at: path))
+        } catch {
+            return refusal(error)
+        }
+    }
+
+    private static func json(of node: ServerCore.NodeView, at path: Path) -> JSON {
+        let stat = node.stat
+        let data = node.data ?? []
+        var members: [(key: String, value: JSON)] = [
+            ("path", .string("\(path)")), ("isNull", .bool(node.data == nil)),
+            ("bytes", .number(data.count)),
+            ("data", .string("\(Base64.encode(Array(data.prefix(longestData))))")),
+            ("isCut", .bool(data.count > longestData)), ("czxid", .string("\(stat.czxid)")),
+            ("mzxid", .string("\(stat.mzxid)")), ("pzxid", .string("\(stat.pzxid)")),
+            ("created", .integer(stat.ctime)), ("changed", .integer(stat.mtime)),
+            ("version", .number(stat.version)), ("childrenVersion", .number(stat.cversion)),
+            ("aclVersion", .number(stat.aversion)), ("children", .number(stat.numChildren)),
+            (
+                "acl",
+                .array(
+                    node.acl.map { entry in
+                        .object([
+                            ("scheme", .string("\(entry.identity.scheme)")),
+                            ("id", .string("\(entry.identity.id)")),
+                            ("permissions", .string(entry.permissions.letters)),
+                        ])
+                    })
+            ), ("watchers", .array(node.watchers.map { .string("\($0)") })),
+        ]
+        if stat.ephemeralOwner != 0 {
+            members.append(("owner", .string("\(SessionID(stat.ephemeralOwner))")))
+            if let owner = node.owner { members.append(("ownerAddress", .string(owner.text))) }
+        }
+        return .object(members)
+    }
+
+    /// Also of a node that is gone.
+    func history(_ request: AdminRequest) -> AdminResponse {
+        let path = Path(request.value("path") ?? "/")
+        return .later { loop in
+            let done = loop.makePromise(of: Void.self)
+            let response =
+                historyReaders.enter(until: done.futureResult)
+                ? NIOThreadPool.singleton.runIfActive(eventLoop: loop) { readHistory(of: path) }
+                : loop.makeSucceededFuture(.busy)
+            return response.always { _ in done.succeed() }
+        }
+    }
+
+    private func readHistory(of path: Path) -> AdminResponse {
+        let clients = monitor.read { $0.connectionViews }
+        let history: NodeHistory
+        do throws(StorageError) {
+            let logs = monitor.settings.dataLogDir + "/version-2"
+            history = try NodeHistory(of: path, in: logs)
+        } catch {
+            return .json(
+                .object([("error", .string("The log cannot be read: \(error)"))]),
+                status: .internalServerError)
+        }
+        let changes = history.changes.map { kind, header -> JSON in
+            let client = clients.first { $0.session == header.session }
+            return .object([
+                ("kind", .string(kind.rawValue)), ("zxid", .string("\(header.zxid)")),
+                ("time", .integer(header.time)), ("session", .string("\(header.session)")),
+                ("address", client.map { .string($0.remote.text) } ?? .null),
+            ])
+        }
+        return .json(
+            .object([("changes", .array(changes)), ("isWhole", .bool(history.isWhole))]))
+    }
+
+    // MARK: Clients
+
+    /// Who the clients are is for administrators.
+    func sessions(for principal: AdminPrincipal) -> JSON {
+        let views = monitor.read { $0.connectionViews }
+        let ephemerals = monitor.ephemerals(for: principal)
+        let counts = Dictionary(uniqueKeysWithValues: ephemerals.map { ($0.session, $0.paths) })
+        return .object([
+            (
+                "sessions",
+                .array(
+                    views.filter { $0.session != .none }.map { view in
+                        let statistics = view.statistics
+                        let identities = view.identities.filter {
+                            principal.isAdministrator || $0.scheme == "ip"
+                        }
+                        let paths = counts[view.session] ?? []
+                        return .object([
+                            ("session", .string("\(view.session)")),
+                            ("address", .string(view.remote.text)),
+                            ("encrypted", .bool(view.isEncrypted)),
+                            ("identities", .array(identities.map { .string($0.consoleText) })),
+                            ("timeout", .number(view.timeoutMilliseconds)),
+                            ("since", .integer(statistics.establishedAt)),
+                            ("last", .string(statistics.lastOperation?.shortName ?? "")),
+                            ("requests", .number(statistics.received)),
+                            ("latency", .double(statistics.latency.average.toFourDecimals)),
+                            ("ephemerals", .number(paths.count)),
+                            ("paths", .array(paths.prefix(100).map { .string("\($0)") })),
+                        ])
+                    })
+            )
+        ])
+    }
+
+    func watches(for principal: AdminPrincipal) -> JSON {
+        let watches = monitor.watches(for: principal)
+        let most = watches.sorted { $0.sessions.count > $1.sessions.count }.prefix(Self.longestPage)
+        return .object([
+            ("count", .number(watches.count)),
+            (
+                "paths",
+                .array(
+                    most.map { path, sessions in
+                        .object([
+                            ("path", .string("\(path)")), ("count", .number(sessions.count)),
+                            ("sessions", .array(sessions.prefix(20).map { .string("\($0)") })),
+                        ])
+                    })
+            ),
+        ])
+    }
+
+    // MARK: Members
+
+    var ensemble: JSON {
+        let (own, leader, members, mode, zxid, learners) = monitor.read { core in
+            (
+                core.ownID, core.leaderID, core.ensemble?.members ?? [], core.mode,
+                core.tree.lastProcessedZxid, core.learners
+            )
+        }
+        let list = members.map { member -> JSON in
+            let isOwn = member.id == own
+            let learner = learners.first { $0.server == member.id }
+            var fields: [(key: String, value: JSON)] = [
+                ("id", .string("\(member.id)")), ("observer", .bool(member.isObserver)),
+                ("address", .string(member.addresses.first?.electionText ?? "")),
+                ("own", .bool(isOwn)), ("leads", .bool(member.id == leader)),
+            ]
+            if isOwn { fields.append(("zxid", .string("\(zxid)"))) }
+            if let learner {
+                let lag = max(0, zxid.rawValue - learner.acknowledged.rawValue)
+                fields.append(("zxid", .string("\(learner.acknowledged)")))
+                fields.append(("lag", .integer(lag)))
+            }
+            // Only the leader knows of the others.
+            if mode == "leader" { fields.append(("inStep", .bool(isOwn || learner != nil))) }
+            return .object(fields)
+        }
+        return .object([("mode", .string(mode)), ("members", .array(list))])
+    }
+}
+
+/// Sorted lists of children, kept until they change: a large one is asked for page by page.
+private final class ChildLists: Sendable {
+    private struct List: Sendable {
+        let path: Path
+        let changedAt: Zxid
+        let version: Int32
+        let names: [(name: ByteString, id: NodeID)]
+    }
+
+    private static let mostLists = 8
+    private let kept = Mutex<[List]>([])
+
+    func names(
+        of parent: NodeID, at path: Path, in tree: TreeSnapshot
+    ) -> [(name: ByteString, id: NodeID)] {
+        let stat = tree.stat(of: parent)
+        let known = kept.withLock { lists in
+            lists.first {
+                $0.path == path && $0.changedAt == stat.pzxid && $0.version == stat.cversion
+            }
+        }
+        if let known { return known.names }
+        let names = tree.childNames(of: parent)
+        kept.withLock { lists in
+            lists.removeAll { $0.path == path }
+            if lists.count >= Self.mostLists { lists.removeFirst() }
+            lists.append(
+                List(path: path, changedAt: stat.pzxid, version: stat.cversion, names: names))
+        }
+        return names
+    }
+}
+
+extension Array {
+    /// The first index from which on a condition holds, in an array where it holds to the end.
+    fileprivate func partitioningIndex(where holds: (Element) -> Bool) -> Int {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if holds(self[middle]) { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+}
+
+extension ByteString {
+    fileprivate func contains(_ other: ByteString) -> Bool {
+        let (own, wanted) = (bytes, other.bytes)
+        guard wanted.count <= own.count else { return false }
+        return (0...(own.count - wanted.count)).contains { start in
+            own[start..<start + wanted.count].elementsEqual(wanted)
+        }
+    }
+}
+
+extension Identity {
+    /// Without the hash of a password.
+    fileprivate var consoleText: String {
+        "\(scheme):\(digestUser ?? id)"
+    }
+}

@@ -1,0 +1,147 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviarySystem
+import AviaryText
+import AviaryWire
+import NIOCore
+import NIOHTTP1
+import Zab
+
+/// Logging in to the console, and unlocking it to write.
+struct ConsoleAccounts: Sendable {
+    let monitor: Monitor
+    let logins: ConsoleLogins
+    let settings: AdminConfiguration
+    private var now: Int64 { Clock.now.monotonicMilliseconds }
+
+    private static let maximumNameBytes = 256
+
+    /// Who the request is from, as its login stands now.
+    func account(_ request: AdminRequest) -> AdminResponse {
+        var principal = request.principal
+        principal.login = logins.login(of: request, at: now)
+        return .json(json(of: principal, request))
+    }
+
+    func logOut(_ request: AdminRequest) -> AdminResponse {
+        logins.end(request)
+        var response = account(request)
+        response.headers = [ConsoleLogins.cookie("", for: request)]
+        return response
+    }
+
+    func unlock(_ request: AdminRequest) -> AdminResponse {
+        if let (reason, status) = request.principal.refusalToUnlock(settings) {
+            return .error(reason, status)
+        }
+        logins.unlock(request, at: now)
+        return account(request)
+    }
+
+    func lock(_ request: AdminRequest) -> AdminResponse {
+        logins.lock(request, at: now)
+        return account(request)
+    }
+
+    private func json(of principal: AdminPrincipal, _ request: AdminRequest) -> JSON {
+        let names = principal.login?.identities ?? []
+        let (isAdministrator, nodeCount) = monitor.read { core in
+            (core.isAdministrator(principal.identities), core.nodeCount(naming: names))
+        }
+        let snapshot = isAdministrator && settings.servesSnapshots
+        return .object([
+            ("user", principal.login.map { .string($0.user) } ?? .null),
+            ("certificate", request.certificate.map { .string($0) } ?? .null),
+            // With the scheme digest, any password makes a user.
+            ("verified", .bool(names.contains { $0.scheme != "digest" })),
+            ("superuser", .bool(principal.identities.contains { $0.isSuperUser })),
+            ("administrator", .bool(isAdministrator)), ("nodes", .number(nodeCount)),
+            ("snapshot", snapshot ? .string("\(settings.commandPath)/snapshot") : .null),
+            ("readOnly", .bool(settings.isConsoleReadOnly)),
+            ("unlocked", .integer(principal.login?.unlockedMilliseconds(at: now) ?? 0)),
+            ("refusal", Self.refusalToLogIn(request).map { .string($0) } ?? .null),
+            ("hidden", principal.refusalOfNodes(by: monitor).map { .string($0) } ?? .null),
+        ])
+    }
+
+    /// Passwords do not cross a network in clear.
+    private static func refusalToLogIn(_ request: AdminRequest) -> String? {
+        let host = HostText.canonical("\(request.remote.host)")
+        if request.isEncrypted || HostText.isLoopback(canonical: host) { return nil }
+        return
+            "Your password would cross the network unencrypted. Use a tunnel (ssh -L 8080:127.0.0.1:8080), or set "
+            + "admin.portUnification for https."
+    }
+
+    // MARK: Logging in
+
+    func logIn(_ request: AdminRequest) -> AdminResponse {
+        if let refusal = Self.refusalToLogIn(request) { return .error(refusal, .forbidden) }
+        let members = JSONReader.object(request.body[...]) ?? [:]
+        if case .bool(true)? = members["certificate"] {
+            return logInByCertificate(request)
+        }
+        guard case .string(let user)? = members["user"],
+            case .string(let password)? = members["password"], !user.isEmpty, !user.contains(":")
+        else { return .error("Name a user, without a colon, and a password.", .badRequest) }
+        guard user.utf8.count <= Self.maximumNameBytes else {
+            return .error("A name has at most \(Self.maximumNameBytes) bytes.", .badRequest)
+        }
+        return logIn(user, password, request)
+    }
+
+    private func logInByCertificate(_ request: AdminRequest) -> AdminResponse {
+        guard let name = request.certificate else {
+            return .error("This browser has shown no certificate.", .forbidden)
+        }
+        let identities = monitor.read { core in
+            core.identities(ofCertificate: ByteString(name))
+        }
+        return admit(
+            request, logins.add(name, identities, certificate: name, isProven: true, at: now))
+    }
+
+    /// Any password makes an identity of the scheme digest, and the right one of a SASL user one more.
+    private func logIn(
+        _ user: String, _ password: String, _ request: AdminRequest
+    ) -> AdminResponse {
+        let (digest, sasl) = monitor.read { core in
+            (
+                core.identities(
+                    scheme: "digest", auth: Array("\(user):\(password)".utf8),
+                    from: request.remote, own: request.principal.own), core.sasl
+            )
+        }
+        let isSASLUser = sasl.isCorrect(user: user, password: password)
+        let isDigestUser = digest?.last.flatMap { own in
+            monitor.read { core in core.isCorrect(digest: own) }
+        }
+        let isCorrect = isSASLUser == true || isDigestUser == true
+        if isSASLUser != nil || isDigestUser != nil {
+            let attempt = LoginAttempt(
+                scheme: isSASLUser == nil ? "digest" : "sasl", user: ByteString(user),
+                from: request.remote)
+            guard monitor.admit(attempt, isCorrect: isCorrect) else { return .throttled }
+        }
+        let identities = (digest ?? []).adding(
+            isSASLUser == true ? sasl.identities(of: ByteString(user)) : [])
+        if identities.isEmpty {
+            return .error(
+                sasl.begin == nil
+                    ? "This server knows no passwords: DigestAuthenticationProvider.enabled is false."
+                    : "No user has this name and this password.", .forbidden)
+        }
+        let isProven =
+            isCorrect || monitor.read { core in core.nodeCount(naming: identities) > 0 }
+        return admit(request, logins.add(user, identities, isProven: isProven, at: now))
+    }
+
+    private func admit(_ request: AdminRequest, _ token: String) -> AdminResponse {
+        var principal = request.principal
+        principal.login = logins.login(token, at: now)
+        var response = AdminResponse.json(json(of: principal, request))
+        response.headers = [ConsoleLogins.cookie(token, for: request)]
+        return response
+    }
+}

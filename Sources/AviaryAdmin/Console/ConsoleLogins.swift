@@ -1,0 +1,139 @@
+import AviaryCore
+import AviaryText
+import AviaryWire
+import NIOHTTP1
+import Synchronization
+
+/// Browsers that have logged in to the console, each known by the random text in its cookie. Nothing of this is on
+/// disk.
+final class ConsoleLogins: Sendable {
+    struct Login: Sendable {
+        let user: String
+        let identities: [Identity]
+        /// The name in the certificate that the browser has logged in with; nil: it has given a password.
+        let certificate: String?
+        /// Whether its credentials are good for anything: any password makes a login.
+        let isProven: Bool
+        /// In monotonic milliseconds, as all times here.
+        fileprivate(set) var usedAt: Int64
+        fileprivate(set) var unlockedUntil: Int64 = 0
+
+        /// For how long the browser may still write.
+        func unlockedMilliseconds(at now: Int64) -> Int64 { max(0, unlockedUntil - now) }
+
+        fileprivate var standing: Int {
+            identities.contains(where: \.isSuperUser) ? 2 : isProven ? 1 : 0
+        }
+
+        fileprivate func isAlive(at now: Int64) -> Bool { now - usedAt < idleMilliseconds }
+
+        /// The cookie of a login by certificate is worth nothing on a connection without that certificate.
+        fileprivate func isFor(_ request: AdminRequest) -> Bool {
+            certificate == nil || certificate == request.certificate
+        }
+    }
+
+    /// Above the operators of a server. One more ends another: an unproven one if there is any, of the user with the
+    /// most, and of those the one that was used least recently.
+    static let mostLogins = 100
+    static let idleMilliseconds: Int64 = 3_600_000
+    static let unlockedMilliseconds: Int64 = 600_000
+    private static let tokenByteCount = 32
+
+    private let logins = Mutex<[String: Login]>([:])
+
+    /// - Returns: the value of the cookie.
+    func add(
+        _ user: String, _ identities: [Identity], certificate: String? = nil,
+        isProven: Bool = false, at now: Int64
+    ) -> String {
+        let token = Hexadecimal.secret(byteCount: Self.tokenByteCount)
+        logins.withLock { logins in
+            logins = logins.filter { $0.value.isAlive(at: now) }
+            let counts = Dictionary(logins.values.map { ($0.user, 1) }, uniquingKeysWith: +)
+            let rank = { (login: Login) in
+                (login.standing, -counts[login.user, default: 0], login.usedAt)
+            }
+            if logins.count >= Self.mostLogins,
+                let oldest = logins.min(by: { rank($0.value) < rank($1.value) })
+            {
+                logins[oldest.key] = nil
+            }
+            logins[token] = Login(
+                user: user, identities: identities, certificate: certificate, isProven: isProven,
+                usedAt: now)
+        }
+        return token
+    }
+
+    func login(of request: AdminRequest, at now: Int64) -> Login? {
+        let found = Self.token(of: request).flatMap { login($0, at: now) }
+        return found?.isFor(request) == true ? found : nil
+    }
+
+    func login(_ token: String, at now: Int64) -> Login? {
+        let found = logins.withLock { $0[token] }
+        return found?.isAlive(at: now) == true ? found : nil
+    }
+
+    /// Somebody is at the browser; what its pages ask for by themselves does not count.
+    func use(_ request: AdminRequest, at now: Int64) {
+        change(request, at: now) { $0.usedAt = now }
+    }
+
+    func unlock(_ request: AdminRequest, at now: Int64) {
+        change(request, at: now) { $0.unlockedUntil = now + Self.unlockedMilliseconds }
+    }
+
+    func lock(_ request: AdminRequest, at now: Int64) {
+        change(request, at: now) { $0.unlockedUntil = 0 }
+    }
+
+    func end(_ request: AdminRequest) {
+        guard let token = Self.token(of: request) else { return }
+        logins.withLock { $0[token] = nil }
+    }
+
+    private func change(
+        _ request: AdminRequest, at now: Int64, _ body: (inout Login) -> Void
+    ) {
+        guard let token = Self.token(of: request) else { return }
+        logins.withLock { logins in
+            guard var login = logins[token], login.isAlive(at: now), login.isFor(request) else {
+                return
+            }
+            body(&login)
+            logins[token] = login
+        }
+    }
+
+    // MARK: The cookie
+
+    /// Browsers give the cookies of a host to all its ports, and tunnels to several servers are ports of one host.
+    static func cookieName(of request: AdminRequest) -> String {
+        let host = request.headers.first(name: "Host") ?? ""
+        let port = host.split(separator: ":", omittingEmptySubsequences: false).last ?? ""
+        return "aviary-\(Int(port) ?? 0)"
+    }
+
+    private static func token(of request: AdminRequest) -> String? {
+        let start = cookieName(of: request) + "="
+        for header in request.headers["Cookie"] {
+            for pair in header.split(separator: ";") {
+                let pair = pair.drop { $0 == " " }
+                if pair.hasPrefix(start) { return String(pair.dropFirst(start.count)) }
+            }
+        }
+        return nil
+    }
+
+    /// - Parameter token: empty: the browser is to forget it.
+    static func cookie(_ token: String, for request: AdminRequest) -> (String, String) {
+        let end = token.isEmpty ? "; Max-Age=0" : ""
+        let secure = request.isEncrypted ? "; Secure" : ""
+        return (
+            "Set-Cookie",
+            "\(cookieName(of: request))=\(token); Path=/; HttpOnly; SameSite=Strict\(secure)\(end)"
+        )
+    }
+}

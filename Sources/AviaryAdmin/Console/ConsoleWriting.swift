@@ -1,0 +1,205 @@
+import AviaryCore
+import AviaryServer
+import AviaryText
+import AviaryWire
+import NIOCore
+import NIOHTTP1
+
+/// What a browser changes, once it is unlocked: nodes, their ACLs, and sessions that it closes. All of it goes the way
+/// of any client's requests.
+struct ConsoleWriting: Sendable {
+    /// More are deleted by aviary shell, a few at a time.
+    private static let mostDeleted = 10_000
+
+    let monitor: Monitor
+
+    /// - Parameter action: returns nil if the request lacks something.
+    static func decoding(
+        _ action: @escaping @Sendable (Request) -> AdminResponse?
+    ) -> @Sendable (AdminRequest) -> AdminResponse {
+        { request in
+            JSONReader.object(request.body[...]).flatMap {
+                action(Request(members: $0, principal: request.principal))
+            }
+                ?? .error("The request is not complete.", .badRequest)
+        }
+    }
+
+    /// The JSON of a request.
+    struct Request {
+        let members: [String: JSONReader.Value]
+        let principal: AdminPrincipal
+
+        func text(_ name: String) -> String? {
+            if case .string(let text)? = members[name] { text } else { nil }
+        }
+
+        func number(_ name: String) -> Int? {
+            if case .number(let digits)? = members[name] { Int(digits) } else { nil }
+        }
+
+        var path: Path? { text("path").map { Path($0) } }
+        /// The one that the browser has seen.
+        var version: Int32? { number("version").flatMap { Int32(exactly: $0) } }
+        var data: [UInt8]? { text("data").flatMap { Base64.decode($0) } }
+
+        /// One entry a line, as in `world:anyone:r`; nil: there is a mistake in it.
+        var acl: [ACL]? {
+            var hasMistake = false
+            let lines = (text("acl") ?? "").split(whereSeparator: \.isNewline)
+            let list = lines.compactMap { line in
+                ACLText.entry(line) { _ in hasMistake = true }
+            }
+            return hasMistake || list.isEmpty ? nil : list
+        }
+    }
+
+    private static let wrongACL = AdminResponse.error(
+        "Write one entry a line, as in world:anyone:r or auth::cdrwa.", .badRequest)
+
+    // MARK: Nodes
+
+    func create(_ request: Request) -> AdminResponse? {
+        guard let path = request.path, let data = request.data else { return nil }
+        guard let acl = request.acl else { return Self.wrongACL }
+        let persistent: Int32 = 0
+        let record = CreateRequest(
+            path: path, data: data, acl: acl, flags: persistent, ttlMilliseconds: nil)
+        return write(.create, record, request.principal)
+    }
+
+    func setData(_ request: Request) -> AdminResponse? {
+        guard let path = request.path, let data = request.data, let version = request.version else {
+            return nil
+        }
+        return write(
+            .setData, SetDataRequest(path: path, data: data, version: version), request.principal)
+    }
+
+    func setACL(_ request: Request) -> AdminResponse? {
+        guard let path = request.path, let version = request.version else { return nil }
+        guard let acl = request.acl else { return Self.wrongACL }
+        return write(
+            .setACL, SetACLRequest(path: path, acl: acl, version: version), request.principal)
+    }
+
+    private func write(
+        _ code: OpCode, _ record: some WireRecord, _ principal: AdminPrincipal
+    ) -> AdminResponse {
+        .later { [monitor] loop in
+            InProcessClient.ask(monitor, for: principal.caller, code, record, on: loop)
+                .map { Self.response(to: $0) }
+        }
+    }
+
+    // MARK: Deleting
+
+    /// The nodes below one, children before their parents.
+    private func paths(below path: Path, _ principal: AdminPrincipal) -> Result<[Path], Refusal> {
+        do throws(ZooKeeperError) {
+            let branch = try monitor.read { core in
+                Result<ServerCore.Branch, ZooKeeperError> { () throws(ZooKeeperError) in
+                    try core.branch(at: path, for: principal.identities)
+                }
+            }.get()
+            guard let paths = try branch.paths(limit: Self.mostDeleted) else {
+                return .failure(
+                    Refusal(
+                        "There are more than \(Self.mostDeleted) nodes below this one. Delete them with: "
+                            + "aviary shell deleteall \(path)"))
+            }
+            return .success(paths)
+        } catch {
+            return .failure(Refusal(Self.sentence(error)))
+        }
+    }
+
+    private struct Refusal: Error {
+        let sentence: String
+
+        init(_ sentence: String) { self.sentence = sentence }
+    }
+
+    /// How many nodes would go with one.
+    func below(_ request: AdminRequest) -> AdminResponse {
+        switch paths(below: Path(request.value("path") ?? "/"), request.principal) {
+        case .success(let paths): .json(.object([("count", .number(paths.count))]))
+        case .failure(let refusal): .error(refusal.sentence, .conflict)
+        }
+    }
+
+    /// With what is below it, in one transaction, if its number is the one that the browser has said.
+    func delete(_ request: Request) -> AdminResponse? {
+        guard let path = request.path, let version = request.version,
+            let count = request.number("below")
+        else { return nil }
+        let own = VersionRequest(path: path, version: version)
+        if count == 0 { return write(.delete, own, request.principal) }
+        switch paths(below: path, request.principal) {
+        case .failure(let refusal): return .error(refusal.sentence, .conflict)
+        case .success(let paths) where paths.count != count:
+            return .error(
+                "There are \(paths.count) nodes below it now, and not \(count). Nothing was deleted.",
+                .conflict)
+        case .success(let paths):
+            let anyVersion: Int32 = -1
+            let requests = paths.map { VersionRequest(path: $0, version: anyVersion) } + [own]
+            return write(
+                .multi, MultiRequest(operations: requests.map { .delete($0) }), request.principal)
+        }
+    }
+
+    // MARK: Sessions
+
+    func close(_ request: Request) -> AdminResponse? {
+        guard let text = request.text("session"), text.hasPrefix("0x"),
+            let number = UInt64(text.dropFirst(2), radix: 16)
+        else { return nil }
+        let session = SessionID(Int64(bitPattern: number))
+        let principal = request.principal
+        let isKnown = monitor.read { core in core.hasSession(session) }
+        guard isKnown else { return .error("This session is over.", .notFound) }
+        return .later { [monitor] loop in
+            InProcessClient.close(session, monitor, for: principal.caller, on: loop).map {
+                outcome in
+                monitor.audit(
+                    .closeSession, of: session, by: principal.caller, isSuccess: outcome == .done)
+                return Self.response(to: outcome)
+            }
+        }
+    }
+
+    // MARK: Outcomes
+
+    private static func response(to outcome: InProcessClient.Outcome) -> AdminResponse {
+        switch outcome {
+        case .done: .json(.object([]))
+        case .refused(let error): .error(sentence(error), .conflict)
+        case .tooLarge: .error("This is larger than jute.maxbuffer allows.", .payloadTooLarge)
+        case .noSession:
+            .error("The server takes no requests now. Nothing was changed.", .serviceUnavailable)
+        case .noAnswer:
+            .error(
+                "There is no answer yet. It may still be carried out: look before you try again.",
+                .gatewayTimeout)
+        }
+    }
+
+    private static func sentence(_ error: ZooKeeperError) -> String {
+        switch error {
+        case .badVersion:
+            "Somebody has changed this node since you read it. Look at it again before you write."
+        case .noAuth: "The ACL does not let you do this."
+        case .noNode: "There is no such node."
+        case .nodeExists: "There is such a node already."
+        case .notEmpty: "The node has children now. Nothing was deleted."
+        case .invalidACL:
+            "This ACL names somebody by a scheme or a form that the server does not know."
+        case .noChildrenForEphemerals: "Ephemeral nodes have no children."
+        case .quotaExceeded: "A quota does not allow it."
+        case .badArguments: "This is not a path that a node can have."
+        case .notReadOnly: "The server has no leader, and only reads."
+        default: "The server refuses it: \(error)."
+        }
+    }
+}

@@ -1,0 +1,60 @@
+import AviaryStorage
+import AviarySystem
+import AviaryWire
+
+/// What the transaction logs know of one node, the newest first.
+struct NodeHistory {
+    enum Kind: String, Sendable {
+        case created, deleted, written, secured
+        /// Deleted with the session that owned it.
+        case ended
+    }
+
+    /// No older log is begun once this much is read.
+    private static let mostBytes = 64 << 20
+    private static let mostChanges = 100
+
+    private(set) var changes: [(kind: Kind, header: TxnHeader)] = []
+    /// Whether everything was read that the logs still have.
+    private(set) var isWhole = true
+
+    /// - Parameter directory: of the logs.
+    init(of path: Path, in directory: String) throws(StorageError) {
+        let files = try PosixFiles(reading: directory)
+        var left = Self.mostBytes
+        for name in try LogFile.names(in: files).reversed() {
+            guard left > 0 else {
+                isWhole = false
+                break
+            }
+            var found: [(kind: Kind, header: TxnHeader)] = []
+            var cursor = try LogCursor(files, names: [name])
+            var end = 0
+            while let record = try cursor.next(files) {
+                end = record.offset
+                let header = record.entry.header
+                for kind in Self.kinds(in: record.entry.txn, of: path) {
+                    found.append((kind, header))
+                }
+                if found.count > 4 * Self.mostChanges { found = found.suffix(Self.mostChanges + 1) }
+            }
+            left -= end
+            changes += found.reversed()
+            if changes.count > Self.mostChanges { break }
+        }
+        isWhole = isWhole && changes.count <= Self.mostChanges
+        changes = Array(changes.prefix(Self.mostChanges))
+    }
+
+    private static func kinds(in txn: Txn, of path: Path) -> [Kind] {
+        switch txn {
+        case .create(let create): create.path == path ? [.created] : []
+        case .delete(let deleted): deleted == path ? [.deleted] : []
+        case .setData(let written, _, _): written == path ? [.written] : []
+        case .setACL(let secured, _, _): secured == path ? [.secured] : []
+        case .closeSession(let ephemerals): ephemerals?.contains(path) ?? false ? [.ended] : []
+        case .multi(let parts): parts.flatMap { kinds(in: $0.txn, of: path) }
+        case .createSession, .check, .error: []
+        }
+    }
+}

@@ -1,0 +1,95 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviaryWire
+import Zab
+
+/// What the console's page Settings shows: what the server goes by, and where that was written.
+struct SettingsReport {
+    let monitor: Monitor
+    private var configuration: ServerConfiguration { monitor.settings }
+
+    var json: JSON {
+        let members = memberLines
+        let sections = ConfigurationKey.sections.map { section -> JSON in
+            let own = section.keys.flatMap { rows(of: $0) }
+            let isOfMembers = section.keys.contains { $0.name == "server.*" }
+            return .object([
+                ("title", .string(section.title)),
+                ("settings", .array(isOfMembers ? members + own : own)),
+            ])
+        }
+        return .object([
+            ("file", configuration.file.map { .string($0) } ?? .null),
+            ("sections", .array(sections)), ("ineffective", .array(ineffective)),
+        ])
+    }
+
+    private func row(
+        _ name: String, of key: ConfigurationKey?, _ value: String, isDefault: Bool = false,
+        _ entry: PropertiesText.Entry?
+    ) -> JSON {
+        .object([
+            ("key", .string(name)), ("value", .string(value)),
+            ("unit", .string(key?.setting?.unit ?? "")), ("isDefault", .bool(isDefault)),
+            ("line", line(of: entry)), ("source", .string(entry?.source ?? "")),
+            ("meaning", .string(key?.meaning ?? "")),
+        ])
+    }
+
+    /// Null: it stands elsewhere, where `source` says, or nowhere.
+    private func line(of entry: PropertiesText.Entry?) -> JSON {
+        guard let entry, entry.source == nil, configuration.file != nil else { return .null }
+        return .number(entry.line)
+    }
+
+    private func rows(of key: ConfigurationKey) -> [JSON] {
+        if let (value, isDefault) = configuration.shownValue(of: key) {
+            let entry = configuration.origins[key.name]
+            return [
+                row(key.name, of: key, value, isDefault: isDefault && entry == nil, entry)
+            ]
+        }
+        guard case .family = key.use else { return [] }
+        return configuration.origins.entries.filter {
+            ConfigurationKey.named($0.key)?.name == key.name && !EnsembleReader.reads($0.key)
+        }.map { row($0.key, of: key, $0.value, $0) }
+    }
+
+    /// The members as they are now: a reconfiguration may have changed them.
+    private var memberLines: [JSON] {
+        let ensemble = monitor.read { $0.ensemble }
+        let lines = ensemble.map { "\($0.text)" } ?? ""
+        return lines.split(separator: "\n").compactMap { line in
+            guard let equals = line.firstIndex(of: "="), EnsembleReader.reads(String(line)) else {
+                return nil
+            }
+            let key = String(line[..<equals])
+            return row(
+                key, of: ConfigurationKey.named(key), String(line[line.index(after: equals)...]),
+                configuration.origin(ofMemberKey: key))
+        }
+    }
+
+    /// Keys that were written and change nothing. Their values are not shown: a secret may be among them.
+    private var ineffective: [JSON] {
+        configuration.origins.entries.compactMap { entry in
+            guard let reason = Self.reason(for: entry.key) else { return nil }
+            return .object([
+                ("key", .string(entry.key)), ("line", line(of: entry)),
+                ("source", .string(entry.source ?? "")), ("reason", .string(reason)),
+            ])
+        }
+    }
+
+    /// Why a key has no effect; nil: it has one.
+    private static func reason(for name: String) -> String? {
+        guard let key = ConfigurationKey.named(name) else { return "it is not a key of zoo.cfg" }
+        switch key.use {
+        case .setting, .family: return nil
+        case .none(let reason, _): return reason
+        case .silent: return "Aviary does not have what it is about"
+        case .refused: return "it is always so"
+        }
+    }
+}

@@ -1,0 +1,109 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviaryStorage
+import AviarySystem
+import CGlibc
+import Glibc
+import NIOHTTP1
+import Zab
+
+/// What the console's page Storage shows: how fast the disk is, and what is on it.
+struct StorageReport {
+    /// The newest files; the others are only counted.
+    private static let mostFiles = 100
+    /// A bar of the histogram ends before 1 ms, 2 ms, 4 ms and so on.
+    private static let barCount = 14
+
+    let monitor: Monitor
+    private var configuration: ServerConfiguration { monitor.settings }
+
+    var response: AdminResponse {
+        do throws(StorageError) {
+            return .json(.object(try files() + [("disks", disks)] + syncs + nextSnapshot))
+        } catch {
+            return .json(
+                .object([("error", .string("The data directory cannot be read: \(error)"))]),
+                status: .internalServerError)
+        }
+    }
+
+    private var nextSnapshot: [(key: String, value: JSON)] {
+        let due = monitor.read { $0.snapshotDue }
+        return [
+            ("transactions", .number(due.transactions)), ("isWriting", .bool(due.isWriting)),
+            ("transactionsLeft", .number(due.transactionsLeft)),
+            ("bytesLeft", due.bytesLeft.map { .number($0) } ?? .null),
+        ]
+    }
+
+    private var disks: JSON {
+        .array(
+            monitor.configuration.disks.map {
+                .object([
+                    ("directory", .string($0.directory)), ("free", .number($0.free)),
+                    ("size", .number($0.size)),
+                ])
+            })
+    }
+
+    // MARK: Syncs
+
+    private var syncs: [(key: String, value: JSON)] {
+        let statistics = monitor.diskStatistics
+        let times = statistics.syncTimes
+        let ends = (0..<Self.barCount).map { Int64(1) << Int64($0) }
+        // Times are whole milliseconds: below 4 ms is up to 3.
+        let counts = times.counts(upTo: ends.map { $0 - 1 })
+        let bars = ends.indices.map { index -> JSON in
+            let before = index > 0 ? counts[index - 1] : 0
+            return .object([
+                ("below", .integer(ends[index])), ("count", .number(counts[index] - before)),
+            ])
+        }
+        return [
+            ("syncs", .array(bars)), ("slower", .number(times.count - (counts.last ?? 0))),
+            ("slowest", .integer(times.maximum)), ("warnings", .number(statistics.slowSyncs)),
+            ("warningMilliseconds", .number(configuration.fsyncWarningThresholdMilliseconds)),
+        ]
+    }
+
+    // MARK: Files
+
+    private func files() throws(StorageError) -> [(key: String, value: JSON)] {
+        let paths = [configuration.dataDir, configuration.dataLogDir].map {
+            "\($0)/\(Recovery.versionDirectory)"
+        }
+        let purges = configuration.autopurgePurgeIntervalHours > 0
+        let kept = configuration.autopurgeSnapRetainCount
+        // A purge follows a snapshot, which is one of those that it keeps.
+        let all = try StoredFile.all(
+            snapshots: try PosixFiles(reading: paths[0]), logs: try PosixFiles(reading: paths[1]),
+            keeping: purges ? kept - 1 : kept)
+        let bytes = { (files: [StoredFile]) in JSON.number(files.reduce(0) { $0 + $1.size }) }
+        let purged = all.filter(\.isPurged)
+        let list = all.reversed().prefix(Self.mostFiles).map { file -> JSON in
+            .object([
+                ("kind", .string(file.kind.rawValue)), ("name", .string(file.name)),
+                ("bytes", .number(file.size)), ("isPurged", .bool(file.isPurged)),
+                ("written", Self.modified(file.name, in: paths).map { .integer($0) } ?? .null),
+            ])
+        }
+        return [
+            ("files", .array(list)), ("fileCount", .number(all.count)), ("bytes", bytes(all)),
+            ("purges", .bool(purges)), ("kept", .number(kept)),
+            ("purgedCount", .number(purged.count)), ("purgedBytes", bytes(purged)),
+        ]
+    }
+
+    /// In milliseconds since 1970; nil: the file has gone.
+    private static func modified(_ name: String, in directories: [String]) -> Int64? {
+        for directory in directories {
+            var file = aviary_file()
+            if unsafe aviary_look(AT_FDCWD, "\(directory)/\(name)", 0, &file) == 0 {
+                return file.modified * 1000
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,239 @@
+import AviaryCore
+import AviaryServer
+import AviaryStorage
+import AviaryWire
+import NIOCore
+import NIOHTTP1
+
+/// One connection to the admin server: requests in, responses out, one at a time.
+final class AdminHandler: ChannelDuplexHandler {
+    typealias InboundIn = HTTPServerRequestPart
+    typealias OutboundIn = HTTPServerResponsePart
+
+    private enum State {
+        /// Left with the head of a request.
+        case idle
+        /// Left with the end of its body, or when that is too large.
+        case receiving(AdminRoute)
+        /// The refusal is sent. The body is dropped, since a client that is still sending would miss the refusal
+        /// if the connection closed. Left with its end.
+        case discarding
+        /// Left when the client has taken the response.
+        case responding
+    }
+
+    let remote: RemoteAddress
+    /// See `AdminLimits.reserve`.
+    var bufferedBytes = 0
+    private let channel: any Channel
+    private let routes: AdminRoutes
+    private let limits: AdminLimits
+    private var state = State.idle
+    private var request: AdminRequest?
+    private var version = HTTPVersion.http1_1
+    private var isKeptAlive = true
+    private var deadline: Scheduled<Void>?
+    private var isEncrypted = false
+    private var certificate: String?
+
+    init(_ channel: any Channel, _ routes: AdminRoutes, _ limits: AdminLimits) {
+        self.channel = channel
+        self.routes = routes
+        self.limits = limits
+        remote = RemoteAddress(channel.remoteAddress)
+    }
+
+    var isAdministrators: Bool { request?.principal.isAdministrator ?? false }
+
+    /// The connection is encrypted.
+    ///
+    /// - Parameter name: of the other side's certificate, if it has shown one.
+    func secured(certificate name: String?) {
+        isEncrypted = true
+        certificate = name
+    }
+
+    func abort(_ reason: String) {
+        routes.monitor.report("HTTP limit", of: remote, "closed an HTTP connection: \(reason)")
+        channel.close(promise: nil)
+    }
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        limits.add(self)
+        restartDeadline()
+    }
+
+    func handlerRemoved(context: ChannelHandlerContext) {
+        deadline?.cancel()
+        request = nil
+        limits.remove(self)
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        context.close(promise: nil)
+    }
+
+    /// A stream lasts as long as it makes progress.
+    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        if case .body = unwrapOutboundIn(data) { restartDeadline() }
+        context.write(data, promise: promise)
+    }
+
+    /// For a whole request to arrive, or a whole response to leave.
+    private func restartDeadline() {
+        deadline?.cancel()
+        deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: limits.timeout) { [self] in
+            if case .idle = state { return channel.close(promise: nil) }
+            abort("its request took longer than admin.idleTimeout")
+        }
+    }
+
+    // MARK: Requests
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        switch (unwrapInboundIn(data), state) {
+        case (.head(let head), .idle): begin(head)
+        case (.body(let bytes), .receiving(let route)): receive(bytes, for: route)
+        case (.end, .receiving(let route)): run(route)
+        case (.end, .discarding): finish()
+        case (.head, _), (.body, _), (.end, _): break
+        }
+    }
+
+    private func begin(_ head: HTTPRequestHead) {
+        limits.touch(self)
+        var request = AdminRequest(head)
+        request.remote = remote
+        request.isEncrypted = isEncrypted
+        request.certificate = certificate
+        self.request = request
+        version = head.version
+        isKeptAlive = head.isKeepAlive && version == .http1_1
+        let isWaiting = head.headers.first(name: "Expect")?.lowercased() == "100-continue"
+        do throws(AdminResponse) {
+            try Self.check(head)
+            let route = try routes.admit(&request)
+            self.request = request
+            state = .receiving(route)
+            guard isWaiting else { return }
+            if route.body == .none || route.body == .snapshot && request.upload == nil {
+                isKeptAlive = false
+                return run(route)
+            }
+            let head = HTTPResponseHead(version: .http1_1, status: .continue)
+            channel.writeAndFlush(HTTPServerResponsePart.head(head), promise: nil)
+        } catch {
+            let hasBody =
+                request.announcedBytes > 0 || head.headers.contains(name: "Transfer-Encoding")
+            if hasBody {
+                refuse(error)
+                if isWaiting { finish() }
+            } else {
+                state = .responding
+                send(error)
+            }
+        }
+    }
+
+    private static func check(_ head: HTTPRequestHead) throws(AdminResponse) {
+        let length = head.headers.reduce(head.uri.utf8.count) {
+            $0 + $1.name.utf8.count + $1.value.utf8.count + 4
+        }
+        if length > AdminRoutes.maximumHeadBytes {
+            throw .text("the request's head is too long\n", status: .requestHeaderFieldsTooLarge)
+        }
+        if head.version == .http1_1, head.headers["Host"].count != 1 {
+            throw .text("HTTP/1.1 needs one Host header\n", status: .badRequest)
+        }
+    }
+
+    private func receive(_ bytes: ByteBuffer, for route: AdminRoute) {
+        if let upload = request?.upload {
+            restartDeadline()
+            return upload.append(bytes)
+        }
+        guard case .json(let limit) = route.body else { return }
+        let count = (request?.body.count ?? 0) + bytes.readableBytes
+        if count > limit { return refuse(.tooLarge(limit)) }
+        guard limits.reserve(count, for: self) else { return refuse(.busy) }
+        request?.body += bytes.readableBytesView
+    }
+
+    private func refuse(_ response: AdminResponse) {
+        state = .discarding
+        isKeptAlive = false
+        request?.body = []
+        _ = write(response)
+    }
+
+    private func run(_ route: AdminRoute) {
+        guard let request else { return }
+        state = .responding
+        restartDeadline()
+        if route.role == .probe { return send(route.handler(request)) }
+        limits.run({ route.handler(request) }, for: self, on: channel.eventLoop, then: send)
+    }
+
+    // MARK: Responses
+
+    private func send(_ response: AdminResponse) {
+        switch response.stream {
+        case .answer(let later): later(channel.eventLoop).assumeIsolated().whenSuccess(send)
+        case _ where !channel.isActive: break
+        case nil:
+            // Whoever has the response may send the next snapshot at once.
+            request?.upload?.end()
+            request?.body = []
+            let fits = limits.reserve(response.body.utf8.count, for: self)
+            write(fits ? response : .busy).assumeIsolated().whenSuccess { [self] in
+                // Other connections have their turn first; a task for now would run before their sockets are read.
+                channel.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(20)) {
+                    self.finish()
+                }
+            }
+        case .events(let subscribe):
+            if beginStream(response, byteCount: nil) { subscribe(channel) }
+        case .snapshot(let content, let byteCount):
+            guard limits.downloads.enter(until: channel.closeFuture) else {
+                var response = AdminResponse.text(
+                    "too many snapshots are being sent\n", status: .serviceUnavailable)
+                response.headers = [("Retry-After", "10")]
+                return send(response)
+            }
+            if beginStream(response, byteCount: byteCount) {
+                SnapshotDownload(content, to: channel).goOn()
+            }
+        }
+    }
+
+    private func write(_ response: AdminResponse) -> EventLoopFuture<Void> {
+        let head = response.head(
+            version, byteCount: response.body.utf8.count, isKeptAlive: isKeptAlive)
+        channel.write(HTTPServerResponsePart.head(head), promise: nil)
+        let body = ByteBuffer(string: request?.method == .HEAD ? "" : response.body)
+        return channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(body)))
+    }
+
+    /// The connection ends with a stream.
+    ///
+    /// - Returns: whether the body is wanted.
+    private func beginStream(_ response: AdminResponse, byteCount: Int?) -> Bool {
+        let head = response.head(version, byteCount: byteCount, isKeptAlive: false)
+        let written = channel.writeAndFlush(HTTPServerResponsePart.head(head))
+        guard request?.method == .HEAD else { return true }
+        written.whenComplete { [channel] _ in channel.close(promise: nil) }
+        return false
+    }
+
+    /// NIO reads the next request once a response has its end. Writing that only after the rest has left is the
+    /// back-pressure.
+    private func finish() {
+        let isKeptAlive = isKeptAlive
+        state = isKeptAlive ? .idle : .responding
+        request = nil
+        bufferedBytes = 0
+        channel.writeAndFlush(HTTPServerResponsePart.end(nil)).whenComplete { [channel] _ in
+            if !isKeptAlive { channel.close(promise: nil) }
+        }
+    }
+}

@@ -1,0 +1,152 @@
+import AviaryCore
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+import NIOCore
+import NIOHTTP1
+
+/// A request to the admin server, whole.
+struct AdminRequest: Sendable {
+    let method: HTTPMethod
+    /// Without what follows a question mark, and not decoded: Apache compares it so.
+    let path: String
+    let query: [(name: String, value: String)]
+    let headers: HTTPHeaders
+    var remote = RemoteAddress(host: "", port: 0)
+    var isEncrypted = false
+    /// The name in the certificate that the other side has shown.
+    var certificate: String?
+    /// Empty where none is expected.
+    var body: [UInt8] = []
+    /// A body that is a snapshot.
+    var upload: Upload?
+    /// Who asks, as the routes have found out.
+    var principal: AdminPrincipal
+
+    init(_ head: HTTPRequestHead) {
+        principal = AdminPrincipal(RemoteAddress(host: "", port: 0))
+        method = head.method
+        headers = head.headers
+        // The absolute form, as sent to a proxy (RFC 9112, 3.2.2).
+        let isAbsolute = head.uri.hasPrefix("http://") || head.uri.hasPrefix("https://")
+        let target =
+            isAbsolute ? head.uri.drop { $0 != "/" }.dropFirst(2).drop { $0 != "/" } : head.uri[...]
+        let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+        path = parts[0].isEmpty ? "/" : String(parts[0])
+        query = (parts.count > 1 ? parts[1] : "").split(separator: "&").map { pair in
+            let sides = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            return (
+                Self.decoded(sides[0]), sides.count > 1 ? Self.decoded(sides[1]) : ""
+            )
+        }
+    }
+
+    /// Of the body; 0 if the request does not say.
+    var announcedBytes: Int { headers.first(name: "Content-Length").map { Int($0) ?? .max } ?? 0 }
+
+    func value(_ name: String) -> String? { query.first { $0.name == name }?.value }
+
+    /// What stands for other characters in an address: `%5B%5D`, and a plus for a blank.
+    private static func decoded(_ text: Substring) -> String {
+        var bytes: [UInt8] = []
+        var rest = Array(text.utf8)[...]
+        while let byte = rest.popFirst() {
+            if byte == UInt8(ascii: "%"), rest.count >= 2,
+                let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
+            {
+                bytes.append(value)
+                rest = rest.dropFirst(2)
+            } else {
+                bytes.append(byte == UInt8(ascii: "+") ? UInt8(ascii: " ") : byte)
+            }
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}
+
+/// A refusal is thrown.
+struct AdminResponse: Error {
+    /// What is answered in place of a body of text.
+    enum Stream: Sendable {
+        /// Server-sent events, as long as the connection lasts; the closure takes it over.
+        case events(@Sendable (any Channel) -> Void)
+        case snapshot(SnapshotContent, byteCount: Int)
+        /// Another answer, which takes its time.
+        case answer(@Sendable (any EventLoop) -> EventLoopFuture<AdminResponse>)
+    }
+
+    var stream: Stream?
+    var status: HTTPResponseStatus = .ok
+    var contentType: String
+    var headers: [(String, String)] = []
+    var body: String
+
+    static func text(_ body: String, status: HTTPResponseStatus = .ok) -> AdminResponse {
+        AdminResponse(status: status, contentType: "text/plain; charset=utf-8", body: body)
+    }
+
+    static func json(_ value: JSON, status: HTTPResponseStatus = .ok) -> AdminResponse {
+        AdminResponse(status: status, contentType: "application/json", body: value.text)
+    }
+
+    /// As each of Apache's commands ends.
+    static func command(
+        _ name: String, _ members: [(key: String, value: JSON)] = [], error: String?,
+        status: HTTPResponseStatus = .ok
+    ) -> AdminResponse {
+        let end = [("command", .string(name)), ("error", error.map { .string($0) } ?? JSON.null)]
+        return json(.object(members + end), status: status)
+    }
+
+    /// Why something cannot be done, as a sentence for the console.
+    static func error(_ sentence: String, _ status: HTTPResponseStatus) -> AdminResponse {
+        json(.object([("error", .string(sentence))]), status: status)
+    }
+
+    static func later(
+        _ answer: @escaping @Sendable (any EventLoop) -> EventLoopFuture<AdminResponse>
+    ) -> AdminResponse {
+        AdminResponse(stream: .answer(answer), contentType: "", body: "")
+    }
+
+    static func notFound(see path: String = "/") -> AdminResponse {
+        text("nothing is here; see \(path)\n", status: .notFound)
+    }
+
+    static func tooLarge(_ limit: Int) -> AdminResponse {
+        error("The request has more than \(limit) bytes.", .payloadTooLarge)
+    }
+
+    static let throttled = error(
+        "Too many logins from this address have failed. Try again.", .tooManyRequests)
+    static let busy = error(
+        "The server is busy with other requests. Try again.", .serviceUnavailable)
+
+    /// With the headers that every response has.
+    ///
+    /// - Parameter byteCount: nil: the body ends with the connection.
+    func head(_ version: HTTPVersion, byteCount: Int?, isKeptAlive: Bool) -> HTTPResponseHead {
+        var all = HTTPHeaders(headers + Self.protection)
+        all.add(name: "Content-Type", value: contentType)
+        all.add(name: "Date", value: JavaDate.httpText(milliseconds: Clock.now.wallMilliseconds))
+        if let byteCount { all.add(name: "Content-Length", value: "\(byteCount)") }
+        if !isKeptAlive { all.add(name: "Connection", value: "close") }
+        // Not "digest", which browsers would take for HTTP's own scheme.
+        if status == .unauthorized { all.add(name: "WWW-Authenticate", value: "ZooKeeper") }
+        return HTTPResponseHead(
+            version: byteCount == nil ? version : .http1_1, status: status, headers: all)
+    }
+
+    /// Whatever a page is made of comes from this server, and nothing of it is taken for a script.
+    private static let protection = [
+        ("X-Content-Type-Options", "nosniff"), ("Referrer-Policy", "no-referrer"),
+        ("Cache-Control", "no-store"),
+        (
+            "Content-Security-Policy",
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+                + "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; "
+                + "require-trusted-types-for 'script'; trusted-types 'none'"
+        ),
+    ]
+}

@@ -1,0 +1,144 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviarySystem
+import AviaryWire
+package import NIOHTTP1
+
+/// Finds a request's row in the table, and enforces it. It knows no socket.
+struct AdminRoutes: Sendable {
+    let monitor: Monitor
+    /// Where Apache's commands are; nil: only metrics are served.
+    let commandPath: String?
+    let table: [AdminRoute]
+    private let browserGuard: BrowserGuard
+    private let authenticator: Authenticator
+    private let uploads: UploadPlace
+
+    /// The address and all headers of a request.
+    static let maximumHeadBytes = 16 << 10
+
+    init(monitor: Monitor, heartbeat: Heartbeat, browserGuard: BrowserGuard, commandPath: String?) {
+        self.monitor = monitor
+        self.browserGuard = browserGuard
+        self.commandPath = commandPath
+        let logins = ConsoleLogins()
+        authenticator = Authenticator(monitor: monitor, logins: logins)
+        uploads = UploadPlace(below: monitor.settings.dataDir)
+        let others = commandPath.map {
+            AdminRoute.console(monitor, heartbeat, logins) + AdminRoute.commands(monitor, at: $0)
+        }
+        table = [.metrics(monitor)] + (others ?? [])
+    }
+
+    /// Decides by the head alone, before the body costs anything. Sets who is asking, and where a snapshot goes.
+    ///
+    /// - Throws: the response, if no handler is to run.
+    func admit(_ request: inout AdminRequest) throws(AdminResponse) -> AdminRoute {
+        if let refusal = browserGuard.refusal(of: request) {
+            throw .text("\(refusal)\n", status: .forbidden)
+        }
+        let route = try route(for: request)
+        if route.role == .probe { return route }
+        if case .json(let limit) = route.body {
+            if let refusal = browserGuard.refusal(ofWrite: request) {
+                throw route.refusal(refusal, .forbidden)
+            }
+            if request.announcedBytes > limit { throw .tooLarge(limit) }
+        } else if request.method == .POST, let refusal = browserGuard.refusal(ofOrigin: request) {
+            throw route.refusal(refusal, .forbidden)
+        }
+        request.principal = try authenticator.principal(of: request)
+        if let (reason, status) = refusal(
+            of: request.principal, as: route.role, isCommand: route.command != nil)
+        {
+            throw route.refusal(reason, status)
+        }
+        if route.body == .snapshot { request.upload = uploads.begin() }
+        return route
+    }
+
+    /// Both steps at once, for a request that has its body.
+    func response(to request: AdminRequest) -> AdminResponse {
+        var request = request
+        do throws(AdminResponse) {
+            let route = try admit(&request)
+            return route.handler(request)
+        } catch {
+            return error
+        }
+    }
+
+    private func route(for request: AdminRequest) throws(AdminResponse) -> AdminRoute {
+        var rows = table.filter { $0.path == request.path }
+        if rows.isEmpty {
+            rows = table.filter {
+                $0.path.last == "*" && request.path.hasPrefix($0.path.dropLast())
+            }
+        }
+        if rows.isEmpty { throw .notFound(see: commandPath == nil ? "/metrics" : "/") }
+        let method = request.method == .HEAD ? .GET : request.method
+        if let route = rows.first(where: { $0.method == method }) { return route }
+        let methods = rows.map { $0.method == .GET ? "GET, HEAD" : $0.method.rawValue }.joined(
+            separator: ", ")
+        var response: AdminResponse =
+            switch method {
+            case .OPTIONS: .text("")
+            case .TRACE: .text("", status: .forbidden)
+            default: .text("only \(methods) here\n", status: .methodNotAllowed)
+            }
+        response.headers = [("Allow", "\(methods), OPTIONS")]
+        throw response
+    }
+
+    private func refusal(
+        of principal: AdminPrincipal, as role: AdminRoute.Role, isCommand: Bool = false
+    ) -> (String, HTTPResponseStatus)? {
+        switch role {
+        case .probe, .anyone: return nil
+        case .reader: return principal.refusalOfNodes(by: monitor).map { ($0, .unauthorized) }
+        case .writer:
+            let settings = monitor.settings.admin
+            let left =
+                principal.login?.unlockedMilliseconds(at: Clock.now.monotonicMilliseconds) ?? 0
+            return refusal(of: principal, as: .reader) ?? principal.refusalToUnlock(settings)
+                ?? (left > 0 ? nil : ("Writing is locked. Unlock it first.", .forbidden))
+        case .administrator:
+            if principal.isRefused { return ("Not authenticated", .unauthorized) }
+            if principal.isAdministrator { return refusal(of: principal, as: .reader) }
+            guard principal.isNamed else {
+                let reason =
+                    isCommand
+                    ? "Auth info is missing for the command"
+                    : "This is for administrators. Log in as one."
+                return (reason, .unauthorized)
+            }
+            return (
+                "Not authorized: this is for the superuser, and for those whom the ACL of / names with all "
+                    + "permissions, as after setAcl / world:anyone:cdrwa,digest:USER:HASH:cdrwa",
+                .forbidden
+            )
+        case .writingAdministrator:
+            return refusal(of: principal, as: .writer) ?? refusal(of: principal, as: .administrator)
+        }
+    }
+}
+
+extension Server {
+    /// Answers a request without a socket, for the fuzzer.
+    package func makeHTTPResponder()
+        -> @Sendable (HTTPRequestHead, [UInt8]) -> (status: UInt, body: String)
+    {
+        let routes = AdminRoutes(
+            monitor: monitor, heartbeat: Heartbeat(monitor),
+            browserGuard: BrowserGuard(isLocal: true),
+            commandPath: "/commands")
+        return { head, body in
+            var request = AdminRequest(head)
+            request.remote = RemoteAddress(host: "127.0.0.1", port: 1)
+            request.body = body
+            let response = routes.response(to: request)
+            return (response.status.code, response.body)
+        }
+    }
+}

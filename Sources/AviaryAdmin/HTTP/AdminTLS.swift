@@ -1,0 +1,63 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviaryTLS
+import AviaryWire
+import Logging
+import NIOCore
+
+/// HTTPS on the admin port: `admin.forceHttps` and `admin.portUnification`.
+struct AdminTLS: Sendable {
+    private let context: TLSContext
+    private let isForced: Bool
+    private var expectation = TLSExpectation(roles: [.client])
+
+    /// Nil: the port has none.
+    ///
+    /// Deviation: with the members' keys Apache trusts only their CA. Here the clients' superuser gets in too.
+    init?(
+        _ configuration: ServerConfiguration, clients: TLSContext?, on loop: any EventLoop,
+        _ logger: Logger
+    ) throws(LaunchError) {
+        guard let side = configuration.adminKeys else { return nil }
+        if side == .members, let clients, let name = configuration.security.x509SuperUser {
+            expectation.guest = (name, clients)
+        }
+        isForced = configuration.admin.forcesHTTPS
+        let hasOneTrustStore = expectation.guest == nil
+        context = try TLSContext(configuration, side, as: [.server], logger) {
+            $0.clientCertificate = configuration.admin.needsClientCertificate ? .need : .none
+            $0.sendsCANames = hasOneTrustStore
+        }
+        context.lookAfter(
+            CertificateChecks(configuration, side, isAdminPort: true), on: loop, logger)
+    }
+
+    /// To be put in front of the handlers for HTTP.
+    func detector(for handler: AdminHandler, _ monitor: Monitor) -> FirstByte {
+        FirstByte { byte, channel in
+            guard byte == FirstByte.ofTLS else {
+                if isForced {
+                    channel.close(promise: nil)
+                } else {
+                    monitor.count { $0.plainVisitors += 1 }
+                }
+                return !isForced
+            }
+            let detector = try channel.pipeline.syncOperations.handler(type: FirstByte.self)
+            try context.accept(
+                channel, at: .after(detector), expecting: expectation, within: .seconds(10)
+            ) {
+                switch $0 {
+                case .success(let peer): handler.secured(certificate: peer?.name)
+                case .failure(let failure):
+                    guard failure.isRefusal else { return }
+                    monitor.countRefusedCertificate()
+                    monitor.report(
+                        "TLS handshake", of: handler.remote, "\(handler.remote.host) \(failure)")
+                }
+            }
+            return true
+        }
+    }
+}

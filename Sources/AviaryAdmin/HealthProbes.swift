@@ -1,0 +1,40 @@
+import AviaryCore
+import AviaryServer
+import NIOHTTP1
+import Zab
+
+/// `/livez` and `/readyz`.
+struct HealthProbes: Sendable {
+    let monitor: Monitor
+    let heartbeat: Heartbeat
+
+    var live: AdminResponse {
+        heartbeat.isAlive
+            ? .text("alive\n")
+            : .text("the server has not moved for 10 s\n", status: .serviceUnavailable)
+    }
+
+    var ready: AdminResponse {
+        guard heartbeat.isAlive else { return live }
+        let (mode, servesClients, zxid, reason) = monitor.read { core in
+            (core.mode, core.servesClients, core.tree.lastProcessedZxid, core.reasonNotToServe)
+        }
+        var members: [(key: String, value: JSON)] = [
+            ("role", .string(mode)), ("zxid", .string("\(zxid)")),
+        ]
+        if !servesClients { members.append(("reason", .string(reason))) }
+        return .json(.object(members), status: servesClients ? .ok : .serviceUnavailable)
+    }
+}
+
+extension ServerCore {
+    fileprivate var reasonNotToServe: String {
+        if role != .looking { return "the leader serves no clients (leaderServes=no)" }
+        if isWaitingForDisk { return "this member's disk has not caught up" }
+        if dataCondition != .sound {
+            return "this member's data is damaged, and waits for repair from a leader"
+        }
+        if staysOut { return "this member's data conflicts with the leader's; see its log" }
+        return "there is no leader: a majority of the members has to reach each other"
+    }
+}

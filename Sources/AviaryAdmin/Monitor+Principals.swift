@@ -1,0 +1,31 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryServer
+import AviaryWire
+
+/// Copies of the server's lists, without the paths that a visitor could not find on the client port.
+extension Monitor {
+    func ephemerals(for principal: AdminPrincipal) -> [(session: SessionID, paths: [Path])] {
+        read { $0.ephemerals }
+            .map { ($0.session, $0.paths.filter { isVisible($0, to: principal) }) }
+    }
+
+    func watches(for principal: AdminPrincipal) -> [(path: Path, sessions: [SessionID])] {
+        read { $0.watchesByPath }.filter { isVisible($0.path, to: principal) }
+    }
+
+    /// Some are labelled with top-level nodes, which only whoever may list `/` knows.
+    func metricFilter(for principal: AdminPrincipal) -> (Metric) -> Bool {
+        let mayListRoot = isVisible(.root, to: principal)
+        return { mayListRoot || !$0.name.hasSuffix("_per_namespace") }
+    }
+
+    /// Takes the lock for each path, so that clients do not wait for a long list.
+    private func isVisible(_ path: Path, to principal: AdminPrincipal) -> Bool {
+        if principal.isAdministrator || settings.admin.exposesPaths { return true }
+        let identities = principal.identities
+        return read { core in
+            core.missingSchemes(of: identities).isEmpty && core.mayDiscover(path, as: identities)
+        }
+    }
+}

@@ -1,0 +1,33 @@
+import ArgumentParser
+import AviaryClient
+import Glibc
+
+/// The servers, and who asks them.
+package struct AuthenticatedServers: ParsableArguments {
+    @OptionGroup var servers: ServerOptions
+
+    @Option(
+        help: ArgumentHelp(
+            "The login, as in addauth. Defaults to AVIARY_AUTH.",
+            valueName: "scheme:credential"))
+    var auth: String?
+
+    package init() {}
+
+    /// The servers as they are asked by that one.
+    package func options() throws -> ServerOptions {
+        var options = servers
+        options.credentials = try credentials()
+        return options
+    }
+
+    private func credentials() throws -> [AuthCredential] {
+        let variable = unsafe getenv("AVIARY_AUTH").map { unsafe String(cString: $0) }
+        guard let text = auth ?? (variable == "" ? nil : variable) else { return [] }
+        let parts = text.split(separator: ":", maxSplits: 1)
+        guard parts.count == 2 else {
+            throw ValidationError("write --auth as scheme:credential, as in digest:super:secret")
+        }
+        return [AuthCredential(scheme: String(parts[0]), credential: Array(parts[1].utf8))]
+    }
+}

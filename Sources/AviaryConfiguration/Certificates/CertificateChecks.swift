@@ -1,0 +1,92 @@
+import AviaryCore
+package import AviaryTLS
+import AviaryWire
+import Zab
+
+/// What one port's certificates have to satisfy. Start, reload and `aviary certificates check` share it.
+package struct CertificateChecks: Sendable {
+    private let side: TLSSide
+    private let isQuorum: Bool
+    private let names: [String]
+    /// Nil unless the quorum port is open to whoever has a trusted certificate; else the setting that opens it.
+    private let opening: String?
+    private let clients: TLSContext?
+    private let hasSASL: Bool
+
+    /// - Parameter clients: of the client port, when the members' keys are checked.
+    package init(
+        _ configuration: ServerConfiguration, _ side: TLSSide, clients: TLSContext? = nil,
+        isAdminPort: Bool = false
+    ) {
+        let keys = configuration.encryption
+        self.side = side
+        self.clients = clients
+        isQuorum = side == .members && !isAdminPort
+        hasSASL = keys.memberSASL.serverRequires
+        let own = configuration.ensemble?.member(configuration.core.server)
+        let hosts = (own?.addresses ?? []).map(\.host).filter {
+            !HostText.isWildcard(canonical: $0)
+        }
+        names = !isQuorum || keys.members.hostnameVerification ? hosts : []
+        opening =
+            if !keys.members.hostnameVerification {
+                "ssl.quorum.hostnameVerification=false"
+            } else if keys.allowsUnlistedServers && configuration.core.reconfigEnabled {
+                "ssl.quorum.allowUnlistedServers=true"
+            } else {
+                nil
+            }
+    }
+
+    package func findings(of context: TLSContext) -> [TLSFinding] {
+        let asksForCertificates = context.settings.clientCertificate != .none
+        let own = context.checkOwnCertificates(
+            as: isQuorum && asksForCertificates ? [.server, .client] : [.server], names: names,
+            areEqual: isQuorum)
+        if isQuorum { return own + exposure(of: context) }
+        guard asksForCertificates, context.settings.trustStore == nil else { return own }
+        return own + [
+            TLSFinding(
+                .wrong,
+                "every client certificate is refused, because \(side.prefix)trustStore.location is not set; name "
+                    + "the clients' CA there, or /etc/ssl/certs/ca-certificates.crt for all public ones"
+            )
+        ]
+    }
+
+    /// New files are refused if more is wrong with them than with those in use.
+    package func checkReload(from old: TLSContext, to new: TLSContext) throws(TLSFileError) {
+        let before = findings(of: old).filter { $0.weight == .wrong }
+        let after = findings(of: new).filter { $0.weight == .wrong }
+        if after.count > before.count, let problem = after.first(where: { !before.contains($0) }) {
+            throw TLSFileError("the new", "files are refused: \(problem.text)")
+        }
+    }
+
+    /// What lets others than members into the quorum port.
+    private func exposure(of context: TLSContext) -> [TLSFinding] {
+        let mode = context.settings.clientCertificate
+        if mode != .need {
+            let text =
+                "whoever reaches the quorum port may read all data: ssl.quorum.clientAuth=\(mode) lets members in "
+                + "without a certificate; set quorum.auth.serverRequireSasl=true"
+            return hasSASL ? [] : [TLSFinding(.wrong, text)]
+        }
+        guard let shared = context.authorityOfOthers(clients) else { return [] }
+        let condition = opening.map { "with \($0)" } ?? "at Apache's members"
+        return [
+            TLSFinding(
+                opening == nil ? .apache : .wrong,
+                "\(shared) is trusted for clients and for members, so that \(condition) a client's certificate may "
+                    + "open the ports between members, past all access control lists; give members an authority "
+                    + "of their own")
+        ]
+    }
+}
+
+extension TLSContext {
+    /// A CA that the members trust and that issues to others too.
+    package func authorityOfOthers(_ clients: TLSContext?) -> String? {
+        settings.trustStore == nil ? "every public CA" : clients.flatMap(authority(sharedWith:))
+    }
+}

@@ -1,0 +1,38 @@
+package import AviaryTLS
+import Glibc
+package import Logging
+
+extension TLSContext {
+    /// Reads the files of one side's keys; whatever is wrong with them ends the start.
+    package convenience init(
+        _ configuration: ServerConfiguration, _ side: TLSSide, as roles: Set<TLSRole>,
+        _ logger: Logger, adjust: (inout TLSSettings) -> Void = { _ in }
+    ) throws(LaunchError) {
+        let key = "\(side.prefix)keyStore.location"
+        if configuration.encryption[side].keyStoreLocation == nil {
+            let use =
+                side == .clients
+                ? "secureClientPort or client.portUnification"
+                : "sslQuorum, portUnification, admin.forceHttps or admin.portUnification"
+            throw LaunchError(
+                message:
+                    "\(use) asks for TLS, and \(key) is not set; name a file with this server's "
+                    + "certificate and private key, or make both with: aviary init --help",
+                exitCode: 2)
+        }
+        do throws(ConfigurationError) {
+            var settings = try configuration.tlsSettings(side) { unsafe access($0, F_OK) == 0 }
+            adjust(&settings)
+            do throws(TLSFileError) {
+                try self.init(settings, as: roles)
+            } catch {
+                throw ConfigurationError(
+                    file: configuration.file ?? "zoo.cfg", line: nil,
+                    reason: "the \(side.prefix) keys: \(error)")
+            }
+        } catch {
+            throw LaunchError(message: error.description, exitCode: 2)
+        }
+        for notice in notices { logger.warning("\(notice)") }
+    }
+}

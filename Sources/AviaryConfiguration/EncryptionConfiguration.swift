@@ -1,0 +1,204 @@
+package import AviaryDigests
+package import AviaryTLS
+import AviaryWire
+import Zab
+
+/// Whose connections a set of `ssl.` keys is for.
+package enum TLSSide: Sendable, Hashable, CaseIterable {
+    case clients
+    case members
+
+    /// How the keys begin in a `zoo.cfg`.
+    package var prefix: String { self == .clients ? "ssl." : "ssl.quorum." }
+}
+
+/// The keys about encrypted connections.
+package struct EncryptionConfiguration: Sendable, Hashable {
+    /// The port for clients with TLS; -1: there is none. 0: the system chooses one.
+    package var secureClientPort = -1
+    /// A host name or address; nil: all addresses.
+    package var secureClientPortAddress: String?
+    /// Whether `clientPort` takes connections with TLS too.
+    package var clientPortUnification = false
+    /// Whether members call each other with TLS.
+    package var sslQuorum = false
+    /// Whether members are let in with TLS and without.
+    package var portUnification = false
+    /// Handshakes of clients that may be under way; below 1: any number.
+    package var outstandingHandshakeLimit = 256
+    /// As written; nil: the default, which is without effect here.
+    package var fipsMode: String?
+    /// `plaintext=accepted`: somebody has decided that clients need no encryption.
+    package var plaintext: String?
+    package var allowsUnlistedServers = false
+    package var memberSASL = MemberSASLKeys()
+    package var clients = TLSKeys()
+    package var members = TLSKeys()
+
+    package subscript(side: TLSSide) -> TLSKeys {
+        get { side == .clients ? clients : members }
+        set { if side == .clients { clients = newValue } else { members = newValue } }
+    }
+
+    package var isUsedByClients: Bool { secureClientPort >= 0 || clientPortUnification }
+    package var isUsedByMembers: Bool { sslQuorum || portUnification }
+
+    /// Why members could not authenticate to each other; nil: they can, or need not.
+    ///
+    /// Source: QuorumPeerConfig.parseProperties, ZooKeeper 3.9.5, and DIGEST-MD5 in SecurityUtils.
+    func mistakeInMemberSASL(jaasFile: String?) -> String? {
+        let prefix = "quorum.auth."
+        let keys = memberSASL
+        guard keys.isEnabled else {
+            if !keys.learnerRequires && !keys.serverRequires { return nil }
+            let key = keys.learnerRequires ? "learnerRequireSasl" : "serverRequireSasl"
+            return
+                "\(prefix)\(key)=true needs \(prefix)enableSasl=true; add that on all members first"
+        }
+        if keys.serverRequires && !keys.learnerRequires {
+            return
+                "\(prefix)serverRequireSasl=true needs \(prefix)learnerRequireSasl=true, or this server "
+                + "could join no other; add that on all members first"
+        }
+        if jaasFile == nil {
+            return "\(prefix)enableSasl=true needs the users' file; name it with "
+                + "java.security.auth.login.config=/etc/aviary/jaas.conf"
+        }
+        if fipsMode?.lowercased() == "true" {
+            return
+                "fips-mode=true does not allow \(prefix)enableSasl=true, whose DIGEST-MD5 is not a method "
+                + "that FIPS approves; take one of them out, and use sslQuorum=true for encryption"
+        }
+        return nil
+    }
+}
+
+/// The keys about SASL between members (`quorum.auth.`).
+package struct MemberSASLKeys: Sendable, Hashable {
+    /// Whether callers may authenticate.
+    package var isEnabled = false
+    /// Whether this server authenticates when it calls.
+    package var learnerRequires = false
+    /// Whether callers have to authenticate.
+    package var serverRequires = false
+    /// The sections of the JAAS file.
+    package var learnerSection = "QuorumLearner"
+    package var serverSection = "QuorumServer"
+}
+
+/// The `ssl.` keys of one side, as a `zoo.cfg` has them.
+package struct TLSKeys: Sendable, Hashable {
+    package var keyStoreLocation: String?
+    package var keyLocation: String?
+    package var keyStorePassword: Secret<String>?
+    package var keyStorePasswordPath: String?
+    package var trustStoreLocation: String?
+    package var trustStorePassword: Secret<String>?
+    package var trustStorePasswordPath: String?
+    /// One of Java's names, as in `TLSv1.3`.
+    package var protocolName: String?
+    /// Several, with commas.
+    package var enabledProtocols: String?
+    /// Java's names, with commas.
+    package var cipherSuites: String?
+    package var clientAuth = TLSSettings.ClientCertificate.need.rawValue
+    package var hostnameVerification = true
+    package var clientHostnameVerification = false
+    package var allowReverseDnsLookup = false
+    package var crlFile: String?
+    /// How long the other side may take to begin; below 1: 5000.
+    package var detectionTimeoutMilliseconds = Self.defaultDetectionTime
+
+    /// In milliseconds.
+    package static let defaultDetectionTime = 5000
+
+    package init() {}
+}
+
+extension ServerConfiguration {
+    /// What to say to an operator whose clients are not encrypted, though others than this machine's may reach
+    /// the port; nil: nothing.
+    package var plaintextWarning: String? {
+        let address = HostText.canonical((clientPortAddress ?? "0.0.0.0").withoutBrackets)
+        guard clientPort >= 0, !HostText.isLoopback(canonical: address),
+            !encryption.isUsedByClients,
+            encryption.plaintext?.lowercased() != "accepted"
+        else { return nil }
+        return
+            "clients on \(clientEndpoint(port: clientPort)) are not encrypted, and whoever reaches it may "
+            + "connect; aviary init --help says how to add TLS beside it; plaintext=accepted ends this warning"
+    }
+
+    /// What the keys of one side come to. The files are not looked into.
+    ///
+    /// - Parameter exists: whether there is a file of this path. A relative one is taken from the working
+    ///   directory, or else from beside the `zoo.cfg`.
+    package func tlsSettings(
+        _ side: TLSSide, exists: (String) -> Bool
+    ) throws(ConfigurationError) -> TLSSettings {
+        let keys = encryption[side]
+        func place(_ path: String?) -> String? {
+            path?.located(beside: file, exists: exists)
+        }
+        var settings = TLSSettings()
+        settings.keyStore = place(keys.keyStoreLocation).map {
+            StoreFile(
+                $0, password: keys.keyStorePassword?.exposed,
+                passwordPath: place(keys.keyStorePasswordPath))
+        }
+        settings.keyStore?.keyPath = place(keys.keyLocation)
+        settings.trustStore = place(keys.trustStoreLocation).map {
+            StoreFile(
+                $0, password: keys.trustStorePassword?.exposed,
+                passwordPath: place(keys.trustStorePasswordPath))
+        }
+        settings.revocationFile = place(keys.crlFile)
+        settings.versions = try versions(keys, side)
+        settings.cipherSuites = try cipherSuites(keys, side)
+        settings.clientCertificate =
+            TLSSettings.ClientCertificate(rawValue: keys.clientAuth.lowercased()) ?? .need
+        return settings
+    }
+
+    /// Source: X509Util.getDefaultProtocol and SSLContextAndOptions.getEnabledProtocols, ZooKeeper 3.9.5;
+    /// between members TLS 1.2 stays besides `protocol`.
+    private func versions(
+        _ keys: TLSKeys, _ side: TLSSide
+    ) throws(ConfigurationError) -> Set<TLSSettings.Version> {
+        guard let list = keys.enabledProtocols ?? keys.protocolName else {
+            return [.tls12, .tls13]
+        }
+        let named = list.split(separator: ",").map { String($0).trimmed }
+        var versions = Set(named.compactMap { TLSSettings.Version(rawValue: $0) })
+        if keys.enabledProtocols == nil && side == .members { versions.insert(.tls12) }
+        if versions.isEmpty {
+            let key = keys.enabledProtocols == nil ? "protocol" : "enabledProtocols"
+            throw mistake(
+                side, key, list, "names no version that is still safe; write TLSv1.3,TLSv1.2")
+        }
+        return versions
+    }
+
+    private func cipherSuites(
+        _ keys: TLSKeys, _ side: TLSSide
+    ) throws(ConfigurationError) -> [String] {
+        guard let list = keys.cipherSuites else { return [] }
+        let known = list.split(separator: ",").map { String($0).trimmed }
+            .filter(TLSSettings.knownSuites.contains)
+        if known.isEmpty {
+            throw mistake(
+                side, "ciphersuites", list,
+                "names no suite that Aviary has; leave the line out, or write "
+                    + "some of \(TLSSettings.knownSuites.sorted().joined(separator: ","))")
+        }
+        return known
+    }
+
+    private func mistake(
+        _ side: TLSSide, _ key: String, _ value: String, _ reason: String
+    ) -> ConfigurationError {
+        ConfigurationError(
+            file: file ?? "zoo.cfg", line: nil,
+            reason: "\(side.prefix)\(key)=\(value.onOneLine) \(reason)")
+    }
+}

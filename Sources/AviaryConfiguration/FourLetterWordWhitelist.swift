@@ -1,0 +1,31 @@
+/// Which four letter words are answered. `srvr` always is, as ZooKeeper's own script needs it.
+package enum FourLetterWordWhitelist: Sendable, Hashable {
+    case all
+    case words([String])
+
+    package static let known: Set<String> = [
+        "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "mntr", "ruok",
+        "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",
+    ]
+
+    init(commaSeparated list: String) {
+        let words = list.split(separator: ",").map { String($0).trimmed }.filter { !$0.isEmpty }
+        self = words.contains("*") ? .all : .words(words)
+    }
+
+    /// - Complexity: O(*n*) in the length of the list.
+    package func allows(_ word: String) -> Bool {
+        switch self {
+        case .all: true
+        case .words(let words): word == "srvr" || words.contains(word)
+        }
+    }
+
+    /// As a file has it.
+    var text: String {
+        switch self {
+        case .all: "*"
+        case .words(let words): words.joined(separator: ", ")
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import AviaryDigests
+import AviaryStorage
+import AviaryWire
+
+/// Puts the values of single keys where they belong.
+extension ZooCfgReading {
+    mutating func apply(
+        _ setting: Setting, _ entry: PropertiesText.Entry, example: String
+    ) throws(ConfigurationError) {
+        switch setting {
+        case .integer(let field, let range, let unit):
+            field.set(&configuration, try number(entry, range, unit, example))
+        case .raisedInteger(let field, let least, _):
+            let range = Int(Int32.min)...Int(Int32.max)
+            let given = try number(entry, range, "a whole number", example)
+            field.set(&configuration, max(given, least))
+            if given < least { warn(entry, "is raised from \(given) to \(least), the least") }
+        case .fraction(let field):
+            guard let value = Double(entry.value), (0...1).contains(value) else {
+                throw refusal(
+                    entry, "is not a number from 0 to 1; write it as in \(entry.key)=\(example)")
+            }
+            configuration[keyPath: field] = value
+        case .boolean(let field):
+            configuration[keyPath: field] = try choice(entry, yes: "true", no: "false")
+        case .yesOrNo(let field):
+            configuration[keyPath: field] = try choice(entry, yes: "yes", no: "no")
+        case .text(let field):
+            configuration[keyPath: field] = entry.value
+        case .oneOf(let field, let words):
+            guard words.contains(entry.value.lowercased()) else {
+                throw refusal(
+                    entry, "is not one of \(words.joined(separator: ", ")); write one of them")
+            }
+            configuration[keyPath: field] = entry.value.lowercased()
+        case .optionalText(let field):
+            configuration[keyPath: field] = entry.value
+        case .secret(let field):
+            configuration[keyPath: field] = Secret(entry.value)
+        case .directory(let field):
+            if let doubt = Self.doubt(aboutPath: entry.value) { warn(entry, doubt) }
+            configuration[keyPath: field] = entry.value.withoutSlashesAtEnd
+        case .whitelist:
+            takeWhitelist(entry)
+        case .snapshotCompression:
+            takeCompression(entry)
+        case .digestAlgorithm:
+            guard let algorithm = DigestAlgorithm(javaName: entry.value) else {
+                let known = DigestAlgorithm.allCases.map(\.rawValue).joined(separator: ", ")
+                throw refusal(entry, "is not a digest that is known; write one of \(known)")
+            }
+            configuration.security.digestAlgorithm = algorithm
+        case .snapshotSizeFactor:
+            configuration.snapshotSizeFactor = try sizeFactor(entry)
+        case .peerType:
+            guard let type = PeerType(rawValue: entry.value.lowercased()) else {
+                throw refusal(entry, "is neither participant nor observer; write one of them")
+            }
+            configuration.peerType = type
+        }
+    }
+
+    /// A word that is not one is never answered, and the probe that asks for it fails.
+    private mutating func takeWhitelist(_ entry: PropertiesText.Entry) {
+        let whitelist = FourLetterWordWhitelist(commaSeparated: entry.value)
+        configuration.fourLetterWords = whitelist
+        guard case .words(let words) = whitelist else { return }
+        for word in words where !FourLetterWordWhitelist.known.contains(word) {
+            warn(
+                entry,
+                "has \"\(word.onOneLine)\", which is not a four letter word; write them with "
+                    + "commas, as in \(entry.key)=ruok, mntr, or * for all")
+        }
+    }
+
+    /// Source: SnapStream.StreamMode.fromString, ZooKeeper 3.9.5.
+    private mutating func takeCompression(_ entry: PropertiesText.Entry) {
+        if let compression = SnapshotCompression(rawValue: entry.value.lowercased()) {
+            configuration.snapshotCompression = compression
+        } else {
+            warn(entry, "is not known, so snapshots are not compressed; write gz or snappy")
+        }
+    }
+
+    /// Source: ZKDatabase.setSnapshotSizeFactor, ZooKeeper 3.9.5.
+    private mutating func sizeFactor(
+        _ entry: PropertiesText.Entry
+    ) throws(ConfigurationError) -> Double {
+        guard let value = Double(entry.value), value.isFinite else {
+            throw refusal(
+                entry,
+                "is not a number; write one from 0 to 1, as in \(entry.key)=0.33, "
+                    + "or -1 for never")
+        }
+        if value <= 1 { return value }
+        warn(entry, "is above 1, so that it is \(ServerConfiguration.defaultSnapshotSizeFactor)")
+        return ServerConfiguration.defaultSnapshotSizeFactor
+    }
+
+    /// Why a path may not be the directory that is meant; nil: there is no doubt. Apache makes
+    /// these directories without a word, and an empty server starts in place of the old data.
+    private static func doubt(aboutPath path: String) -> String? {
+        let remedy: String
+        if path.contains(" #") || path.contains("\t#") {
+            remedy = "a comment needs a line of its own"
+        } else if path.hasPrefix("\"") || path.hasPrefix("'") {
+            remedy = "take the quotes out"
+        } else if path.hasPrefix("~") || path.contains("$") {
+            remedy = "write the path in full, as ~ and variables are not replaced"
+        } else if path.last?.isWhitespace == true {
+            remedy = "take the blank at its end out"
+        } else {
+            return nil
+        }
+        return "is taken as it stands, as the directory \"\(path.onOneLine)\"; \(remedy)"
+    }
+}

@@ -1,0 +1,160 @@
+import AviaryCore
+import AviarySystem
+import Zab
+
+/// A configuration in the making. Until it is finished, -1 stands for "not set", as in ZooKeeper, and 0
+/// in the limits of an ensemble.
+struct ZooCfgReading {
+    let file: String
+    var configuration: ServerConfiguration
+    var warnings: [ConfigurationWarning] = []
+    /// Where each key of the file that counts stands.
+    var lines: [String: Int] = [:]
+    /// The lines about members.
+    var memberEntries: [PropertiesText.Entry] = []
+
+    init(file: String) {
+        self.file = file
+        configuration = ServerConfiguration(dataDir: "", clientPort: -1)
+        configuration.dataLogDir = ""
+        configuration.core.minimumSessionTimeoutMilliseconds = -1
+        configuration.core.maximumSessionTimeoutMilliseconds = -1
+        configuration.quorum.initLimit = 0
+        configuration.quorum.syncLimit = 0
+    }
+
+    /// Of several entries with one key, the last counts.
+    mutating func take(_ entries: [PropertiesText.Entry]) throws(ConfigurationError) {
+        memberEntries = withoutRepetitions(
+            entries.filter { EnsembleReader.reads($0.key) }, in: file)
+        let others = entries.filter { !EnsembleReader.reads($0.key) }.map { entry in
+            var entry = entry
+            entry.key = ConfigurationKey.canonicalName(of: entry.key)
+            return entry
+        }
+        var last: [String: PropertiesText.Entry] = [:]
+        for entry in others {
+            let other = last.updateValue(entry, forKey: entry.key)
+            guard entry.source == nil else { continue }
+            if let other, other.source == nil, other.value != entry.value {
+                warn(entry, "replaces the value given on line \(other.line)")
+            }
+            lines[entry.key] = entry.line
+        }
+        configuration.origins = SettingOrigins(
+            entries: others.filter { last[$0.key] == $0 }.map(\.withoutSecret) + memberEntries)
+        for entry in others where last[entry.key] == entry {
+            try take(entry)
+            // An unknown key does not count, and may be a misspelled one with a password.
+            let isKnown = ConfigurationKey.named(entry.key) != nil
+            if isKnown, entry.source.map(JavaOptions.variables.contains) == true {
+                warn(entry, "counts, as \(file) does not set it", isNote: true)
+            }
+        }
+    }
+
+    private mutating func take(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
+        guard let key = ConfigurationKey.named(entry.key) else {
+            let meant = ConfigurationKey.name(meantBy: entry.key)
+            let advice = meant.map { "; \($0) may be meant" } ?? ""
+            return warn(entry, "is not a key of zoo.cfg and is ignored\(advice)")
+        }
+        switch key.use {
+        case .setting(let setting):
+            if entry.value.isEmpty, try !mayBeEmpty(entry, key) { return }
+            try apply(setting, entry, example: key.exampleValue ?? "")
+        case .none(let reason, let harmless):
+            if let harmless, harmless == entry.value.lowercased() { return }
+            warn(entry, "has no effect: \(reason)")
+        case .silent: break
+        case .refused(let reason, let harmless):
+            if harmless != entry.value.lowercased() { throw refusal(entry, reason) }
+        case .family where entry.key.hasPrefix("authProvider."): takeProvider(entry)
+        case .family: configuration.security.superUsers.append(entry.value)
+        }
+    }
+
+    /// Templates leave `clientPortAddress=` empty; Apache takes that for the default.
+    private mutating func mayBeEmpty(
+        _ entry: PropertiesText.Entry, _ key: ConfigurationKey
+    ) throws(ConfigurationError) -> Bool {
+        guard let example = key.exampleValue else { return true }
+        if entry.key == "clientPortAddress" {
+            warn(entry, "has no value, so the server listens on all addresses")
+            return false
+        }
+        if entry.key == "4lw.commands.whitelist" || entry.key.hasSuffix("Store.password") {
+            return true
+        }
+        throw refusal(entry, "has no value; write \(entry.key)=\(example)")
+    }
+
+    private mutating func takeProvider(_ entry: PropertiesText.Entry) {
+        if let provider = SecurityConfiguration.Provider(rawValue: entry.value) {
+            configuration.security.providers.insert(provider)
+        } else {
+            warn(entry, "names a provider that Aviary does not have; its identities match nobody")
+        }
+    }
+}
+
+// MARK: - What depends on more than one key
+
+extension ZooCfgReading {
+    mutating func finish(
+        exists: (String) -> Bool, readFile: TextFileReader
+    ) throws(ConfigurationError) {
+        guard !configuration.dataDir.isEmpty else {
+            throw missing("dataDir", example: "/var/lib/aviary")
+        }
+        if configuration.dataLogDir.isEmpty { configuration.dataLogDir = configuration.dataDir }
+        for directory in [\ServerConfiguration.dataDir, \.dataLogDir] {
+            let path = configuration[keyPath: directory]
+            configuration[keyPath: directory] = path.located(beside: file, exists: exists)
+        }
+        try finishEnsemble(readFile: readFile)
+        try finishSessionTimeouts()
+        finishEncryption()
+        let jaasFile = configuration.security.jaasFile
+        if let mistake = configuration.encryption.mistakeInMemberSASL(jaasFile: jaasFile) {
+            throw ConfigurationError(file: file, line: nil, reason: mistake)
+        }
+        if let mistake = configuration.security.mistakeInRequiredSchemes {
+            throw ConfigurationError(file: file, line: nil, reason: mistake)
+        }
+        if configuration.security.shutsEveryoneOut {
+            let key =
+                configuration.security.sessionRequireClientSASLAuth
+                ? "sessionRequireClientSASLAuth" : "enforce.auth.schemes"
+            let advice = SecurityConfiguration.saslAdvice
+            warn(key, "asks for SASL, and no client can do it; \(advice)")
+        }
+        if let advice = configuration.security.mistakeInSuperDigest {
+            warn("DigestAuthenticationProvider.superDigest", advice)
+        }
+    }
+
+    private mutating func finishSessionTimeouts() throws(ConfigurationError) {
+        let tick = Int32(clamping: configuration.core.tickTimeMilliseconds)
+        if configuration.core.minimumSessionTimeoutMilliseconds == -1 {
+            configuration.core.minimumSessionTimeoutMilliseconds =
+                Int32(ServerConfiguration.minTicks) * tick
+        }
+        if configuration.core.maximumSessionTimeoutMilliseconds == -1 {
+            configuration.core.maximumSessionTimeoutMilliseconds =
+                Int32(ServerConfiguration.maxTicks) * tick
+        }
+        let shortest = configuration.core.minimumSessionTimeoutMilliseconds
+        let longest = configuration.core.maximumSessionTimeoutMilliseconds
+        guard shortest <= longest else {
+            throw ConfigurationError(
+                file: file,
+                line: [lines["minSessionTimeout"], lines["maxSessionTimeout"]]
+                    .compactMap { $0 }.max(),
+                reason: "minSessionTimeout (\(shortest)) is above maxSessionTimeout "
+                    + "(\(longest)); unless set they are \(ServerConfiguration.minTicks) and "
+                    + "\(ServerConfiguration.maxTicks) times tickTime; lower the one or raise "
+                    + "the other")
+        }
+    }
+}

@@ -1,0 +1,26 @@
+/// Keeps the values of passwords and similar settings out of logs, messages and pages.
+package enum SecretSetting {
+    package static let placeholder = "(hidden)"
+
+    /// Goes by the name alone, so that unknown and miscapitalized keys are covered too.
+    package static func matches(_ key: some StringProtocol) -> Bool {
+        let key = key.lowercased()
+        if key.hasSuffix("passwordpath") || key.hasPrefix("connection_throttle") { return false }
+        return ["password", "passwd", "secret", "superdigest", "token"].contains {
+            key.contains($0)
+        }
+    }
+
+    static func redacted(_ value: String, of key: String) -> String {
+        matches(key) && !value.isEmpty ? placeholder : value
+    }
+}
+
+extension PropertiesText.Entry {
+    var withoutSecret: Self {
+        Self(key: key, value: SecretSetting.redacted(value, of: key), line: line, source: source)
+    }
+
+    /// `key=value` for a message.
+    var redacted: String { "\(key)=\(SecretSetting.redacted(value, of: key))" }
+}

@@ -1,0 +1,52 @@
+import AviaryCore
+import AviaryStorage
+import AviaryWire
+import Glibc
+import Zab
+
+/// What `aviary config check` says of a configuration.
+extension ServerConfiguration {
+    /// What a start would make of it, in a few lines.
+    package var summary: String {
+        """
+        \(role)
+        clients connect to \(clientEndpoint(port: clientPort))
+        \(directories)
+        """
+    }
+
+    private var role: String {
+        guard let ensemble, let own = ensemble.member(core.server) else {
+            return "a standalone server"
+        }
+        let others = ensemble.members.filter { $0.id != own.id }.map(\.id.description)
+        let kind = own.isObserver ? "an observer" : "a voter"
+        let company = others.isEmpty ? "alone" : "with \(others.joined(separator: ", "))"
+        return "server \(own.id), \(kind) in an ensemble, \(company)"
+    }
+
+    private var directories: String {
+        let log = dataLogDir == dataDir ? "" : ", transaction log in \(dataLogDir)"
+        let path = "\(dataDir)/\(Recovery.versionDirectory)"
+        let isNew = unsafe access(path, F_OK) != 0
+        return "data in \(dataDir)\(log)" + (isNew ? "; there is none yet" : "")
+    }
+
+    /// The settings that differ from the defaults, as a `zoo.cfg` has them. Secrets are left out.
+    package var changedSettings: [(key: String, value: String)] {
+        ConfigurationKey.sections.flatMap(\.keys).compactMap { key in
+            guard let (value, isDefault) = shownValue(of: key), !isDefault else { return nil }
+            return (key.name, value)
+        }
+    }
+
+    /// The value of a setting as a `zoo.cfg` has it, unless it is a secret; nil: the key has none.
+    package func shownValue(of key: ConfigurationKey) -> (text: String, isDefault: Bool)? {
+        guard let setting = key.setting else { return nil }
+        var defaults = ServerConfiguration(dataDir: "", clientPort: -1)
+        defaults.dataLogDir = dataDir
+        let value = setting.text(in: self)
+        let isDefault = value == setting.text(in: defaults)
+        return (SecretSetting.redacted(value, of: key.name), isDefault)
+    }
+}

@@ -1,0 +1,128 @@
+import AviaryCore
+package import AviaryDigests
+import AviaryStorage
+import NIOCore
+
+/// Where the value of a key goes, and which values it may have.
+package enum Setting: Sendable {
+    package typealias Field<Value> = any WritableKeyPath<ServerConfiguration, Value> & Sendable
+
+    case integer(NumberField, in: ClosedRange<Int>, of: String)
+    /// A number that is raised, with a warning, if it is too low.
+    case raisedInteger(NumberField, atLeast: Int, of: String)
+    case fraction(Field<Double>)
+    case boolean(Field<Bool>)
+    /// ZooKeeper reads some switches as `yes` and `no`, and takes `true` for no.
+    case yesOrNo(Field<Bool>)
+    case text(Field<String>)
+    case optionalText(Field<String?>)
+    /// May be empty.
+    case secret(Field<Secret<String>?>)
+    case directory(Field<String>)
+    /// One of a few words, in any case.
+    case oneOf(Field<String>, [String])
+    case whitelist
+    case digestAlgorithm
+    case snapshotCompression
+    /// Negative: off; above 1: the default.
+    case snapshotSizeFactor
+    case peerType
+
+    static let natural = 0...Int(Int32.max)
+    static let positive = 1...Int(Int32.max)
+    /// Below it stands -1 for "as if it were not set", or "no limit".
+    static let naturalOrMinusOne = -1...Int(Int32.max)
+    static let port = 0...65_535
+    /// The default of maxSessionTimeout must still be a wire timeout.
+    static let tickTime = 1...Int(Int32.max) / ServerConfiguration.maxTicks
+
+    /// A port that need not be set.
+    static func optionalPort(_ field: Field<Int?>) -> Setting {
+        .integer(
+            NumberField(get: { $0[keyPath: field] ?? 0 }, set: { $0[keyPath: field] = $1 }),
+            in: port,
+            of: "a port")
+    }
+
+    static func number<Value: FixedWidthInteger & Sendable>(
+        _ field: Field<Value>,
+        in range: ClosedRange<Int> = natural, of unit: String
+    ) -> Setting {
+        .integer(NumberField(field), in: range, of: unit)
+    }
+
+    /// A limit that is none below 1.
+    static func limit<Value: FixedWidthInteger & Sendable>(
+        _ field: Field<Value>, unit: Value = 1,
+        of name: String
+    ) -> Setting {
+        let range = Int(Int32.min)...Int(Int32.max)
+        return .integer(NumberField(field, unit: unit, atLeast: 0), in: range, of: name)
+    }
+
+    static func raisedNumber<Value: FixedWidthInteger & Sendable>(
+        _ field: Field<Value>, atLeast least: Int,
+        of unit: String
+    ) -> Setting {
+        .raisedInteger(NumberField(field), atLeast: least, of: unit)
+    }
+
+    /// What a number counts, for the manual.
+    package var unit: String? {
+        switch self {
+        case .integer(_, _, "a port"): nil
+        case .integer(_, _, let unit), .raisedInteger(_, _, let unit): unit
+        default: nil
+        }
+    }
+
+    /// The value in a configuration, as a file would have it; empty: none is set.
+    func text(in configuration: ServerConfiguration) -> String {
+        switch self {
+        case .integer(let field, _, _), .raisedInteger(let field, _, _):
+            "\(field.get(configuration))"
+        case .fraction(let field): "\(configuration[keyPath: field])"
+        case .boolean(let field): "\(configuration[keyPath: field])"
+        case .yesOrNo(let field): configuration[keyPath: field] ? "yes" : "no"
+        case .text(let field), .directory(let field), .oneOf(let field, _):
+            configuration[keyPath: field]
+        case .optionalText(let field): configuration[keyPath: field] ?? ""
+        case .secret(let field): configuration[keyPath: field]?.description ?? ""
+        case .whitelist: configuration.fourLetterWords.text
+        case .digestAlgorithm: configuration.security.digestAlgorithm.rawValue
+        case .snapshotCompression: configuration.snapshotCompression.rawValue
+        case .snapshotSizeFactor: "\(configuration.snapshotSizeFactor)"
+        case .peerType: configuration.peerType?.rawValue ?? ""
+        }
+    }
+}
+
+/// Where a whole number goes, whatever its type and unit there.
+package struct NumberField: Sendable {
+    let get: @Sendable (ServerConfiguration) -> Int
+    let set: @Sendable (inout ServerConfiguration, Int) -> Void
+
+    init(
+        get: @escaping @Sendable (ServerConfiguration) -> Int,
+        set: @escaping @Sendable (inout ServerConfiguration, Int) -> Void
+    ) {
+        self.get = get
+        self.set = set
+    }
+
+    /// - Parameters:
+    ///   - unit: how much one of the file's number is in the field.
+    ///   - least: what lower numbers mean.
+    init<Value: FixedWidthInteger & Sendable>(
+        _ field: Setting.Field<Value>, unit: Value = 1,
+        atLeast least: Int = .min
+    ) {
+        get = { Int(clamping: $0[keyPath: field] / unit) }
+        set = { $0[keyPath: field] = Value(clamping: max($1, least)) * unit }
+    }
+
+    init(milliseconds field: Setting.Field<TimeAmount>) {
+        get = { Int(clamping: $0[keyPath: field].nanoseconds / 1_000_000) }
+        set = { $0[keyPath: field] = .milliseconds(Int64($1)) }
+    }
+}

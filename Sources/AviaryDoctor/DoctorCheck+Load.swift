@@ -1,0 +1,169 @@
+import AviaryWire
+import Zab
+
+/// What clients ask for, and what they may not pass.
+extension DoctorCheck {
+    static let load = [
+        largeAnswers, largeRequests, endlessSession, pauses, watches, connectionLimit, leaks,
+        uneven,
+        overload, descriptors,
+    ]
+
+    /// Java's clients refuse longer answers, and servers longer requests.
+    private static let juteLimit = 1_048_575.0
+
+    private static let largeAnswers = ofValues("large-answers") { member, _ in
+        guard let size = member.now.value("max_client_response_size"), size > 0.8 * juteLimit else {
+            return nil
+        }
+        return (
+            .soon,
+            "The largest answer of \(member.name) had \(size.whole) bytes. Java clients refuse more than "
+                + "\(juteLimit.whole), and reconnect forever.",
+            "Split the children of the node that it was about. Until then, the same higher jute.maxbuffer on "
+                + "clients and servers."
+        )
+    }
+
+    private static let largeRequests = ofValues("large-requests") { member, _ in
+        guard let size = member.now.value("max_proposal_size"), size > 0.8 * juteLimit else {
+            return nil
+        }
+        return (
+            .soon,
+            "A write of \(size.whole) bytes went through \(member.name); at \(juteLimit.whole) the connection is "
+                + "closed.", "Keep large values elsewhere, and their address here."
+        )
+    }
+
+    private static let endlessSession = DoctorCheck("endless-session") { facts in
+        let known = facts.serving.compactMap(\.now.ephemerals)
+        if known.isEmpty { return .lacking("dump") }
+        let largest = known.flatMap { $0 }.max { $0.bytes < $1.bytes }
+        guard let largest, Double(largest.bytes) > juteLimit / 4 else { return .nothing }
+        return .all([
+            (
+                .soon,
+                "Session \(largest.session) holds \(largest.count) ephemeral nodes with \(largest.bytes) bytes "
+                    + "of names. When they pass \(juteLimit.whole), its end stops an ensemble of Apache's "
+                    + "servers, and they do not start again.",
+                "Spread them over sessions, or shorten the names."
+            )
+        ])
+    }
+
+    private static let pauses = ofValues("pauses") { member, _ in
+        let tick = Double(member.now.setting("tickTime") ?? 2000)
+        guard let longest = member.now.maximum("jvm_pause_time_ms"), longest > tick else {
+            return nil
+        }
+        return (
+            .soon,
+            "\(member.name) stood still for \((longest / 1000).whole) s: sessions with shorter timeouts expired.",
+            "No swap, no overcommitted machine; for Apache's server more heap, or a smaller tree."
+        )
+    }
+
+    private static let mostWatches = 500_000.0
+
+    private static let watches = ofValues("watches") { member, _ in
+        guard let count = member.now.value("watch_count"), count > mostWatches else { return nil }
+        return (
+            .note, "\(member.name) holds \(count.whole) watches.",
+            "Watch a parent recursively instead of each child; look for watches that are set again in a loop."
+        )
+    }
+
+    private static let connectionLimit = DoctorCheck("connection-limit") { facts in
+        let known = facts.serving.filter {
+            $0.now.connections != nil && $0.now.settings != nil
+        }
+        if known.isEmpty { return .lacking("cons", "conf") }
+        return .all(
+            known.compactMap { member in
+                guard let limit = member.now.setting("maxClientCnxns"), limit > 0 else {
+                    return nil
+                }
+                let counts = Dictionary(grouping: member.now.connections ?? [], by: \.address)
+                guard let most = counts.max(by: { $0.value.count < $1.value.count }),
+                    most.value.count * 5 >= limit * 4
+                else { return nil }
+                return (
+                    .soon,
+                    "\(most.key) has \(most.value.count) of \(limit) connections to \(member.name); the next are "
+                        + "refused.",
+                    "See the finding leaks first. Behind a proxy all clients are one address: raise "
+                        + "maxClientCnxns."
+                )
+            })
+    }
+
+    private static let mostIdle = 20
+    private static let idleMilliseconds: Int64 = 600_000
+
+    private static let leaks = DoctorCheck("leaks") { facts in
+        let known = facts.serving.filter { $0.now.connections != nil && $0.now.ephemerals != nil }
+        if known.isEmpty { return .lacking("dump", "cons") }
+        return .all(
+            known.compactMap { member in
+                let owners = Set((member.now.ephemerals ?? []).map(\.session))
+                let connections = member.now.connections ?? []
+                let newest = connections.compactMap(\.establishedAt).max() ?? 0
+                let idle = connections.filter { line in
+                    guard let session = line.session, let since = line.establishedAt else {
+                        return false
+                    }
+                    return line.lastOperation == "PING" && newest - since > idleMilliseconds
+                        && !owners.contains(session)
+                }
+                let counts = Dictionary(grouping: idle, by: \.address)
+                guard let most = counts.max(by: { $0.value.count < $1.value.count }),
+                    most.value.count >= mostIdle
+                else { return nil }
+                return (
+                    .note,
+                    "\(most.key) holds \(most.value.count) sessions with \(member.name) that do nothing and own "
+                        + "nothing.",
+                    "A client is made for each request, and never closed. Keep one for each process."
+                )
+            })
+    }
+
+    private static let uneven = DoctorCheck("uneven", comparesMembers: true) { facts in
+        let counts = facts.serving.compactMap { member in
+            member.now.server["Connections"].flatMap { Int($0) }.map { (member.name, $0) }
+        }
+        let sum = counts.reduce(0) { $0 + $1.1 }
+        guard counts.count > 1, sum >= 100, let most = counts.max(by: { $0.1 < $1.1 }),
+            most.1 * 5 >= sum * 3, most.1 * counts.count >= sum * 2
+        else { return .nothing }
+        return .all([
+            (
+                .note, "\(most.0) has \(most.1) of \(sum) connections.",
+                "Name all members in the clients' connect string, and restart clients in turn."
+            )
+        ])
+    }
+
+    private static let overload = ofValues("overload") { member, _ in
+        let isBusy = { (look: MemberSample) in
+            look.value("outstanding_requests") ?? 0 > 10 && look.value("avg_latency") ?? 0 > 100
+        }
+        guard isBusy(member.now), isBusy(member.before) else { return nil }
+        let waiting = member.now.value("outstanding_requests") ?? 0
+        return (
+            .serious, "\(member.name) cannot keep up: \(waiting.whole) requests wait.",
+            "See the finding slow-disk. Then find out who asks: the word cons."
+        )
+    }
+
+    private static let descriptors = ofValues("descriptors") { member, _ in
+        guard let open = member.now.value("open_file_descriptor_count"),
+            let most = member.now.value("max_file_descriptor_count"), most > 0, open > 0.85 * most
+        else { return nil }
+        return (
+            .soon, "\(member.name) uses \(open.whole) of \(most.whole) file descriptors.",
+            "Raise LimitNOFILE in its unit, or ulimit -n; see the finding leaks."
+        )
+    }
+}

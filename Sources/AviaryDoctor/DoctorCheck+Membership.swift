@@ -1,0 +1,236 @@
+import AviaryWire
+import Zab
+
+/// Who is there, who leads, and whether all mean the same ensemble.
+extension DoctorCheck {
+    static let membership = [
+        gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
+        elections,
+    ]
+
+    private static let gone = DoctorCheck("gone", comparesMembers: true) { facts in
+        .all(
+            facts.members.compactMap { member in
+                guard let problem = member.reach.problem else { return nil }
+                let advice =
+                    switch member.reach {
+                    case .silent:
+                        "Look there for swap, a stuck disk, a stopped process. If only you cannot reach it: "
+                            + "firewall."
+                    case .closed:
+                        "Look for a client on this machine that holds too many connections "
+                            + "(maxClientCnxns), or name the other port."
+                    case .refused, .answers: "Start its server, or correct the address."
+                    }
+                return (.serious, "\(member.name) \(problem).", advice)
+            })
+    }
+
+    private static let leaderless = DoctorCheck("no-leader") { facts in
+        let names = facts.members.filter { $0.now.isLeaderless && $0.before.isLeaderless }
+            .map(\.name)
+        if names.isEmpty { return .nothing }
+        let (list, verb) = (names.joined(separator: ", "), names.count == 1 ? "runs" : "run")
+        return .all([
+            (
+                .serious,
+                "\(list) \(verb), but \(names.count == 1 ? "has" : "have") found no leader.",
+                "A majority of the members must reach each other on the election port; see the findings "
+                    + "wrong-myid and names, if any. Aviary's /readyz says whether its disk or data is the cause."
+            )
+        ])
+    }
+
+    private static let twoWorlds = DoctorCheck("two-trees", comparesMembers: true) { facts in
+        let alone = facts.serving.filter { $0.now.mode == "standalone" }.map(\.name)
+        let leaders = facts.serving.filter { $0.now.mode == "leader" }.map(\.name)
+        let isSplit = !alone.isEmpty && facts.serving.count > 1 || leaders.count > 1
+        guard isSplit else { return .nothing }
+        let names = (alone + (leaders.count > 1 || !alone.isEmpty ? leaders : []))
+            .joined(separator: " and ")
+        return .all([
+            (
+                .serious, "\(names) each serve alone: clients see different trees.",
+                "Give all the same server.N lines. Save every tree before you restart the wrong one."
+            )
+        ])
+    }
+
+    private static let noSpare = DoctorCheck("no-spare") { facts in
+        let voters = facts.voterCount
+        guard let leader = facts.leader, voters > 1 else {
+            return facts.isOfOneMember ? .missing("the leader") : .nothing
+        }
+        let majority = voters / 2 + 1
+        let followers = facts.serving.count { $0.now.mode == "follower" }
+        // Those that were seen are all there are only if all were looked at.
+        let seen = facts.members.count >= voters ? followers : nil
+        guard let synced = leader.now.value("synced_followers").map({ Int($0) }) ?? seen else {
+            return .lacking("mntr")
+        }
+        if synced + 1 <= majority && voters > 2 {
+            return .all([
+                (
+                    .serious,
+                    "\(synced + 1) of \(voters) members are in step: the next failure stops all writes.",
+                    "Bring the missing ones back before any other work."
+                )
+            ])
+        }
+        guard voters.isMultiple(of: 2) else { return .nothing }
+        return .all([
+            (
+                .note,
+                "\(voters) members vote, and no more may fail than of \(voters - 1).",
+                "Add one, or make one an observer."
+            )
+        ])
+    }
+
+    private static let wrongNumber = DoctorCheck("wrong-myid") { facts in
+        let known = facts.members.compactMap { member in
+            // Two with one number may take each other's place, so that only one of them serves at a time.
+            (member.now.setting("serverId") ?? member.before.setting("serverId"))
+                .map { (member, $0) }
+        }
+        if known.isEmpty { return .lacking("conf") }
+        if facts.configuration == nil { return .nothing }
+        let advice = "Correct the file myid in its dataDir, and restart it."
+        var found: [(Finding.Urgency, problem: String, advice: String)] = []
+        var named: Set<Int> = []
+        for (member, id) in known {
+            let others = known.filter { $0.0.name != member.name && $0.1 == id }.map(\.0.name)
+            if let listed = member.listedAs, listed.rawValue != Int64(id) {
+                let same = others.isEmpty ? "" : ", as \(others.joined(separator: " and ")) does"
+                found.append(
+                    (
+                        .serious,
+                        "\(member.name) is server.\(listed) in the list, and says it is \(id)\(same).",
+                        advice
+                    ))
+            } else if member.listedAs == nil, let other = others.first, named.insert(id).inserted {
+                found.append(
+                    (
+                        .serious, "\(member.name) says it is server \(id), and so does \(other).",
+                        advice
+                    ))
+            }
+        }
+        return .all(found)
+    }
+
+    private static let names = DoctorCheck("names") { facts in
+        guard let wrongNames = facts.wrongNames else { return .missing("a look at the names") }
+        return .all(
+            wrongNames.map { wrong in
+                (
+                    .soon,
+                    "server.\(wrong.member) is called \(wrong.host), which \(wrong.problem).",
+                    "Correct DNS or /etc/hosts on all members."
+                )
+            })
+    }
+
+    private static let differentSettings = DoctorCheck("settings-differ", comparesMembers: true) {
+        facts in
+        let known = facts.serving.filter { $0.now.settings != nil }
+        guard known.count > 1 else {
+            return known.isEmpty ? .lacking("conf") : .nothing
+        }
+        var found: [(Finding.Urgency, problem: String, advice: String)] = []
+        for key in ["tickTime", "initLimit", "syncLimit", "maxSessionTimeout"] {
+            let values = known.compactMap { member in
+                member.now.settings?[key].map { (member.name, $0) }
+            }
+            guard Set(values.map(\.1)).count > 1 else { continue }
+            let list = values.map { "\($0.1) on \($0.0)" }.joined(separator: ", ")
+            found.append(
+                (
+                    .soon, "\(key) differs: \(list).",
+                    "Write the same in each zoo.cfg, and restart in turn."
+                ))
+        }
+        if let (names, reference) = otherLists(known) {
+            found.append(
+                (
+                    .serious,
+                    "\(names) \(names.contains(",") ? "have" : "has") another list of members than "
+                        + "\(reference).",
+                    "Copy the list of the majority to the others, and restart them."
+                ))
+        }
+        return .all(found)
+    }
+
+    /// Who has another list than most, and one of these. Hosts may be called otherwise in each: a member's own
+    /// is often 0.0.0.0.
+    private static func otherLists(_ members: [MemberFacts]) -> (names: String, reference: String)?
+    {
+        let lists = members.compactMap { member in
+            member.now.memberList.map { (name: member.name, list: $0) }
+        }
+        let alike = lists.map { one in
+            lists.filter {
+                $0.list.version == one.list.version && $0.list.hasSameVotes(as: one.list)
+            }.map { $0.name }
+        }
+        guard let most = alike.max(by: { $0.count < $1.count }), most.count < lists.count else {
+            return nil
+        }
+        let others = lists.map { $0.name }.filter { !most.contains($0) }
+        return (others.joined(separator: ", "), most[0])
+    }
+
+    private static let longestClockOffset: Int64 = 500
+
+    private static let clocks = DoctorCheck("clocks") { facts in
+        let known = facts.members.compactMap { member in
+            member.clockOffset.map { (member.name, $0) }
+        }
+        if known.isEmpty { return .lacking("cons") }
+        return .all(
+            known.filter { abs($0.1) > longestClockOffset }.map { name, offset in
+                (
+                    .soon,
+                    "\(name)'s clock is \(abs(offset)) ms \(offset < 0 ? "behind" : "ahead").",
+                    "Run chrony. Nodes with a time to live, and times in Stat, follow the leader's clock."
+                )
+            })
+    }
+
+    private static let elections = DoctorCheck("elections") { facts in
+        let advice =
+            "See the findings slow-disk, clocks and pauses of the last leaders. Raise syncLimit only after "
+            + "that."
+        let newest = { (looks: [MemberSample]) in looks.compactMap { $0.zxid?.epoch }.max() }
+        if let new = newest(facts.members.map(\.now)),
+            let old = newest(facts.members.map(\.before)),
+            new > old
+        {
+            return .all([
+                (.soon, "The ensemble has elected a leader while it was looked at.", advice)
+            ])
+        }
+        let known = facts.serving.filter { $0.now.value("looking_count") != nil }
+        if known.isEmpty { return .lacking("mntr") }
+        // To restart all in turn takes as many elections as there are members.
+        let expected = Double(max(3, facts.voterCount))
+        let often = known.compactMap { member -> (count: Double, minutes: Double)? in
+            guard let count = member.now.value("looking_count"), count > expected,
+                let uptime = member.now.value("uptime")
+            else { return nil }
+            let minutes = uptime / 60_000
+            return minutes / count < 60 ? (count, minutes) : nil
+        }.max { $0.count < $1.count }
+        guard let often, facts.leader?.now.value("leader_uptime") ?? 0 < 3_600_000 else {
+            return .nothing
+        }
+        return .all([
+            (
+                .soon,
+                "There have been \(often.count.whole) elections within "
+                    + "\(max(1, often.minutes).whole) minutes.", advice
+            )
+        ])
+    }
+}

@@ -1,0 +1,186 @@
+package import AviaryWire
+package import Zab
+
+/// What is known of an ensemble, Apache's or Aviary's, from two looks at each member. Everything that was not to be had
+/// is nil, and the checks that need it are reported as not made.
+package struct EnsembleFacts: Sendable {
+    package var members: [MemberFacts]
+    /// From `/zookeeper/config`; nil: it could not be read, or the server is standalone.
+    package var configuration: EnsembleConfiguration?
+    /// The access control list of `/`.
+    package var rootACL: [ACL]?
+    /// Between the looks.
+    package var seconds: Double
+    /// How long it took to open a session, in milliseconds: two writes through the quorum.
+    package var sessionMilliseconds: Int64?
+    /// Each host of the members' list that does not lead to its member, with what is wrong; nil: none was looked up.
+    package var wrongNames: [(member: ServerID, host: String, problem: String)]? = []
+
+    package init(members: [MemberFacts], seconds: Double) {
+        self.members = members
+        self.seconds = seconds
+    }
+
+    /// Whether nothing is known of the other members.
+    var isOfOneMember: Bool { members.count == 1 && configuration?.members.count ?? 1 > 1 }
+    var serving: [MemberFacts] { members.filter { $0.now.mode != nil } }
+    var leader: MemberFacts? { members.first { $0.now.mode == "leader" } }
+
+    /// Whether any server has answered a four letter word.
+    func hasAnswer(to word: String) -> Bool { serving.contains { $0.now.hasAnswer(to: word) } }
+
+    /// Those that vote, as far as that is known.
+    var voterCount: Int {
+        configuration?.voters.count ?? serving.count { $0.now.mode != "observer" }
+    }
+}
+
+/// One member, as it was and as it is.
+package struct MemberFacts: Sendable {
+    package enum Reach: Sendable, Hashable {
+        case answers
+        /// Why there is no connection; follows the server's name.
+        case refused(String)
+        /// It takes the connection, and says nothing.
+        case silent
+        /// It takes the connection, and ends it at once.
+        case closed
+
+        /// Follows the server's name; nil: it answers.
+        package var problem: String? {
+            switch self {
+            case .answers: nil
+            case .refused(let reason): reason
+            case .silent: "takes connections but says nothing: its process or machine hangs"
+            case .closed:
+                "closes connections without an answer: it takes no more from here, or speaks TLS there"
+            }
+        }
+    }
+
+    /// As it was asked for: `zk1:2181`.
+    package let name: String
+    package var reach: Reach
+    package var before: MemberSample
+    package var now: MemberSample
+    /// Its number, if the list of members names this address.
+    package var listedAs: ServerID?
+    /// Whether Apache's admin commands answer on 8080 at an address that is not this machine's own.
+    package var isAdminOpen = false
+    /// How far its clock is ahead of this machine's, in milliseconds.
+    package var clockOffset: Int64?
+    /// Until its certificate ends.
+    package var certificateDaysLeft: Int?
+
+    package init(_ name: String, reach: Reach, before: MemberSample, now: MemberSample) {
+        self.name = name
+        self.reach = reach
+        self.before = before
+        self.now = now
+    }
+
+    /// By how much a value of `mntr` has grown between the looks.
+    func growth(_ key: String) -> Double? {
+        guard let new = now.value(key), let old = before.value(key) else { return nil }
+        return new - old
+    }
+}
+
+/// What a member has answered at one moment, by the words that it allows.
+package struct MemberSample: Sendable {
+    /// Of `srvr`, by the names before the colons.
+    package var server: [String: String] = [:]
+    /// Of `mntr`, without `zk_`.
+    package var values: [String: String]?
+    /// Of `conf`.
+    package var settings: [String: String]?
+    /// Of `conf`, as the member itself has it.
+    package var memberList: EnsembleConfiguration?
+    package var connections: [ConnectionLine]?
+    /// Of each session, how many ephemeral nodes it has, and the bytes of their names.
+    package var ephemerals: [(session: String, count: Int, bytes: Int)]?
+    /// Of `dirs`, in bytes.
+    package var dataBytes: Int?
+    package var logBytes: Int?
+    /// Of `hash`: transaction and digest.
+    package var digests: [String: String]?
+    /// Whether it said that it serves nobody.
+    package var isWithoutQuorum = false
+
+    package init() {}
+
+    package var mode: String? { server["Mode"] }
+
+    /// Whether it runs, but can decide nothing.
+    var isLeaderless: Bool { isWithoutQuorum || mode == "read-only" }
+
+    package var zxid: Zxid? {
+        guard let text = server["Zxid"], text.hasPrefix("0x") else { return nil }
+        return UInt64(text.dropFirst(2), radix: 16).map { Zxid(Int64(bitPattern: $0)) }
+    }
+
+    /// As in 3.9.5, and whether it is Aviary's.
+    package var version: (number: String, isAviary: Bool)? {
+        guard let text = server["Zookeeper version"] else { return nil }
+        return (String(text.prefix { $0 != "-" && $0 != "," }), text.contains("aviary"))
+    }
+
+    func hasAnswer(to word: String) -> Bool {
+        switch word {
+        case "mntr": values != nil
+        case "conf": settings != nil
+        case "cons": connections != nil
+        case "dump": ephemerals != nil
+        case "dirs": logBytes != nil
+        case "hash": digests != nil
+        default: true
+        }
+    }
+
+    func value(_ key: String) -> Double? { values?[key].flatMap { Double($0) } }
+
+    /// The mean of a summary, in the form of either of Apache's providers.
+    func mean(_ key: String) -> Double? {
+        if let value = value("avg_\(key)") { return value }
+        guard let sum = value("\(key)_sum"), let count = value("\(key)_count") else { return nil }
+        return count == 0 ? 0 : sum / count
+    }
+
+    func count(_ key: String) -> Double? { value("cnt_\(key)") ?? value("\(key)_count") }
+    func sum(_ key: String) -> Double? { value("sum_\(key)") ?? value("\(key)_sum") }
+    func maximum(_ key: String) -> Double? {
+        value("max_\(key)") ?? value("\(key){quantile=\"0.99\"}")
+    }
+
+    package func setting(_ key: String) -> Int? { settings?[key].flatMap { Int($0) } }
+}
+
+/// A client's connection, from `cons`.
+package struct ConnectionLine: Sendable {
+    package let address: String
+    package let session: String?
+    package let lastOperation: String?
+    package let received: Int
+    /// In milliseconds since 1970.
+    package let establishedAt: Int64?
+
+    /// Nil for a line that is not about a connection.
+    package init?(_ line: Substring) {
+        guard let slash = line.firstIndex(of: "/"), let bracket = line.lastIndex(of: "["),
+            let open = line.lastIndex(of: "("), slash < bracket
+        else { return nil }
+        let endpoint = line[line.index(after: slash)..<bracket]
+        address = String(endpoint[..<(endpoint.lastIndex(of: ":") ?? endpoint.endIndex)])
+        var fields: [Substring: Substring] = [:]
+        for part in line[line.index(after: open)...].split(whereSeparator: {
+            $0 == "," || $0 == ")"
+        }) {
+            let sides = part.split(separator: "=", maxSplits: 1)
+            if sides.count == 2 { fields[sides[0]] = sides[1] }
+        }
+        session = fields["sid"].map(String.init)
+        lastOperation = fields["lop"].map(String.init)
+        received = fields["recved"].flatMap { Int($0) } ?? 0
+        establishedAt = fields["est"].flatMap { Int64($0) }
+    }
+}

@@ -1,0 +1,17 @@
+package import AviaryConfiguration
+package import AviaryTLS
+package import Logging
+
+/// The admin port, which starts and stops with a server. HTTP is implemented in a target above this one.
+package protocol AdminService: Sendable {
+    /// Opens the ports that the configuration asks for; nil if it asks for none.
+    ///
+    /// - Parameter clients: of the client port, whose superuser is accepted here too.
+    static func start(_ monitor: Monitor, clients: TLSContext?, _ logger: Logger)
+        async throws(LaunchError) -> Self?
+
+    /// Logs its addresses, after the server has printed the client port.
+    func announce()
+
+    func stop() async
+}

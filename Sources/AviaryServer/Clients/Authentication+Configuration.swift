@@ -1,0 +1,84 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryDigests
+import AviarySystem
+import AviaryWire
+
+extension Authentication {
+    /// Reads the files that the configuration names.
+    ///
+    /// - Parameters:
+    ///   - certificates: whether clients can show some.
+    ///   - membersUseJAAS: whether a JAAS file may be for the members alone.
+    ///   - warn: is told what an operator should know.
+    init(
+        _ security: SecurityConfiguration, certificates: Bool = false,
+        membersUseJAAS: Bool = false, warn: (String) -> Void
+    ) throws(ConfigurationError) {
+        let algorithm = security.digestAlgorithm
+        let digest = Digest(superDigest: security.superDigest.map { ByteString($0.exposed) }) {
+            bytes in
+            Base64.encode(algorithm.hash(bytes))
+        }
+        let names = (security.ensembleAuthName ?? "").split(separator: ",")
+            .map { String($0).trimmed }
+        self.init(
+            digest: security.digestEnabled ? digest : nil,
+            sasl: try SASLPolicy(security, isNeeded: !membersUseJAAS, warn: warn),
+            x509: X509Policy(
+                superUser: security.x509SuperUser.map { ByteString($0) },
+                isInACLs: certificates || security.providers.contains(.x509)),
+            ensembleNames: security.providers.contains(.ensemble)
+                ? names.map { ByteString($0) } : nil)
+    }
+}
+
+extension SASLPolicy {
+    fileprivate init(
+        _ security: SecurityConfiguration, isNeeded: Bool, warn: (String) -> Void
+    ) throws(ConfigurationError) {
+        self.init()
+        var passwords: [ByteString: ByteString] = [:]
+        if let file = security.jaasFile {
+            let text = try Self.read(file)
+            let section = security.jaasSection
+            // Many such files are for clients. Apache's server then starts without SASL.
+            let hasSection = try SASLUsers.has(section: section, jaas: text, file: file)
+            if hasSection || security.asksForSASL {
+                passwords = try SASLUsers.parse(jaas: text, section: section, file: file)
+            } else if isNeeded {
+                warn("\(file) has no section \(section), so that clients cannot log in by SASL")
+            }
+        }
+        if let file = security.saslUsersFile {
+            let own = try SASLUsers.parse(lines: try Self.read(file), file: file)
+            passwords.merge(own) { _, own in own }
+        }
+        if let password = security.saslSuperPassword, !passwords.isEmpty {
+            passwords["super"] = ByteString(password.exposed)
+        }
+        if !passwords.isEmpty {
+            let passwords = passwords
+            begin = { DigestMD5(passwords: passwords, nonce: Self.makeNonce()) }
+        }
+        isInACLs = security.providers.contains(.sasl)
+        superUsers = security.superUsers.map { ByteString($0) }
+        anyUser = security.letAnySaslUserDoX.map { ByteString($0) }
+        keepsRefused = security.allowSaslFailedClients
+    }
+
+    static func read(_ file: String) throws(ConfigurationError) -> String {
+        do throws(TextFileError) {
+            return try readTextFile(file)
+        } catch {
+            throw ConfigurationError(file: file, line: nil, reason: error.reason)
+        }
+    }
+
+    static func makeNonce() -> [UInt8] {
+        let nonceBytes = 30
+        var generator = SystemRandomNumberGenerator()
+        let random = (0..<nonceBytes).map { _ in UInt8.random(in: 0...255, using: &generator) }
+        return Base64.encode(random).bytes
+    }
+}

@@ -1,0 +1,105 @@
+import AviaryConfiguration
+import AviaryCore
+import AviarySockets
+import AviaryTLS
+import NIOCore
+import NIOPosix
+
+/// Makes what clients' connections need, on a port with TLS, without it, or with both.
+struct ClientListener: Sendable {
+    enum Encryption: Sendable {
+        case none
+        case required(ClientPortTLS)
+        /// The first byte tells.
+        case optional(ClientPortTLS)
+    }
+
+    let host: Host
+    let words: FourLetterWords
+    let encryption: Encryption
+    private let group: MultiThreadedEventLoopGroup
+    private let backlog: CInt
+    private let buffers: [(loop: any EventLoop, buffers: ReadBuffers)]
+
+    /// Clients that arrive at once and wait to be accepted. Deviation: Java's default of 50 drops
+    /// them when thousands reconnect.
+    private static let defaultBacklog = 8192
+
+    init(
+        _ configuration: ServerConfiguration, on group: MultiThreadedEventLoopGroup, _ host: Host,
+        _ words: FourLetterWords, encryption: Encryption
+    ) {
+        self.group = group
+        self.host = host
+        self.words = words
+        self.encryption = encryption
+        let wanted = configuration.clientPortListenBacklog
+        backlog = CInt(wanted > 0 ? wanted : Self.defaultBacklog)
+        buffers = host.loops.map { ($0, ReadBuffers()) }
+    }
+
+    var bootstrap: ServerBootstrap {
+        let queue = tls.map { HandshakeQueue(limit: $0.handshakeLimit, host) }
+        return ServerBootstrap(group: group)
+            .serverChannelOption(.backlog, value: backlog)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelInitializer { channel in
+                queue?.listen(on: channel)
+                return keptFromChildren(channel)
+            }
+            .childChannelInitializer { channel in
+                do {
+                    try prepare(channel, queue)
+                    return channel.eventLoop.makeSucceededVoidFuture()
+                } catch {
+                    return channel.eventLoop.makeFailedFuture(error)
+                }
+            }
+    }
+
+    private var tls: ClientPortTLS? {
+        switch encryption {
+        case .none: nil
+        case .required(let tls), .optional(let tls): tls
+        }
+    }
+
+    /// What a client's socket is set to, and who looks after it. The bootstrap would do it as well, but
+    /// by a chain of futures, which is a sixth of what a connection costs.
+    private func prepare(_ channel: any Channel, _ queue: HandshakeQueue?) throws {
+        try channel.keepFromChildren()
+        let loop = channel.eventLoop
+        let own = buffers.first { $0.loop === loop }?.buffers ?? ReadBuffers()
+        let options = channel.syncOptions
+        try options?.setOption(.allowRemoteHalfClosure, value: true)
+        // A second read to find that there is no more would cost each single request dearly.
+        try options?.setOption(.maxMessagesPerRead, value: 1)
+        let client = ClientConnectionHandler(
+            host: host, words: words, buffers: own, isPlain: tls == nil)
+        guard let tls, let queue else {
+            try options?.setOption(.recvAllocator, value: ReadBufferAllocator(own))
+            return try channel.pipeline.syncOperations.addHandler(client)
+        }
+        let place = queue.enter(on: loop)
+        let isRequired = if case .required = encryption { true } else { false }
+        let first = FirstByte { byte, channel in
+            guard byte == FirstByte.ofTLS else {
+                place.leave()
+                if isRequired { return tls.refuse(byte, on: channel, host) }
+                host.count { $0.addPlain(from: RemoteAddress(channel.remoteAddress)) }
+                return true
+            }
+            let position = ChannelPipeline.SynchronousOperations.Position.before(client)
+            try tls.context.accept(
+                channel, at: position, expecting: tls.expectation(of: channel),
+                within: tls.handshakeTime
+            ) { result in
+                place.leave()
+                client.secured(result.mapError(tls.explained))
+            }
+            return true
+        }
+        channel.closeFuture.whenComplete { _ in place.leave() }
+        try channel.pipeline.syncOperations.addHandlers([first, client])
+    }
+}

@@ -1,0 +1,112 @@
+import AviaryConfiguration
+import Logging
+import NIOCore
+import Synchronization
+import Zab
+
+/// The port on which clients connect. A reconfiguration can move it; who is connected stays so.
+final class ClientPort: Sendable {
+    private struct State {
+        var endpoint: PeerAddress.Endpoint
+        var sockets: ListeningSockets?
+        /// Where `sockets` listen.
+        var bound: PeerAddress.Endpoint?
+        var isClosed = false
+    }
+
+    typealias Listening =
+        @Sendable (PeerAddress.Endpoint) -> EventLoopFuture<ListeningSockets>
+
+    private let state: Mutex<State>
+    private let listen: Listening
+    private let logger: Logger
+
+    /// - Parameter endpoint: where to listen, unless it is moved before the port is open.
+    init(_ endpoint: PeerAddress.Endpoint, logger: Logger, listen: @escaping Listening) {
+        state = Mutex(State(endpoint: endpoint))
+        self.listen = listen
+        self.logger = logger
+    }
+
+    /// The port that is listened on; nil: none is.
+    var number: Int? { state.withLock { $0.sockets?.channels.first?.localAddress?.port } }
+
+    func open() async throws {
+        let endpoint = state.withLock { $0.endpoint }
+        let sockets = try await awaitingOwnName(logger) {
+            try await listen(endpoint).get()
+        }
+        for absence in sockets.absences {
+            logger.warning(
+                "the client port is not open on an address that clients may try",
+                metadata: ["address": "\(absence.endpoint)", "error": "\(absence)"])
+        }
+        install(sockets, at: endpoint)
+        let latest = state.withLock { $0.endpoint }
+        if latest != endpoint { reopen() }
+    }
+
+    /// If the new address cannot be had, the old one stays.
+    func move(to address: EnsembleConfiguration.ClientAddress) {
+        let isEverywhere = HostText.isWildcard(canonical: address.host)
+        let endpoint = PeerAddress.Endpoint(isEverywhere ? "::" : address.host, address.port)
+        let isOpen = state.withLock { state in
+            if state.endpoint == endpoint { return false }
+            state.endpoint = endpoint
+            return state.sockets != nil
+        }
+        if isOpen { reopen() }
+    }
+
+    private func reopen() {
+        let (endpoint, bound, channels) = state.withLock {
+            ($0.endpoint, $0.bound, $0.sockets?.channels ?? [])
+        }
+        guard bound?.port == endpoint.port, let loop = channels.first?.eventLoop else {
+            return open(at: endpoint, fallback: nil)
+        }
+        // On the same port, the old sockets are in the way of the new ones.
+        EventLoopFuture.andAllComplete(channels.map { $0.close() }, on: loop)
+            .whenComplete { _ in self.open(at: endpoint, fallback: bound) }
+    }
+
+    private func open(at endpoint: PeerAddress.Endpoint, fallback: PeerAddress.Endpoint?) {
+        listen(endpoint).whenComplete { result in
+            switch result {
+            case .success(let sockets):
+                self.install(sockets, at: endpoint)
+                self.logger.notice("clients connect at \(endpoint) now")
+            case .failure(let error):
+                self.logger.error(
+                    "cannot listen where the new configuration has this server for its clients",
+                    metadata: ["address": "\(endpoint)", "error": "\(plainText(of: error))"])
+                if let fallback { self.open(at: fallback, fallback: nil) }
+            }
+        }
+    }
+
+    private func install(_ sockets: ListeningSockets, at endpoint: PeerAddress.Endpoint) {
+        let old = state.withLock { state in
+            if state.isClosed { return sockets as ListeningSockets? }
+            let old = state.sockets
+            state.sockets = sockets
+            state.bound = endpoint
+            return old
+        }
+        for channel in old?.channels ?? [] { channel.close(promise: nil) }
+    }
+
+    func close() async {
+        let sockets = state.withLock { state in
+            state.isClosed = true
+            return state.sockets
+        }
+        for channel in sockets?.channels ?? [] {
+            do {
+                try await channel.close()
+            } catch {
+                logger.debug("closing the port failed", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+}

@@ -1,0 +1,100 @@
+package import AviaryConfiguration
+import Logging
+import NIOCore
+import NIOPosix
+
+/// Where clients connect: the port, the one for TLS, and the Unix socket, as far as there are any.
+struct ClientPorts: Sendable {
+    let plain: ClientPort?
+    let secure: ClientPort?
+    private let configuration: ServerConfiguration
+    private let listener: ClientListener
+
+    init(
+        _ configuration: ServerConfiguration, _ tls: ClientPortTLS?,
+        on group: MultiThreadedEventLoopGroup, _ host: Host, _ words: FourLetterWords,
+        _ logger: Logger
+    ) {
+        self.configuration = configuration
+        let loop = group.next()
+        let listener = { (encryption: ClientListener.Encryption) in
+            ClientListener(configuration, on: group, host, words, encryption: encryption)
+        }
+        let port = { (endpoint: PeerAddress.Endpoint, encryption: ClientListener.Encryption) in
+            let listener = listener(encryption)
+            return ClientPort(endpoint, logger: logger) { endpoint in
+                loop.flatSubmit {
+                    // A socket that is accepted has this from the one that listens.
+                    let bootstrap = listener.bootstrap
+                        .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+                    return ListeningSockets.open([endpoint], with: bootstrap, on: loop)
+                }
+            }
+        }
+        self.listener = listener(.none)
+        let encryption = configuration.encryption
+        let address = configuration.clientPortAddress ?? "::"
+        if configuration.clientPort >= 0 {
+            let isBoth = encryption.clientPortUnification
+            plain = port(
+                PeerAddress.Endpoint(address, configuration.clientPort),
+                tls.map { isBoth ? .optional($0) : .none } ?? .none)
+        } else {
+            plain = nil
+        }
+        if let tls, encryption.secureClientPort >= 0 {
+            secure = port(configuration.secureClientEndpoint, .required(tls))
+        } else {
+            secure = nil
+        }
+    }
+
+    /// - Returns: the Unix socket, if there is to be one.
+    func open() async throws(LaunchError) -> ClientSocket? {
+        var socket: ClientSocket?
+        if let path = configuration.clientSocket {
+            do {
+                socket = try await ClientSocket(path, with: listener.bootstrap)
+            } catch {
+                throw LaunchError(
+                    message: "cannot listen on \(path): \(plainText(of: error)); create its "
+                        + "directory, or set another clientSocket", exitCode: 1)
+            }
+        }
+        // Scripts wait for the plain port, and go on to the other.
+        try await open(secure, "secureClientPort", configuration.secureClientEndpoint)
+        try await open(
+            plain, "clientPort", configuration.clientEndpoint(port: configuration.clientPort))
+        return socket
+    }
+
+    private func open(
+        _ port: ClientPort?, _ key: String, _ place: PeerAddress.Endpoint
+    ) async throws(LaunchError) {
+        do {
+            try await port?.open()
+        } catch {
+            let failure = error as? ListeningSockets.Failure
+            let advice = failure?.advice(
+                port: "set another \(key)",
+                address: "set \(key)Address to an address of this machine, or leave it out")
+            throw LaunchError(
+                message: "cannot listen on \(place): \(plainText(of: error))"
+                    + (advice.map { "; \($0)" } ?? ""), exitCode: 1)
+        }
+    }
+
+    func close() async {
+        await plain?.close()
+        await secure?.close()
+    }
+}
+
+extension ServerConfiguration {
+    /// Where clients with TLS connect.
+    package var secureClientEndpoint: PeerAddress.Endpoint {
+        PeerAddress.Endpoint(
+            encryption.secureClientPortAddress?.withoutBrackets ?? "::", encryption.secureClientPort
+        )
+    }
+}

@@ -1,0 +1,198 @@
+import AviaryConfiguration
+import AviaryCore
+import AviarySystem
+import AviaryWire
+import Logging
+
+/// Reports to the log which clients were refused, cut off or lost: of each kind a few lines a minute,
+/// and then how many more there were.
+struct ClientReports {
+    private struct Kind {
+        let level: Logger.Level
+        var pace = NoticePace()
+    }
+
+    private var kinds: [String: Kind] = [:]
+    /// Nil: there is none.
+    private let secureClientPort: Int?
+    private static let expiry = "session expired"
+
+    init(secureClientPort: Int? = nil) {
+        self.secureClientPort = secureClientPort
+    }
+
+    /// - Parameter time: monotonic milliseconds.
+    mutating func log(_ ended: EndedConnection, to logger: Logger, at time: Int64) {
+        var level = ended.end.level
+        let kind = ended.end.kind
+        guard logger.logLevel <= level else { return }
+        if !admits(kind, level, at: time, logger) { level = .debug }
+        guard logger.logLevel <= level else { return }
+        var metadata: Logger.Metadata = ["remote": "\(ended.remote.text)"]
+        if ended.session != .none { metadata["session"] = "\(ended.session)" }
+        var message = ended.end.message(to: ended.remote)
+        if ended.end == .tls {
+            message +=
+                secureClientPort.map { "; TLS is on port \($0)" }
+                ?? "; for a port with TLS set secureClientPort"
+        }
+        logger.log(level: level, "\(message)", metadata: metadata)
+    }
+
+    /// Another kind of end, which only the network knows of.
+    mutating func log(
+        _ kind: String, _ message: String, of remote: RemoteAddress, to logger: Logger,
+        at time: Int64
+    ) {
+        let level: Logger.Level = admits(kind, .warning, at: time, logger) ? .warning : .debug
+        logger.log(level: level, "\(message)", metadata: ["remote": "\(remote.text)"])
+    }
+
+    mutating func logExpiry(
+        of session: SessionID, timeoutMilliseconds: Int32, to logger: Logger, at time: Int64
+    ) {
+        guard logger.logLevel <= .info else { return }
+        let level: Logger.Level = admits(Self.expiry, .info, at: time, logger) ? .info : .debug
+        logger.log(
+            level: level,
+            "Expiring session \(session), timeout of \(timeoutMilliseconds)ms exceeded")
+    }
+
+    private mutating func admits(
+        _ kind: String, _ level: Logger.Level, at time: Int64, _ logger: Logger
+    ) -> Bool {
+        logHeldBack(kind, to: logger, at: time)
+        return kinds[kind, default: Kind(level: level)].pace.admits(at: time)
+    }
+
+    /// To be called now and then: tells how much was held back in minutes that are over.
+    mutating func logHeldBack(to logger: Logger, at time: Int64) {
+        for kind in kinds.keys.sorted() { logHeldBack(kind, to: logger, at: time) }
+    }
+
+    private mutating func logHeldBack(_ kind: String, to logger: Logger, at time: Int64) {
+        guard let level = kinds[kind]?.level,
+            let count = kinds[kind]?.pace.takeHeldBack(at: time), count > 0
+        else { return }
+        logger.log(level: level, "\(count) more in that minute: \(kind)")
+    }
+}
+
+extension RemoteAddress {
+    /// With the port, and an address of IPv6 in brackets.
+    package var text: String { PeerAddress.Endpoint("\(host)", Int(port)).description }
+}
+
+extension ConnectionEnd {
+    fileprivate var level: Logger.Level {
+        switch self {
+        case .sessionOver, .movedOn, .roleChanged, .barred: .debug
+        case .notServing, .readOnly, .unknownSession, .clientAhead(_, _, isLost: false): .info
+        default: .warning
+        }
+    }
+
+    /// In a few words, without what differs from one client to the next.
+    var kind: String {
+        switch self {
+        case .sessionOver: "session over"
+        case .movedOn: "session moved on"
+        case .roleChanged: "server's role changed"
+        case .barred: "barred"
+        case .tooManyOfAddress: "too many connections from an address"
+        case .tooMany: "too many connections"
+        case .notServing: "not serving"
+        case .readOnly: "read-only"
+        case .throttled: "throttled"
+        case .clientAhead(_, _, let isLost): isLost ? "client ahead" : "server behind"
+        case .noSessionInTime: "no session asked for"
+        case .unknownSession: "unknown session"
+        case .wrongPassword: "wrong password of a session"
+        case .http: "HTTP"
+        case .tls: "TLS"
+        case .lengthOutOfBounds: "len error"
+        case .malformed: "unreadable request"
+        case .unknownRequest: "unknown type of request"
+        case .largeRequests: "too many large requests"
+        case .authenticationFailed: "authentication failed"
+        case .notAuthenticated: "not authenticated"
+        case .unreadReplies: "too many unread replies"
+        }
+    }
+
+    /// The cause, and what to change. Some begin with the words of ZooKeeper's log, for which people
+    /// search.
+    fileprivate func message(to remote: RemoteAddress) -> String {
+        switch self {
+        case .sessionOver, .movedOn, .roleChanged, .barred: kind
+        case .tooManyOfAddress(let limit):
+            "Too many connections from \(remote.host) - max is \(limit); if its programs need more, raise "
+                + "maxClientCnxns"
+        case .tooMany(let limit):
+            "Too many connections - max is \(limit); raise maxCnxns if it is set, else the limit of open "
+                + "files (ulimit -n)"
+        case .notServing:
+            "refused a client: ZooKeeperServer not running, as there is no leader yet, or "
+                + "leaderServes=no keeps clients from it"
+        case .readOnly:
+            "refused a client that may write: without a leader this server is read-only"
+        case .throttled:
+            "refused a client, which will try again: more connect at once than the "
+                + "connection_throttle_ keys allow"
+        case .clientAhead, .noSessionInTime, .unknownSession, .wrongPassword: sessionMessage
+        case .http, .tls, .lengthOutOfBounds, .malformed, .unknownRequest: protocolMessage
+        case .largeRequests(let limit):
+            "closed a client's connection: large requests on their way would take more than "
+                + "largeRequestMaxBytes=\(limit)"
+        case .authenticationFailed(let scheme): "Authentication failed for scheme: \(scheme)"
+        case .notAuthenticated:
+            "closed a client's connection: it sent a request before it authenticated, which "
+                + "enforce.auth.enabled or sessionRequireClientSASLAuth demands"
+        case .unreadReplies(let limit):
+            "closed a client's connection: more than \(limit) bytes wait for it to read them; it should "
+                + "read faster, or ask for less at once"
+        }
+    }
+
+    private var sessionMessage: String {
+        switch self {
+        case .clientAhead(let seen, let last, isLost: true):
+            "refused a client that has seen later transactions than this server has (\(seen), here "
+                + "\(last)): was data lost or restored?"
+        case .clientAhead(let seen, let last, isLost: false):
+            "refused a client for now: it has seen zxid \(seen), and our last zxid is \(last)"
+        case .noSessionInTime(let milliseconds):
+            "closed a connection on which no client asked for a session within \(milliseconds) ms "
+                + "(nio.sessionlessCnxnTimeout)"
+        case .unknownSession(let id): "Invalid session \(id), probably expired; its client is told"
+        case .wrongPassword(let id): "Incorrect password for session \(id); its client is told"
+        default: kind
+        }
+    }
+
+    private var protocolMessage: String {
+        switch self {
+        case .http:
+            "closed a connection: this looks like HTTP, and the client port takes ZooKeeper's protocol only"
+        case .tls:
+            "closed a connection: this looks like TLS, and the client port takes connections without it only"
+        case .lengthOutOfBounds(let length, let limit) where length > limit:
+            "Len error \(length): the request is longer than jute.maxbuffer=\(limit); raise it on all "
+                + "servers and clients, or write less at once"
+        case .lengthOutOfBounds(let length, _):
+            "Len error \(length): this is not ZooKeeper's protocol"
+        case .malformed(let error):
+            "closed a client's connection: its request cannot be read (\(error.words))"
+        case .unknownRequest(let type):
+            "closed a client's connection: no request has the type \(type)"
+        default: kind
+        }
+    }
+}
+
+extension NoticePace {
+    /// For what anybody can cause from outside: a few warnings, the rest for debugging.
+    mutating func level() -> Logger.Level {
+        admits(at: Clock.now.monotonicMilliseconds) ? .warning : .debug
+    }
+}

@@ -1,0 +1,169 @@
+import AviaryCore
+package import AviaryWire
+package import NIOCore
+
+/// A client without a socket, for one request: it opens a session, asks, and closes the session, all in one go. Its
+/// request takes the way of any other, so that ACLs, quotas, the audit log and the ensemble make no difference.
+package final class InProcessClient {
+    package enum Outcome: Hashable, Sendable {
+        case done
+        case refused(ZooKeeperError)
+        case tooLarge
+        /// There is no session, or not the one that was asked for.
+        case noSession
+        /// Whether the request was carried out is not known.
+        case noAnswer
+    }
+
+    /// A member may have lost its leader, or the log its disk.
+    private static let longestWait = TimeAmount.seconds(15)
+    private static let sessionTimeoutMilliseconds: Int32 = 30_000
+    private static let xid: Int32 = 1
+
+    private let host: Host
+    private let promise: EventLoopPromise<Outcome>
+    private let isMulti: Bool
+    private var id: ConnectionID?
+    /// Frames that the server has not taken yet.
+    private var requests: ByteBuffer
+    private var replies = ByteBuffer()
+    private var limit: Scheduled<Void>?
+
+    private init(
+        _ host: Host, _ requests: ByteBuffer, _ isMulti: Bool, _ promise: EventLoopPromise<Outcome>
+    ) {
+        self.host = host
+        self.requests = requests
+        self.isMulti = isMulti
+        self.promise = promise
+    }
+
+    // MARK: Asking
+
+    /// Carries out one request in a session of its own.
+    package static func ask(
+        _ monitor: Monitor, for caller: Caller, _ code: OpCode, _ request: some WireRecord,
+        on loop: any EventLoop
+    ) -> EventLoopFuture<Outcome> {
+        var frames = handshake(.none)
+        let length = frames.writeRequest(RequestHeader(xid: xid, type: code.rawValue)) {
+            request.write(to: &$0)
+        }
+        if length > monitor.read({ $0.settings.maximumFrameLength }) {
+            return loop.makeSucceededFuture(.tooLarge)
+        }
+        frames.writeRequest(RequestHeader(xid: xid + 1, type: OpCode.closeSession.rawValue))
+        return run(monitor.host, for: caller, frames, isMulti: code == .multi, on: loop)
+    }
+
+    /// Closes a session as its own client would, on whichever server of an ensemble this is.
+    package static func close(
+        _ session: SessionID, _ monitor: Monitor, for caller: Caller, on loop: any EventLoop
+    ) -> EventLoopFuture<Outcome> {
+        var frames = handshake(session)
+        frames.writeRequest(RequestHeader(xid: xid, type: OpCode.closeSession.rawValue))
+        return run(monitor.host, for: caller, frames, on: loop)
+    }
+
+    private static func handshake(_ session: SessionID) -> ByteBuffer {
+        var frames = ByteBuffer()
+        let start = frames.beginFrame()
+        ConnectRequest(
+            lastZxidSeen: .zero, timeoutMilliseconds: sessionTimeoutMilliseconds, session: session,
+            password: session == .none ? [UInt8](repeating: 0, count: 16) : session.password,
+            readOnly: false
+        ).write(to: &frames)
+        frames.endFrame(start)
+        return frames
+    }
+
+    private static func run(
+        _ host: Host, for caller: Caller, _ frames: ByteBuffer, isMulti: Bool = false,
+        on loop: any EventLoop
+    ) -> EventLoopFuture<Outcome> {
+        let promise = loop.makePromise(of: Outcome.self)
+        host.loops[0].execute { InProcessClient(host, frames, isMulti, promise).begin(caller) }
+        return promise.futureResult
+    }
+
+    // MARK: On the host's first loop
+
+    private func begin(_ caller: Caller) {
+        id = host.connect(self, from: caller.remote, as: caller.identities)
+        guard id != nil else { return promise.succeed(.noSession) }
+        limit = host.loops[0].assumeIsolated().scheduleTask(in: Self.longestWait) { self.end() }
+        handIn()
+    }
+
+    private func handIn() {
+        if let id { take(host.receive(&requests, on: id)) }
+    }
+
+    /// What the server has for this client, and how it goes on.
+    func take(_ outbox: ServerCore.Outbox) {
+        replies.writeImmutableBuffer(outbox.bytes)
+        switch outbox.next {
+        case .close: end()
+        case .takeMore:
+            // After the connections that have waited longer.
+            host.loops[0].assumeIsolated().execute { self.handIn() }
+        case .read, .wait: break
+        }
+    }
+
+    private func end() {
+        guard let id else { return }
+        self.id = nil
+        limit?.cancel()
+        host.disconnect(id, byClient: false, on: host.loops[0])
+        promise.succeed(outcome)
+    }
+
+    private var outcome: Outcome {
+        let replies = replies
+        var reader = JuteReader(replies.readableBytesSpan)
+        do throws(WireError) {
+            guard reader.remaining > 0 else { return .noSession }
+            let length = Int(try reader.readInt())
+            let start = reader.position
+            if try ConnectResponse(from: &reader).session == .none { return .noSession }
+            try reader.skip(length - (reader.position - start))
+            guard reader.remaining > 0 else { return .noAnswer }
+            _ = try reader.readInt()
+            let reply = try ReplyHeader(from: &reader)
+            guard reply.xid == Self.xid else { return .noAnswer }
+            let error =
+                try reply.error == 0 && isMulti ? Self.error(ofMulti: &reader) : reply.error
+            if error == 0 { return .done }
+            return .refused(ZooKeeperError(rawValue: error) ?? .systemError)
+        } catch {
+            return .noAnswer
+        }
+    }
+
+    /// The one for which the others were not carried out; 0: all were. A multi consists of deletes here, whose
+    /// results are headers alone.
+    private static func error(ofMulti reader: inout JuteReader) throws(WireError) -> Int32 {
+        while true {
+            let header = try MultiHeader(from: &reader)
+            if header.done { return 0 }
+            guard header.type == -1 else { continue }
+            let error = try reader.readInt()
+            if error != 0 && error != ZooKeeperError.runtimeInconsistency.rawValue { return error }
+        }
+    }
+}
+
+extension ByteBuffer {
+    /// - Returns: the frame's length.
+    @discardableResult
+    fileprivate mutating func writeRequest(
+        _ header: RequestHeader, body: (inout ByteBuffer) -> Void = { _ in }
+    ) -> Int {
+        let start = beginFrame()
+        header.write(to: &self)
+        body(&self)
+        endFrame(start)
+        return writerIndex - start
+    }
+}

@@ -1,0 +1,73 @@
+import AviaryConfiguration
+import AviarySystem
+package import AviaryWire
+import CGlibc
+import Glibc
+
+/// What the admin server says of settings and files.
+extension ConfigurationText {
+    /// The `zoo.cfg` as it is now, without its secrets.
+    package var initialText: String {
+        guard let file = configuration.file, let text = try? readTextFile(file, mayBeLatin1: true)
+        else { return "" }
+        return PropertiesText.rewriting(text) { key, lines in
+            // A password is still one if it is commented out, or its key is misspelled.
+            let isKnown = key.map {
+                ConfigurationKey.named(ConfigurationKey.canonicalName(of: $0)) != nil
+            }
+            guard SecretSetting.matches(key ?? lines) || isKnown == false else { return lines }
+            let end = lines.last?.isNewline == true ? lines.suffix(1) : ""
+            return (key.map { "\($0)=" } ?? "# ") + SecretSetting.placeholder + end
+        }
+    }
+
+    /// The settings that differ from the defaults, as Java's properties.
+    package var properties: [(String, String)] {
+        configuration.changedSettings.map { ("zookeeper.\($0.key)", $0.value) }
+            .sorted { $0.0 < $1.0 }
+    }
+
+    /// The newest snapshot's transaction, in Apache's form, and when it was written, in seconds since 1970.
+    package var lastSnapshot: (zxid: String, seconds: Int64) {
+        guard let newest = newestSnapshot else { return ("ffffffffffffffff", 0) }
+        return (String(newest.zxid.rawValue, radix: 16), newest.seconds)
+    }
+
+    /// With its bytes, and when it was written.
+    package var newestSnapshot: (zxid: Zxid, size: Int, seconds: Int64)? {
+        let directory = configuration.dataDir + "/version-2"
+        let prefix = "snapshot."
+        let newest = FileSizes.names(in: directory).compactMap { name -> (Int64, String)? in
+            guard name.hasPrefix(prefix) else { return nil }
+            let digits = name.dropFirst(prefix.count).prefix { $0 != "." }
+            return Int64(digits, radix: 16).map { ($0, name) }
+        }.max { $0.0 < $1.0 }
+        var file = aviary_file()
+        guard let newest, unsafe aviary_look(AT_FDCWD, "\(directory)/\(newest.1)", 0, &file) == 0
+        else { return nil }
+        return (Zxid(newest.0), Int(file.size), file.modified)
+    }
+
+    /// Room on the disk of each data directory, in bytes.
+    package var disks: [(directory: String, free: Int, size: Int)] {
+        Set([configuration.dataDir, configuration.dataLogDir]).sorted().compactMap { directory in
+            var system = statvfs()
+            guard unsafe statvfs(directory, &system) == 0 else { return nil }
+            let block = Int(system.f_frsize)
+            return (directory, Int(system.f_bavail) * block, Int(system.f_blocks) * block)
+        }
+    }
+
+    /// The same for Prometheus.
+    var diskFamilies: [PrometheusText.Family] {
+        let disks = disks
+        return [
+            PrometheusText.Family(
+                "aviary_disk_free_bytes", .gauge, "Free bytes on the disk of a data directory.",
+                disks.map { ([("dir", $0.directory)], Double($0.free)) }),
+            PrometheusText.Family(
+                "aviary_disk_size_bytes", .gauge, "Bytes of the disk of a data directory.",
+                disks.map { ([("dir", $0.directory)], Double($0.size)) }),
+        ]
+    }
+}

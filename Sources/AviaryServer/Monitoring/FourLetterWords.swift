@@ -1,0 +1,247 @@
+import AviaryConfiguration
+import AviaryCore
+import AviarySystem
+import AviaryText
+import AviaryWire
+import Synchronization
+import Zab
+
+/// The four letter words, answered on the client port in place of a handshake.
+///
+/// Source: org.apache.zookeeper.server.command, ZooKeeper 3.9.5, whose text monitoring reads.
+final class FourLetterWords: Sendable {
+    private let whitelist: FourLetterWordWhitelist
+    let monitor: Monitor
+    private var host: Host { monitor.host }
+    private var configuration: ConfigurationText { monitor.configuration }
+
+    init(whitelist: FourLetterWordWhitelist, _ monitor: Monitor) {
+        self.whitelist = whitelist
+        self.monitor = monitor
+    }
+
+    func allows(_ word: String) -> Bool { whitelist.allows(word) }
+
+    /// The whole answer, or nil if this is no word but the beginning of a frame.
+    ///
+    /// - Parameter mask: what follows `stmk`.
+    func answer(
+        to word: String, mask: Int64?, port: Int, _ connection: ConnectionID?
+    ) -> String? {
+        guard FourLetterWordWhitelist.known.contains(word) else { return nil }
+        if let connection { host.enter { core, _, _ in core.countWord(on: connection) } }
+        guard whitelist.allows(word) else {
+            return "\(word) is not executed because it is not in the whitelist.\n"
+        }
+        let (isServing, servesClients, isReadOnly) = host.enter { core, _, _ in
+            (core.role != .looking || core.isReadOnly, core.servesClients, core.isReadOnly)
+        }
+        if !isServing, let answer = Self.answerWithoutQuorum(to: word) { return answer }
+        switch word {
+        case "ruok": return "imok"
+        case "isro": return isReadOnly ? "ro" : servesClients ? "rw" : "null"
+        case "srvr": return versionLine + (isReadOnly ? Self.readOnlyLine : "") + serverBlock()
+        case "stat": return stat()
+        case "cons": return cons()
+        case "conf":
+            return configuration.text(port: port, host.enter { core, _, _ in core.ensemble })
+        case "mntr": return MonitorText(monitor.metrics).text
+        case "dump": return dump()
+        case "wchs": return watchSummary()
+        case "wchp": return watchesByPath()
+        case "wchc": return watchesBySession()
+        case "dirs": return configuration.directories
+        case "envi": return configuration.environment(version: AviaryVersion.zooKeeperText)
+        case "stmk":
+            if let mask { monitor.traceMask.withLock { $0 = mask } }
+            return "\(monitor.traceMask.withLock { $0 })"
+        case "gtmk": return "\(monitor.traceMask.withLock { $0 })"
+        case "hash": return digests()
+        case "srst":
+            monitor.reset()
+            return "Server stats reset.\n"
+        case "crst":
+            host.enter { core, _, _ in core.resetConnectionStatistics() }
+            return "Connection stats reset.\n"
+        default: return nil
+        }
+    }
+
+    /// Nil for words that need no quorum.
+    private static func answerWithoutQuorum(to word: String) -> String? {
+        switch word {
+        case "ruok", "envi", "gtmk", "stmk": nil
+        case "isro": "null"
+        case "hash": "This ZooKeeper instance is not currently serving requests"
+        default: "This ZooKeeper instance is not currently serving requests\n"
+        }
+    }
+
+    // MARK: srvr, stat, cons
+
+    private var versionLine: String { "Zookeeper version: \(AviaryVersion.zooKeeperText)\n" }
+
+    private func serverBlock() -> String {
+        host.enter { core, _, _ in
+            let statistics = core.statistics
+            let latency = statistics.latency
+            return """
+                Latency min/avg/max: \
+                \(latency.minimum)/\(latency.average.javaText)/\(latency.maximum)
+                Received: \(statistics.packetsReceived)
+                Sent: \(statistics.packetsSent)
+                Connections: \(core.connectionCount)
+                Outstanding: \(core.outstandingCount)
+                Zxid: \(core.tree.lastProcessedZxid)
+                Mode: \(core.mode)
+                Node count: \(core.znodeCount)
+                \(core.leads ? "Proposal sizes last/min/max: \(statistics.proposalSizes)\n" : "")
+                """
+        }
+    }
+
+    private static let readOnlyLine = "READ-ONLY mode; serving only read-only clients\n"
+
+    private func stat() -> String {
+        let views = host.enter { core, _, _ in core.connectionViews }
+        let clients = views.map { Self.line($0, brief: true) + "\n" }.joined()
+        let isReadOnly = host.enter { core, _, _ in core.isReadOnly }
+        return versionLine + (isReadOnly ? Self.readOnlyLine : "") + "Clients:\n" + clients + "\n"
+            + serverBlock()
+    }
+
+    private func cons() -> String {
+        let views = host.enter { core, _, _ in core.connectionViews }
+        return views.map { Self.line($0, brief: false) + "\n" }.joined() + "\n"
+    }
+
+    private static func line(_ view: ServerCore.ConnectionView, brief: Bool) -> String {
+        let statistics = view.statistics
+        // One that asks for a word is not read from any more.
+        let isReading = view.session == .none && statistics.received > 0 ? 0 : 1
+        var line =
+            " /\(view.remote.host):\(view.remote.port)[\(isReading)]"
+            + "(queued=\(view.queued),recved=\(statistics.received),sent=\(statistics.sent)"
+        if !brief && view.session != .none {
+            line += ",sid=\(view.session),lop=\(statistics.lastOperation?.shortName ?? "NA")"
+            line += ",est=\(statistics.establishedAt),to=\(view.timeoutMilliseconds)"
+            if statistics.lastCxid >= 0 {
+                line += ",lcxid=0x" + String(statistics.lastCxid, radix: 16)
+            }
+            line += ",lzxid=\(statistics.lastZxid),lresp=\(statistics.lastResponseAt)"
+            let latency = statistics.latency
+            line += ",llat=\(latency.last),minlat=\(latency.minimum)"
+            line += ",avglat=\(Int(latency.average)),maxlat=\(latency.maximum)"
+        }
+        return line + ")"
+    }
+
+    // MARK: dump, wchs
+
+    private func dump() -> String {
+        let (due, ephemerals, connections, now) = host.enter { core, _, now in
+            (core.sessionDueTimes, core.ephemerals, core.connectionViews, now)
+        }
+        var text = "SessionTracker dump:\n"
+        if let timeouts = host.enter({ core, _, _ in core.learnerSessions }) {
+            text += "Global Sessions(\(timeouts.count)):\n"
+            for (session, timeout) in timeouts { text += "\(session)\t\(timeout)ms\n" }
+        } else {
+            let sessionCount = due.reduce(0) { $0 + $1.sessions.count }
+            text += "Session Sets (\(due.count))/(\(sessionCount)):\n"
+            for (at, sessions) in due {
+                let wall = at - now.monotonicMilliseconds + now.wallMilliseconds
+                text += "\(sessions.count) expire at \(JavaDate.text(milliseconds: wall)):\n"
+                for session in sessions { text += "\t\(session)\n" }
+            }
+        }
+        text += "ephemeral nodes dump:\nSessions with Ephemerals (\(ephemerals.count)):\n"
+        for (session, paths) in ephemerals {
+            text += "\(session):\n"
+            for path in paths { text += "\t\(path)\n" }
+        }
+        text += "Connections dump:\nConnections Sets (1)/(\(connections.count)):\n"
+        text +=
+            "\(connections.count) expire at \(JavaDate.text(milliseconds: now.wallMilliseconds)):\n"
+        for view in connections {
+            text += "\tip: /\(view.remote.host):\(view.remote.port) sessionId: \(view.session)\n"
+        }
+        return text
+    }
+
+    private func watchSummary() -> String {
+        let summary = host.enter { core, _, _ in core.watches.dataSummary }
+        return """
+            \(summary.connections) connections watching \(summary.paths) paths
+            Total watches:\(summary.watches)
+
+            """
+    }
+
+    private func watchesByPath() -> String {
+        let watches = host.enter { core, _, _ in core.watchesByPath }
+        return watches.map { path, sessions in
+            "\(path)\n" + sessions.map { "\t\($0)\n" }.joined()
+        }.joined() + "\n"
+    }
+
+    private func watchesBySession() -> String {
+        let watches = host.enter { core, _, _ in core.watchesByPath }
+        var paths: [SessionID: [Path]] = [:]
+        for (path, sessions) in watches {
+            for session in sessions { paths[session, default: []].append(path) }
+        }
+        return paths.sorted { $0.key < $1.key }.map { session, paths in
+            "\(session)\n" + paths.map { "\t\($0)\n" }.joined()
+        }.joined() + "\n"
+    }
+
+    // MARK: mntr, hash
+
+    /// What `mntr` and `cons` say, whether or not clients may ask for it.
+    func report() -> String { MonitorText(monitor.metrics).text + cons() }
+
+    private func digests() -> String {
+        host.enter { core, _, _ in core.digests }.map { zxid, digest in
+            String(zxid.rawValue, radix: 16) + ": \(digest)\n"
+        }.joined()
+    }
+}
+
+extension ServerCore {
+    /// An ensemble, that is.
+    fileprivate var leads: Bool { role == .leading && isMember }
+}
+
+extension OpCode {
+    /// As `cons` shows the last operation.
+    package var shortName: String {
+        switch self {
+        case .createSession: "SESS"
+        case .ping: "PING"
+        case .create, .create2, .createTTL, .createContainer: "CREA"
+        case .delete, .deleteContainer: "DELE"
+        case .setData: "SETD"
+        case .getData: "GETD"
+        case .exists: "EXIS"
+        case .getChildren, .getChildren2: "GETC"
+        case .getACL: "GETA"
+        case .setACL: "SETA"
+        case .sync: "SYNC"
+        case .multi: "MULT"
+        case .multiRead: "MLTR"
+        case .check: "CHEC"
+        case .setWatches: "SETW"
+        case .setWatches2: "STW2"
+        case .addWatch: "ADDW"
+        case .checkWatches: "CHKW"
+        case .removeWatches: "REMW"
+        case .getEphemerals: "GETE"
+        case .getAllChildrenNumber: "GETACN"
+        case .whoAmI: "HOMI"
+        case .reconfig: "RECO"
+        case .closeSession: "CLOS"
+        case .notification, .auth, .sasl, .error: "NA"
+        }
+    }
+}

@@ -1,0 +1,85 @@
+package import AviaryCore
+package import AviaryWire
+import NIOCore
+import Synchronization
+
+/// The user on whose behalf the admin server acts.
+package struct Caller: Sendable {
+    let remote: RemoteAddress
+    let identities: [Identity]
+
+    package init(remote: RemoteAddress, identities: [Identity]) {
+        self.remote = remote
+        self.identities = identities
+    }
+}
+
+package protocol TreeObserver: Sendable {
+    /// Called on any thread, outside the server's lock.
+    func treeChanged(_ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, isPublic: Bool)
+}
+
+/// Everything that the admin server may do to a server besides reading it.
+extension Monitor {
+    package func resetConnectionStatistics() {
+        host.enter { core, _, _ in core.resetConnectionStatistics() }
+    }
+
+    package func count(_ change: (inout PortStatistics) -> Void) { host.count(change) }
+
+    package func countRefusedCertificate() { host.countRefusedCertificate() }
+
+    /// Logs a problem with a connection, a few times a minute for each `kind`.
+    package func report(_ kind: String, of remote: RemoteAddress, _ message: String) {
+        host.report(kind, of: remote, message)
+    }
+
+    /// Writes an operation that is not a transaction to the audit log.
+    package func audit(
+        _ operation: AuditEntry.Operation, of session: SessionID = .none, by caller: Caller,
+        isSuccess: Bool
+    ) {
+        let identities = read { $0.auditIdentities(caller.identities) }
+        host.auditLog?.write(
+            AuditEntry(
+                operation: operation, path: nil, session: session, identities: identities,
+                host: caller.remote.host, isSuccess: isSuccess), for: host)
+    }
+
+    /// Counts a login against the throttle. False: it is throttled.
+    package func admit(_ attempt: LoginAttempt, isCorrect: Bool) -> Bool {
+        host.admit(attempt, isCorrect: isCorrect)
+    }
+
+    package func admit(_ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress)
+        -> Bool
+    {
+        host.enter { core, effects, now in
+            core.admit(identities, scheme: scheme, from: remote, at: now, into: &effects)
+        }
+    }
+
+    /// Has no effect while another snapshot is being written.
+    package func orderSnapshot() {
+        host.enter { core, effects, _ in core.orderSnapshot(into: &effects) }
+    }
+
+    /// Replaces a standalone server's tree. False: another restore is in progress.
+    package func restore(_ tree: TreeBox) -> Bool {
+        host.enter { core, effects, now in
+            guard let tree = tree.take() else { return false }
+            return core.restore(tree, at: now, into: &effects)
+        }
+    }
+
+    /// Sets the one observer of the tree, or removes it.
+    package func observeChanges(_ observer: (any TreeObserver)?) {
+        host.treeObserver.withLock { $0 = observer }
+        host.enter { core, _, _ in core.observedChanges = observer.map { _ in ObservedChanges() } }
+    }
+
+    /// Renews the observer's budget of changes, and returns how many exceeded the last one.
+    package func renewObservedChanges() -> Int {
+        host.enter { core, _, _ in core.observedChanges?.renew() ?? 0 }
+    }
+}

@@ -1,0 +1,49 @@
+package import AviaryConfiguration
+import AviaryTLS
+package import Logging
+package import NIOCore
+import NIOPosix
+
+extension TLSContext {
+    private static let refreshInterval = TimeAmount.seconds(10)
+
+    /// Reads files that change again, and warns before a certificate expires.
+    package func lookAfter(
+        _ checks: CertificateChecks, trial: HandshakeTrial? = nil, on loop: any EventLoop,
+        _ logger: Logger
+    ) {
+        for finding in checks.findings(of: self) where finding.weight == .wrong && finding != expiry
+        {
+            logger.warning("\(finding.text)")
+        }
+        let interval = Self.refreshInterval
+        loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
+            // Opening a store takes thousands of rounds of hashing.
+            NIOThreadPool.singleton.submit { state in
+                guard case .active = state else { return }
+                do throws(TLSFileError) {
+                    let isNew = try self.refresh { next throws(TLSFileError) in
+                        try checks.checkReload(from: self, to: next)
+                        try trial?.checkReload(from: self, to: next)
+                    }
+                    guard isNew else { return }
+                    logger.notice("changed certificates are in use", metadata: self.metadata)
+                    for notice in self.notices { logger.warning("\(notice)") }
+                } catch {
+                    logger.error(
+                        "changed certificates cannot be used, so the old ones stay",
+                        metadata: ["error": "\(error)"])
+                }
+            }
+        }
+        loop.scheduleRepeatedTask(initialDelay: .zero, delay: .hours(24)) { _ in
+            guard let expiry = self.expiry else { return }
+            logger.warning("\(expiry.text)")
+        }
+    }
+
+    private var metadata: Logger.Metadata {
+        guard let certificate else { return [:] }
+        return ["certificate": "\(certificate.name)", "ends": "\(certificate.lastDay)"]
+    }
+}

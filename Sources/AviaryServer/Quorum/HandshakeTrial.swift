@@ -1,0 +1,73 @@
+import AviaryCore
+import AviarySockets
+import AviaryTLS
+import AviaryWire
+import NIOCore
+import NIOPosix
+import Synchronization
+import Zab
+
+/// Tries changed certificates on the other members' election ports before they are used. Only those know which
+/// certificate they have by now, and whom they trust.
+package struct HandshakeTrial: Sendable {
+    let host: Host
+    let own: ServerID
+    let loop: any EventLoop
+
+    private static let limit = TimeAmount.seconds(3)
+    /// In TLS 1.3 a server refuses a certificate after the client's handshake is complete.
+    private static let alertTime = TimeAmount.seconds(1)
+
+    /// Blocks. A member that is down, or cannot be reached with the old files either, is no obstacle. Nor is one whose
+    /// certificate the new files revoke.
+    func checkReload(from old: TLSContext, to new: TLSContext) throws(TLSFileError) {
+        let members = host.state.withLock { $0.core.ensemble?.members } ?? []
+        let trials = members.filter { $0.id != own }.compactMap { member in
+            member.addresses.first.map { (member.id, $0, handshake(with: $0, using: new)) }
+        }
+        for (server, address, trial) in trials {
+            guard let failure = try? trial.wait(),
+                [.issuer, .ownCertificate].contains(failure.cause),
+                (try? handshake(with: address, using: old).wait() == nil) == true
+            else { continue }
+            throw TLSFileError(
+                "the new",
+                "files would break the next election: server \(server) \(failure); keep both CAs in every trust "
+                    + "store until all members use their new certificates")
+        }
+    }
+
+    private func handshake(
+        with address: EnsembleConfiguration.QuorumAddress, using context: TLSContext
+    ) -> EventLoopFuture<TLSFailure?> {
+        ClientBootstrap(group: loop).connectTimeout(Self.limit).channelInitializer(keptFromChildren)
+            .connect(host: address.host, port: address.electionPort).flatMap { channel in
+                let outcome = Outcome()
+                do {
+                    try context.connect(
+                        channel, to: address.host, expecting: TLSExpectation(roles: [.server]),
+                        within: Self.limit
+                    ) { result in
+                        if case .failure(let failure) = result { outcome.failure = failure }
+                        channel.eventLoop.scheduleTask(in: Self.alertTime) {
+                            channel.close(promise: nil)
+                        }
+                    }
+                    try channel.pipeline.syncOperations.addHandler(outcome)
+                } catch {
+                    channel.close(promise: nil)
+                }
+                return channel.closeFuture.assumeIsolated().map { outcome.failure }.nonisolated()
+            }
+    }
+
+    private final class Outcome: ChannelInboundHandler {
+        typealias InboundIn = ByteBuffer
+
+        var failure: TLSFailure?
+
+        func errorCaught(context: ChannelHandlerContext, error: any Error) {
+            failure = failure ?? TLSFailure(explaining: error)
+        }
+    }
+}

@@ -1,0 +1,151 @@
+import AviaryConfiguration
+import AviarySockets
+import AviaryTLS
+import AviaryWire
+import NIOCore
+import NIOPosix
+import Zab
+
+/// One attempt to connect to a member at any of its addresses: all are tried at once, and the first
+/// that answers wins. With TLS the handshake begins at once, as an election port of Apache waits for it and
+/// serves nobody else meanwhile.
+///
+/// Source: Learner.connectToLeader with multiple addresses, ZooKeeper 3.9.5.
+final class MemberDial {
+    struct Failure: Error, CustomStringConvertible {
+        /// Which addresses were tried and what came of each.
+        let description: String
+    }
+
+    /// How long each part may take.
+    struct Limits {
+        let connecting: TimeAmount
+        let handshake: TimeAmount
+        /// For TCP to get anything through; zero: the system's own limit.
+        var silence = TimeAmount.zero
+    }
+
+    private let server: ServerID
+    private let endpoints: [PeerAddress.Endpoint]
+    private let security: MemberSecurity
+    private let greeting: ByteBuffer?
+    private var limits: Limits?
+    private var failures: [String] = []
+    /// The one that has answered first.
+    private var channel: (any Channel)?
+    private var finished: ((Result<any Channel, Failure>) -> Void)?
+
+    /// Nothing is read from the channel before the caller sets it to read.
+    ///
+    /// - Parameters:
+    ///   - greeting: is sent before anything else.
+    ///   - finished: called once, unless the dial is cancelled before.
+    init(
+        to server: ServerID, at endpoints: [PeerAddress.Endpoint], _ security: MemberSecurity,
+        greeting: ByteBuffer? = nil, finished: @escaping (Result<any Channel, Failure>) -> Void
+    ) {
+        self.server = server
+        self.endpoints = endpoints
+        self.security = security
+        self.greeting = greeting
+        self.finished = finished
+    }
+
+    func start(on loop: any EventLoop, within limits: Limits, keepAlive: Bool = false) {
+        precondition(!endpoints.isEmpty, "there is an address to connect to")
+        self.limits = limits
+        let bootstrap = ClientBootstrap(group: loop)
+            .connectTimeout(limits.connecting)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .channelOption(.socketOption(.so_keepalive), value: keepAlive ? 1 : 0)
+            .channelOption(.userTimeout, value: limits.silence.socketMilliseconds)
+            .channelOption(.maxMessagesPerRead, value: 1)
+            .channelOption(.autoRead, value: false)
+            .channelInitializer(keptFromChildren)
+        for endpoint in endpoints {
+            bootstrap.connect(host: endpoint.host, port: endpoint.port)
+                .assumeIsolated().whenComplete { self.ended($0, endpoint) }
+        }
+    }
+
+    func cancel() {
+        finished = nil
+        channel?.close(promise: nil)
+    }
+
+    private func ended(_ result: Result<any Channel, any Error>, _ endpoint: PeerAddress.Endpoint) {
+        switch result {
+        case .success(let channel):
+            guard finished != nil, self.channel == nil else {
+                channel.close(promise: nil)
+                return
+            }
+            self.channel = channel
+            security.note(server, on: channel)
+            encrypt(channel, endpoint)
+        case .failure(let error):
+            failures.append("\(endpoint): \(plainText(of: error))")
+            if failures.count == endpoints.count { fail(failures.joined(separator: "; ")) }
+        }
+    }
+
+    private func encrypt(_ channel: any Channel, _ endpoint: PeerAddress.Endpoint) {
+        guard let tls = security.tls, tls.isSpoken, let limits else { return greet(channel) }
+        do {
+            try tls.context.connect(
+                channel, to: endpoint.host,
+                expecting: security.expectation(of: server, at: endpoint.host, tls),
+                within: limits.handshake
+            ) { result in
+                switch result {
+                case .success: self.greet(channel)
+                case .failure(let failure):
+                    let reason = self.security.text(of: failure, isCaller: false)
+                    self.fail("\(endpoint): \(reason)")
+                }
+            }
+        } catch {
+            channel.close(promise: nil)
+            fail("\(endpoint): \(plainText(of: error))")
+        }
+    }
+
+    private func greet(_ channel: any Channel) {
+        guard let greeting else { return authenticate(channel) }
+        channel.writeAndFlush(greeting).assumeIsolated().whenComplete { result in
+            switch result {
+            case .success: self.authenticate(channel)
+            case .failure(let error): self.fail(plainText(of: error))
+            }
+        }
+    }
+
+    private func authenticate(_ channel: any Channel) {
+        guard let exchange = security.sasl?.call(), let limits else {
+            return end(.success(channel))
+        }
+        let handler = MemberExchangeHandler(exchange, within: limits.handshake) { result in
+            switch result {
+            case .success: self.end(.success(channel))
+            case .failure(let refusal): self.fail(refusal.reason)
+            }
+        }
+        do {
+            try channel.pipeline.syncOperations.addHandler(handler)
+        } catch {
+            fail(plainText(of: error))
+        }
+    }
+
+    private func fail(_ reason: String) {
+        channel?.close(promise: nil)
+        end(.failure(Failure(description: reason)))
+    }
+
+    private func end(_ result: Result<any Channel, Failure>) {
+        channel = nil
+        guard let finished else { return }
+        self.finished = nil
+        finished(result)
+    }
+}

@@ -1,0 +1,233 @@
+import AviaryConfiguration
+import AviaryCore
+import AviarySockets
+import AviaryTLS
+import AviaryWire
+import Logging
+import NIOCore
+import NIOPosix
+
+/// A port on which other members call, on one or more addresses. Whoever is let in has been through TLS
+/// and SASL, as far as they are asked for.
+final class MemberListener {
+    /// More are waiting, or are here, than there may be.
+    struct Refusal: Error {}
+
+    /// Adds a handler to a new connection, which reads nothing until it is set to; or throws, and the
+    /// connection is closed.
+    typealias Accept = (any Channel, @escaping MemberSecurity.Admission) throws -> Void
+
+    private let loop: any EventLoop
+    /// What the port is for, in messages.
+    private let name: String
+    /// Of the process, if the port cannot be had.
+    private let exitCode: Int32
+    private let keepAlive: Bool
+    /// Callers first say which server they are, and authenticate then.
+    private let isElection: Bool
+    private let security: MemberSecurity
+    private let limits: Limits
+    private let accept: Accept
+    private let logger: Logger
+    private var channels: [any Channel] = []
+    /// Connections that are not through TLS yet.
+    private var arrivals: Set<ObjectIdentifier> = []
+    private var sparse = NoticePace(perMinute: 1)
+
+    /// What callers may cost before a link looks after them.
+    struct Limits {
+        let arrivals: Int
+        /// For each part.
+        let handshake: TimeAmount
+    }
+
+    init(
+        _ name: String, on loop: any EventLoop, exitCode: Int32, isElection: Bool = false,
+        keepAlive: Bool = false,
+        _ security: MemberSecurity, _ limits: Limits, logger: Logger, accept: @escaping Accept
+    ) {
+        self.name = name
+        self.isElection = isElection
+        self.security = security
+        self.limits = limits
+        self.loop = loop
+        self.exitCode = exitCode
+        self.keepAlive = keepAlive
+        self.logger = logger
+        self.accept = accept
+    }
+
+    /// The ports that are open; of interest if the system was to choose.
+    var ports: [Int] { channels.compactMap { $0.localAddress?.port } }
+
+    /// Listens on every address that this machine has of the endpoints.
+    ///
+    /// Fails with a `LaunchError` if it has none, or one is taken, and with a `ListeningSockets.Failure`
+    /// if no name has an address; none is open then.
+    func open(
+        _ endpoints: [PeerAddress.Endpoint], onAllAddresses: Bool
+    ) -> EventLoopFuture<Void> {
+        let wanted = onAllAddresses ? Self.everywhere(endpoints) : endpoints
+        return ListeningSockets.open(wanted, with: bootstrap, on: loop).assumeIsolated()
+            .flatMapErrorThrowing { throw self.refusal($0) }
+            .map { sockets in
+                self.channels = sockets.channels
+                for absence in sockets.absences { self.warn(absence) }
+            }.nonisolated()
+    }
+
+    private func warn(_ absence: ListeningSockets.Failure) {
+        logger.warning(
+            "the \(name) port is not open on an address that others may try",
+            metadata: ["address": "\(absence.endpoint)", "error": "\(absence)"])
+    }
+
+    func close() {
+        for channel in channels { channel.close(promise: nil) }
+        channels = []
+    }
+
+    /// One for each port; the host is for messages.
+    private static func everywhere(_ endpoints: [PeerAddress.Endpoint]) -> [PeerAddress.Endpoint] {
+        Set(endpoints.map(\.port)).sorted().map { PeerAddress.Endpoint("::", $0) }
+    }
+
+    private var bootstrap: ServerBootstrap {
+        let port = NIOLoopBound(self, eventLoop: loop)
+        return ServerBootstrap(group: loop)
+            .serverChannelOption(.backlog, value: Self.backlog)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelInitializer(keptFromChildren)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .childChannelOption(.socketOption(.so_keepalive), value: keepAlive ? 1 : 0)
+            .childChannelOption(.maxMessagesPerRead, value: 1)
+            .childChannelOption(.autoRead, value: false)
+            .childChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.keepFromChildren()
+                    try port.value.receive(channel)
+                }
+            }
+    }
+
+    private static let backlog: CInt = 128
+
+    // MARK: From the socket to the link
+
+    private func receive(_ channel: any Channel) throws {
+        guard let tls = security.tls else { return try admit(channel, nil) }
+        try enter(channel)
+        let id = ObjectIdentifier(channel)
+        // Members speak first, so silence is nobody's.
+        let deadline = loop.assumeIsolated().scheduleTask(in: tls.detectionTime) {
+            channel.close(promise: nil)
+        }
+        let first = FirstByte(readsItself: true) { [self] byte, channel in
+            deadline.cancel()
+            if byte == FirstByte.ofTLS {
+                try encrypt(channel, tls)
+                return true
+            }
+            arrivals.remove(id)
+            if tls.admitsPlain {
+                try admit(channel, nil)
+                return true
+            }
+            security.refusePlain(channel)
+            channel.close(promise: nil)
+            return false
+        }
+        try channel.pipeline.syncOperations.addHandler(first)
+    }
+
+    private func encrypt(_ channel: any Channel, _ tls: MemberTLS) throws {
+        try tls.context.accept(
+            channel, expecting: security.expectationOfCallers(tls), within: limits.handshake,
+            readsItself: true
+        ) { [self] result in
+            arrivals.remove(ObjectIdentifier(channel))
+            switch result {
+            case .success(let peer):
+                do {
+                    try admit(channel, peer)
+                } catch {
+                    channel.close(promise: nil)
+                }
+            case .failure(let failure):
+                if failure.isRefusal { security.host?.countRefusedCertificate() }
+                security.refuse(nil, channel, security.text(of: failure, isCaller: true))
+            }
+        }
+    }
+
+    /// - Parameter peer: the caller's certificate, if it has shown one.
+    private func admit(_ channel: any Channel, _ peer: TLSPeer?) throws {
+        let first = FirstByte { [security] byte, channel in
+            switch byte {
+            case FirstByte.ofTLS: security.refuseTLS(channel)
+            case AuthenticationPacket.firstByte where security.sasl == nil:
+                security.refuse(nil, channel, MemberSecurity.unexpectedSASL)
+            default: return true
+            }
+            channel.close(promise: nil)
+            return false
+        }
+        try channel.pipeline.syncOperations.addHandler(first)
+        let admission = security.admission(of: peer, on: channel)
+        guard let sasl = security.sasl else { return try accept(channel, admission) }
+        var exchange = sasl.acceptance(isElection: isElection)
+        let remote = RemoteAddress(channel.remoteAddress)
+        exchange.admit = { [security] user, isCorrect in
+            let attempt = LoginAttempt(scheme: "sasl", user: user, from: remote)
+            return security.host?.admit(attempt, isCorrect: isCorrect) ?? true
+        }
+        try authenticate(channel, exchange, admission)
+    }
+
+    private func authenticate(
+        _ channel: any Channel, _ exchange: AcceptedMember,
+        _ admission: @escaping MemberSecurity.Admission
+    ) throws {
+        let id = ObjectIdentifier(channel)
+        try enter(channel)
+        let handler = MemberExchangeHandler(exchange, within: limits.handshake) { [self] result in
+            arrivals.remove(id)
+            switch result {
+            case .success:
+                do {
+                    try accept(channel, admission)
+                } catch {
+                    channel.close(promise: nil)
+                }
+            case .failure(let refusal): security.refuse(nil, channel, refusal.reason)
+            }
+        }
+        try channel.pipeline.syncOperations.addHandler(handler)
+    }
+
+    /// Counts a connection until it is handed to a link.
+    private func enter(_ channel: any Channel) throws {
+        guard arrivals.count < limits.arrivals else {
+            logger.log(
+                level: sparse.level(), "too many handshakes on the \(name) port; refusing one",
+                metadata: ["remote": "\(channel.remote)"])
+            throw Refusal()
+        }
+        let id = ObjectIdentifier(channel)
+        arrivals.insert(id)
+        channel.closeFuture.assumeIsolated().whenComplete { _ in self.arrivals.remove(id) }
+    }
+
+    private func refusal(_ error: any Error) -> any Error {
+        guard let failure = error as? ListeningSockets.Failure, failure.reason != .unknownName
+        else { return error }
+        let advice = failure.advice(
+            port: "give this server another port in its server line",
+            address:
+                "see if the file myid has this server's number; correct it or the server's line, or "
+                + "set quorumListenOnAllIPs=true if the address is not one of this machine")
+        let place = "\(failure.endpoint), the \(name) port"
+        return LaunchError(
+            message: "cannot listen on \(place): \(failure); \(advice)", exitCode: exitCode)
+    }
+}

@@ -1,0 +1,54 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryDigests
+import AviaryWire
+import NIOCore
+
+/// How members prove to each other who they are by SASL (`quorum.auth.`).
+struct MemberSASL: Sendable {
+    /// As which user this server authenticates when it calls; nil: it does not.
+    private let login: SASLUsers.Login?
+    private let passwords: [ByteString: ByteString]
+    /// Whether callers have to authenticate.
+    private let isRequired: Bool
+
+    /// Source: SecurityUtils.QUORUM_HOSTNAME_PATTERN and QuorumAuth, ZooKeeper 3.9.5.
+    private static let realm = "zk-quorum-sasl-md5"
+    private static let digestURI = "zookeeper-quorum/zk-quorum-sasl-md5"
+
+    /// Reads the JAAS file. Nil: members do without SASL.
+    init?(_ configuration: ServerConfiguration) throws(LaunchError) {
+        let keys = configuration.encryption.memberSASL
+        guard configuration.ensemble != nil, keys.isEnabled,
+            let file = configuration.security.jaasFile
+        else { return nil }
+        do throws(ConfigurationError) {
+            let text = try SASLPolicy.read(file)
+            passwords = try SASLUsers.parse(jaas: text, section: keys.serverSection, file: file)
+            login =
+                keys.learnerRequires
+                ? try SASLUsers.login(jaas: text, section: keys.learnerSection, file: file) : nil
+            isRequired = keys.serverRequires
+        } catch {
+            throw LaunchError(message: error.description, exitCode: 2)
+        }
+    }
+
+    func acceptance(isElection: Bool) -> AcceptedMember {
+        let exchange = DigestMD5(
+            passwords: passwords, nonce: SASLPolicy.makeNonce(), realm: Self.realm,
+            digestURI: Self.digestURI)
+        return AcceptedMember(exchange, isRequired: isRequired, isElection: isElection)
+    }
+
+    /// Nil if this server does not authenticate when it calls.
+    func call() -> CallingMember? {
+        login.map {
+            CallingMember(
+                DigestMD5Client(
+                    user: $0.user, password: $0.password,
+                    clientNonce: String(decoding: SASLPolicy.makeNonce(), as: UTF8.self),
+                    digestURI: Self.digestURI, namesAuthorization: true))
+        }
+    }
+}

@@ -1,0 +1,171 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryTLS
+import AviaryWire
+import Logging
+import NIOCore
+import Zab
+
+/// What this server demands of the other members before a link begins, and what it says when one does not
+/// meet it. It lives on the event loop of the links.
+final class MemberSecurity {
+    /// Whether a caller may be this server; logs why not.
+    typealias Admission = (ServerID) -> Bool
+
+    /// Nil: members do without TLS.
+    let tls: MemberTLS?
+    /// Nil: members do without SASL.
+    let sasl: MemberSASL?
+    var members: [ServerID: PeerAddress]
+    /// Counts and throttles failed logins.
+    weak var host: Host?
+    private let own: ServerID
+    private let logger: Logger
+    /// Members at the addresses where this server has reached them.
+    private var found: [String: Set<ServerID>] = [:]
+    private var notices: [String: Notices] = [:]
+
+    /// What was logged about one caller: the same reason once a minute, others a few times.
+    private struct Notices {
+        private var reason = ""
+        private var pace = NoticePace(perMinute: 1)
+        private var allReasons = NoticePace()
+
+        mutating func level(_ reason: String) -> Logger.Level {
+            if reason != self.reason {
+                self.reason = reason
+                pace = NoticePace(perMinute: 1)
+            }
+            return pace.level() == .warning ? allReasons.level() : .debug
+        }
+    }
+
+    /// More callers than this are not told apart in the log.
+    private static let maximumNotices = 64
+
+    init(
+        own: ServerID, _ tls: MemberTLS?, _ sasl: MemberSASL?, members: [ServerID: PeerAddress],
+        logger: Logger
+    ) {
+        self.own = own
+        self.tls = tls
+        self.sasl = sasl
+        self.members = members
+        self.logger = logger
+    }
+
+    // MARK: Certificates
+
+    /// What the certificate of a caller must be for, before it has said which server it is.
+    func expectationOfCallers(_ tls: MemberTLS) -> TLSExpectation {
+        let isAnyone = !tls.comparesNames || tls.admitsJoiners
+        let hosts = members.keys.sorted().flatMap { members[$0]?.hosts ?? [] }
+        return TLSExpectation(roles: [.client], names: isAnyone ? nil : hosts)
+    }
+
+    /// What the certificate of a server that this one calls must be for.
+    func expectation(of server: ServerID, at host: String, _ tls: MemberTLS) -> TLSExpectation {
+        let hosts = members[server]?.hosts ?? [host]
+        return TLSExpectation(roles: [.server], names: tls.comparesNames ? hosts : nil)
+    }
+
+    /// - Parameter peer: nil if the caller has shown no certificate, and need not.
+    func admission(of peer: TLSPeer?, on channel: any Channel) -> Admission {
+        guard let tls, let peer else { return { _ in true } }
+        return { [self] server in
+            guard let reason = tls.refusal(of: peer, as: server, among: members) else {
+                return true
+            }
+            host?.countRefusedCertificate()
+            refuse(server, channel, reason)
+            return false
+        }
+    }
+
+    // MARK: What is logged
+
+    static let rolesAdvice =
+        "members call each other, so they need a certificate for clients and servers both, or a key store with one "
+        + "for each"
+    static let hostsAdvice =
+        "give it a certificate for that host, or set ssl.quorum.hostnameVerification=false here"
+
+    /// What to do about a connection that did not get through TLS.
+    ///
+    /// - Parameter isCaller: the other side has called.
+    func text(of failure: TLSFailure, isCaller: Bool) -> String {
+        let keyStore = tls?.context.settings.keyStore?.path ?? "the key store"
+        let trustStore =
+            tls?.context.settings.trustStore?.path ?? "the key ssl.quorum.trustStore.location"
+        let advice: String? =
+            switch failure.cause {
+            case .hosts: Self.hostsAdvice
+            case .roles: Self.rolesAdvice
+            case .issuer: "add the issuer to \(trustStore), or give it a certificate of a known one"
+            case .certificate: "replace the file that its ssl.quorum.keyStore.location names"
+            case .ownCertificate:
+                "its log says why; the certificate is in \(keyStore) (ssl.quorum.keyStore.location)"
+            case .nothingInCommon:
+                "compare ssl.quorum.enabledProtocols and ssl.quorum.ciphersuites of both"
+            case .plain, .silence:
+                isCaller
+                    ? nil
+                    : "if it does not take TLS yet, set portUnification=true there before sslQuorum=true "
+                        + "here"
+            case .other: nil
+            }
+        return "it \(failure)" + (advice.map { "; \($0)" } ?? "")
+    }
+
+    /// A member speaks TLS to a server that does not.
+    func refuseTLS(_ channel: any Channel) {
+        refuse(
+            nil, channel,
+            "it speaks TLS, and this server does not; set portUnification=true and the ssl.quorum. keys "
+                + "here before sslQuorum=true there")
+    }
+
+    /// A member does not speak TLS to a server that wants it.
+    func refusePlain(_ channel: any Channel) {
+        refuse(
+            nil, channel,
+            "it does not speak TLS; set portUnification=true here until sslQuorum=true is set on all "
+                + "members")
+    }
+
+    static let unexpectedSASL =
+        "it authenticates by SASL, and this server does not; set quorum.auth.enableSasl=true here before "
+        + "quorum.auth.learnerRequireSasl=true there"
+
+    /// Logs why a member is not let in.
+    ///
+    /// - Parameter server: nil if it has not said who it is.
+    func refuse(_ server: ServerID?, _ channel: any Channel, _ reason: String) {
+        let address = channel.remoteAddress?.ipAddress ?? "unknown"
+        let key = server.map { "\($0)" } ?? address
+        if notices[key] == nil && notices.count >= Self.maximumNotices { notices = [:] }
+        var metadata: Logger.Metadata = ["remote": "\(channel.remote)", "reason": "\(reason)"]
+        if let peer = server.map({ "\($0)" }) ?? candidates(at: address) {
+            metadata["peer"] = "\(peer)"
+        }
+        logger.log(
+            level: notices[key, default: Notices()].level(reason), "a member is not let in",
+            metadata: metadata)
+    }
+
+    // MARK: Who is where
+
+    /// This server has reached another.
+    func note(_ server: ServerID, on channel: any Channel) {
+        guard members[server] != nil, let address = channel.remoteAddress?.ipAddress else { return }
+        found[address, default: []].insert(server)
+    }
+
+    /// Members that are at an address, as far as this server knows without asking anybody.
+    private func candidates(at address: String) -> String? {
+        let listed = members.values.filter { $0.hosts.contains(address) }.map(\.id)
+        let all = (found[address] ?? []).union(listed).filter { members[$0] != nil }
+            .subtracting([own])
+        return all.isEmpty ? nil : all.sorted().map(\.description).joined(separator: " or ")
+    }
+}

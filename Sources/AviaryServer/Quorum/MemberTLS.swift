@@ -1,0 +1,84 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryTLS
+import AviaryWire
+import Logging
+import NIOCore
+import Zab
+
+/// How connections between members are encrypted, and whose certificates count.
+struct MemberTLS: Sendable {
+    let context: TLSContext
+    /// Whether this server calls the others with TLS (`sslQuorum`).
+    let isSpoken: Bool
+    /// Whether others may call without it (`portUnification`).
+    let admitsPlain: Bool
+    /// Whether a certificate must be for the member's host (`ssl.quorum.hostnameVerification`).
+    let comparesNames: Bool
+    /// Whether servers may call that are no members yet (`reconfigEnabled`).
+    let admitsJoiners: Bool
+    private let allowsUnlisted: Bool
+    private let clients: TLSContext?
+    /// How long a caller may take to say something.
+    let detectionTime: TimeAmount
+
+    /// Reads the files that the configuration names. Nil: members do without TLS.
+    init?(
+        _ configuration: ServerConfiguration, _ clients: ClientPortTLS?, _ logger: Logger
+    ) throws(LaunchError) {
+        let keys = configuration.encryption
+        guard configuration.ensemble != nil, keys.isUsedByMembers else { return nil }
+        context = try TLSContext(configuration, .members, as: [.server, .client], logger)
+        isSpoken = keys.sslQuorum
+        admitsPlain = keys.portUnification
+        comparesNames = keys.members.hostnameVerification
+        admitsJoiners = configuration.core.reconfigEnabled
+        let wanted = keys.members.detectionTimeoutMilliseconds
+        detectionTime = .milliseconds(Int64(wanted > 0 ? wanted : TLSKeys.defaultDetectionTime))
+        allowsUnlisted = keys.allowsUnlistedServers
+        self.clients = clients?.context
+    }
+
+    /// Why a caller with a trusted certificate cannot be this server; nil: it can.
+    ///
+    /// Deviation: Apache lets in every certificate of the authority, and so a client too, which then gets all data.
+    func refusal(
+        of peer: TLSPeer, as server: ServerID, among members: [ServerID: PeerAddress]
+    ) -> String? {
+        let isShared = context.authorityOfOthers(clients) != nil
+        let hosts = members[server]?.hosts ?? members.values.flatMap(\.hosts)
+        let isForHost = peer.isFor(oneOf: hosts)
+        guard peer.allows(.server) || context.hasKeyPerRole || isForHost && !isShared else {
+            return "its certificate \(peer.name) is not for servers, so it may be a client's; "
+                + MemberSecurity.rolesAdvice
+        }
+        guard comparesNames else { return nil }
+        if members[server] != nil {
+            return isForHost
+                ? nil
+                : "its certificate \(peer.name) is for \(peer.hosts.hostList), and server.\(server) is "
+                    + "\(hosts.hostList); \(MemberSecurity.hostsAdvice)"
+        }
+        guard admitsJoiners else {
+            return
+                "there is no line server.\(server) here; add it, or set reconfigEnabled=true on all "
+                + "members to let servers join"
+        }
+        if isForHost || !isShared || allowsUnlisted { return nil }
+        return
+            "server \(server) is not a member yet, and the CA of its certificate \(peer.name) also issues to "
+            + "others; add it as an observer first, or set ssl.quorum.allowUnlistedServers=true, which gives every "
+            + "such certificate all data"
+    }
+}
+
+extension PeerAddress {
+    /// The hosts of its line in the list of members.
+    var hosts: [String] {
+        var hosts: [String] = []
+        for endpoint in quorum + election where !hosts.contains(endpoint.host) {
+            hosts.append(endpoint.host)
+        }
+        return hosts
+    }
+}

@@ -1,0 +1,203 @@
+import AviaryClient
+import AviaryText
+
+/// A node in an export: a line of JSON.
+///
+/// `{"format":2,"path":"/b","kind":"persistent","data":"new","base64":"bmV3","acl":[["cdrwa","world","anyone"]]}`:
+/// the path is below the node that was exported, which is "/" itself. `data` is null where the bytes are no text,
+/// and with `base64` where there are none. Where nodes were created below it, `createdChildren` has their number,
+/// with those that are gone.
+///
+/// Lines written by hand need only `path` and `data`. Exports of version 0.1 have no `format`, and base64 in
+/// `data`.
+struct ExportedNode {
+    let path: String
+    let kind: Kind
+    let data: [UInt8]?
+    let acl: [ACL]
+    let ttl: Int64?
+    /// 0 if it is not known.
+    let createdChildren: Int64
+    /// Whether `data` was taken for base64, and what it stands for is no text: it may have been text itself.
+    let isDoubtful: Bool
+
+    private static let format = 2
+
+    enum Kind: String, CaseIterable {
+        case persistent
+        case container
+        case ttl
+    }
+
+    private var mode: CreateMode {
+        switch kind {
+        case .persistent: .persistent
+        case .container: .container
+        case .ttl: .persistentWithTTL
+        }
+    }
+
+    func creation(at target: Path) -> Request<CreatedNode> {
+        .create(target, data, acl: acl, mode: mode, ttl: ttl.map { .milliseconds($0) })
+    }
+
+    func target(below top: Path) -> String {
+        if path == "/" { return top.description }
+        return top == .root ? path : top.description + path
+    }
+
+    // MARK: From the tree
+
+    /// A node and all below it but ephemeral ones, parents first.
+    @ShellActor
+    static func read(_ shell: Shell, _ top: Path) async throws(ShellError) -> [ExportedNode] {
+        let paths = try await TreeWalk.paths(shell, top).filter {
+            // The servers' own; they cannot be made again.
+            top != .root || !$0.isWithin("/zookeeper")
+        }
+        var acls: [Path: [ACL]] = [:]
+        var walk = Pipelined(paths) { [client = shell.client] in client.submit(.getACL($0)) }
+        while let (path, acl) = try await walk.next() { acls[path] = acl.acl }
+        var nodes: [ExportedNode] = []
+        var data = Pipelined(paths) { [client = shell.client] in client.submit(.getData($0)) }
+        while let (path, node) = try await data.next() {
+            guard let acl = acls[path], !node.stat.isEphemeral else { continue }
+            nodes.append(ExportedNode(path, below: top, node, acl))
+        }
+        return nodes
+    }
+
+    private init(_ path: Path, below top: Path, _ node: NodeData, _ acl: [ACL]) {
+        let text = path.description
+        self.path =
+            path == top ? "/" : top == .root ? text : String(text.dropFirst(top.description.count))
+        self.acl = acl
+        data = node.isNull ? nil : node.data
+        createdChildren = node.stat.createdChildren
+        isDoubtful = false
+        let owner = UInt64(bitPattern: node.stat.ephemeralOwner)
+        switch owner {
+        case 1 << 63:
+            kind = .container
+            ttl = nil
+        case let owner where owner >> 56 == 0xff:
+            kind = .ttl
+            ttl = Int64(owner & 0xff_ffff_ffff)
+        default:
+            kind = .persistent
+            ttl = nil
+        }
+    }
+
+    // MARK: As JSON
+
+    /// - Parameter inBase64: use the format of version 0.1.
+    func json(inBase64: Bool) -> [UInt8] {
+        var json = JSONWriter()
+        json.beginObject()
+        if !inBase64 { json.add("format", Self.format) }
+        json.add("path", path)
+        json.add("kind", kind.rawValue)
+        if let ttl { json.add("ttlMilliseconds", ttl) }
+        if !inBase64 {
+            if createdChildren > 0 { json.add("createdChildren", createdChildren) }
+            json.add(textOf: data)
+        } else if let data {
+            json.add("data", Base64.encode(data).description)
+        } else {
+            json.addNull("data")
+        }
+        json.beginArray("acl")
+        for entry in acl {
+            json.add(
+                nil,
+                [
+                    ACLText.letters(entry.permissions), entry.identity.scheme.description,
+                    entry.identity.id.description,
+                ])
+        }
+        json.endArray()
+        json.endObject()
+        return json.bytes
+    }
+
+    /// Whether version 0.1 may have written the file.
+    static func isOld(_ file: ArraySlice<UInt8>) -> Bool {
+        !file.contains(Array("\"format\":".utf8))
+    }
+
+    /// - Parameter isOld: of the file that the line is from.
+    /// - Throws: what is wrong with the line.
+    init(_ line: ArraySlice<UInt8>, isOld: Bool) throws(ShellError) {
+        guard let members = JSONReader.object(line) else {
+            throw ShellError("this is not an object of JSON on one line")
+        }
+        guard case .string(let path)? = members["path"], path.hasPrefix("/") else {
+            throw ShellError("\"path\" is missing, or does not begin with /")
+        }
+        self.path = path
+        kind = try Self.kind(members["kind"])
+        // All of its lines had these.
+        let hasBase64 =
+            isOld && members["base64"] == nil && members["kind"] != nil && members["acl"] != nil
+        data = try Self.data(members, isBase64: hasBase64)
+        isDoubtful = hasBase64 && data.map { String(validating: $0, as: UTF8.self) == nil } ?? false
+        ttl = Self.number(members["ttlMilliseconds"])
+        createdChildren = Self.number(members["createdChildren"]) ?? 0
+        if kind == .ttl && ttl == nil {
+            throw ShellError("\"kind\" is ttl, and \"ttlMilliseconds\" is missing")
+        }
+        acl = try Self.acl(members["acl"])
+    }
+
+    private static func kind(_ value: JSONReader.Value?) throws(ShellError) -> Kind {
+        guard let value else { return .persistent }
+        guard case .string(let word) = value else { throw ShellError("\"kind\" is no text") }
+        if let kind = Kind(rawValue: word) { return kind }
+        let kinds = Kind.allCases.map(\.rawValue).joined(separator: ", ")
+        throw ShellError("\"kind\" is \"\(word)\" and must be one of \(kinds)")
+    }
+
+    private static func data(
+        _ members: [String: JSONReader.Value], isBase64: Bool
+    ) throws(ShellError) -> [UInt8]? {
+        var text: String?
+        switch members["data"] {
+        case .string(let string)?: text = string
+        case .null?, nil: break
+        default: throw ShellError("\"data\" is neither text in quotes nor null")
+        }
+        // What cannot be decoded, a person has written.
+        if isBase64, let bytes = text.flatMap({ Base64.decode($0) }) { return bytes }
+        let written = text.map { Array($0.utf8) }
+        guard case .string(let base64)? = members["base64"] else { return written }
+        guard let bytes = Base64.decode(base64) else {
+            throw ShellError("\"base64\" is not base64")
+        }
+        if let written, written != bytes {
+            throw ShellError(
+                "\"data\" and \"base64\" are not the same; leave \"base64\" out to import the text")
+        }
+        return bytes
+    }
+
+    private static func acl(_ value: JSONReader.Value?) throws(ShellError) -> [ACL] {
+        guard let value else { return ACL.openToAll }
+        var acl: [ACL] = []
+        if case .array(let entries) = value {
+            for entry in entries {
+                guard case .array(let parts) = entry, parts.count == 3,
+                    case .string(let letters) = parts[0], case .string(let scheme) = parts[1],
+                    case .string(let id) = parts[2]
+                else { continue }
+                acl += ACLText.parse("\(scheme):\(id):\(letters)") { _ in }
+            }
+            if !acl.isEmpty && acl.count == entries.count { return acl }
+        }
+        throw ShellError("\"acl\" is not a list such as [[\"cdrwa\",\"world\",\"anyone\"]]")
+    }
+
+    private static func number(_ value: JSONReader.Value?) -> Int64? {
+        if case .number(let digits)? = value { Int64(digits) } else { nil }
+    }
+}

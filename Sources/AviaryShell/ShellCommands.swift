@@ -1,0 +1,7 @@
+package import ArgumentParser
+
+/// The subcommands of `aviary` that this target implements.
+package enum ShellCommands {
+    package static let nodes = CommandGroup(
+        name: "Node", subcommands: [ShellCommand.self, CShellCommand.self, TreeCommand.self])
+}

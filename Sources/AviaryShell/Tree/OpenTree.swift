@@ -1,0 +1,198 @@
+import AviaryClient
+import AviaryText
+
+/// A tree as far as it is open: what was read of the nodes that are shown, and of no others.
+struct OpenTree {
+    /// How many of a node's children are shown at first, and how many more each time.
+    static let pageCount = 100
+
+    struct Node {
+        /// Nil if it may not be read.
+        var stat: Stat?
+        /// The first by name; none before they were read, or where the node is closed.
+        var children: [String] = []
+        /// How many more there are than ``children``.
+        var hiddenCount = 0
+
+        var childCount: Int { Int(stat?.numChildren ?? 0) }
+    }
+
+    struct Line {
+        enum Content {
+            case node(Node, isOpen: Bool)
+            /// So many children of the node are not shown.
+            case more(Int)
+        }
+
+        /// Of the node, or of the one whose children are left out.
+        let path: Path
+        /// Below the top.
+        let level: Int
+        let content: Content
+    }
+
+    let top: Path
+    private(set) var nodes: [Path: Node] = [:]
+    /// The open nodes, which need not exist, and how many of their children are shown.
+    private var limits: [Path: Int] = [:]
+
+    init(_ top: Path) {
+        self.top = top
+    }
+
+    // MARK: Opening and closing
+
+    func isOpen(_ path: Path) -> Bool { limits[path] != nil }
+
+    mutating func open(_ path: Path) {
+        if !isOpen(path) { limits[path] = Self.pageCount }
+    }
+
+    /// Opens a node, and all between it and the top.
+    mutating func reveal(_ path: Path) {
+        var next: Path? = path
+        while let path = next, path.isWithin(top) {
+            open(path)
+            next = path == top ? nil : path.parent
+        }
+    }
+
+    /// What is open below it is so again when it is opened.
+    mutating func close(_ path: Path) {
+        limits[path] = nil
+        setChildren(path, [])
+    }
+
+    /// Shows more of a node's children.
+    mutating func extend(_ path: Path) {
+        if let limit = limits[path] { limits[path] = limit + Self.pageCount }
+    }
+
+    // MARK: What was read
+
+    /// - Parameter stat: nil if the node may not be read.
+    mutating func setNode(_ path: Path, _ stat: Stat?) {
+        // It may have been closed away since it was asked for.
+        if isListed(path) { nodes[path, default: Node()].stat = stat }
+    }
+
+    /// With all that was read below it.
+    mutating func removeNode(_ path: Path) {
+        var gone = [path]
+        while let path = gone.popLast() {
+            gone += (nodes.removeValue(forKey: path)?.children ?? []).map { path / $0 }
+        }
+    }
+
+    /// - Parameter names: all of them.
+    /// - Returns: those that are shown now and have to be read.
+    @discardableResult
+    mutating func setChildren(_ path: Path, _ names: [String]) -> [Path] {
+        guard let old = nodes[path]?.children else { return [] }
+        var shown = Self.first(limits[path] ?? 0, of: names)
+        if isOpen(path) {
+            // And those that are open themselves, wherever they stand.
+            let open = limits.keys.filter { $0 != .root && $0.parent == path }.map(\.lastComponent)
+            shown += Set(open).subtracting(shown).intersection(names).sorted(by: Shell.isOrdered)
+        }
+        nodes[path]?.children = shown
+        nodes[path]?.hiddenCount = names.count - shown.count
+        for name in Set(old).subtracting(shown) { removeNode(path / name) }
+        return shown.map { path / $0 }.filter { nodes[$0] == nil }
+    }
+
+    private func isListed(_ path: Path) -> Bool {
+        guard path != top, let parent = path.parent else { return path == top }
+        let name = path.lastComponent
+        let siblings = nodes[parent]?.children ?? []
+        let index = siblings.partitioningIndex { !Shell.isOrdered($0, name) }
+        return index < siblings.count && siblings[index] == name
+    }
+
+    /// As sorting and taking the first, but quick where there are many more.
+    private static func first(_ count: Int, of names: [String]) -> [String] {
+        var first: [String] = []
+        for name in names {
+            if first.count == count {
+                guard let last = first.last, Shell.isOrdered(name, last) else { continue }
+                first.removeLast()
+            }
+            let index = first.partitioningIndex { Shell.isOrdered(name, $0) }
+            first.insert(name, at: index)
+        }
+        return first
+    }
+
+    // MARK: Lines
+
+    /// What is shown, from top to bottom.
+    var lines: [Line] {
+        var lines: [Line] = []
+        var rest = [line(top, level: 0)].compactMap(\.self)
+        while let next = rest.popLast() {
+            lines.append(next)
+            guard case .node(let node, _) = next.content else { continue }
+            let level = next.level + 1
+            if node.hiddenCount > 0 {
+                rest.append(Line(path: next.path, level: level, content: .more(node.hiddenCount)))
+            }
+            rest += node.children.reversed().compactMap { line(next.path / $0, level: level) }
+        }
+        return lines
+    }
+
+    /// Nil if the node is gone since the list was read that it is on.
+    private func line(_ path: Path, level: Int) -> Line? {
+        nodes[path].map {
+            Line(path: path, level: level, content: .node($0, isOpen: isOpen(path)))
+        }
+    }
+}
+
+extension OpenTree.Line {
+    /// What stands before the name, by which one sees that there is more inside.
+    var marker: String {
+        switch content {
+        case .more: "  "
+        case .node(let node, _) where node.childCount == 0: "  "
+        case .node(_, isOpen: true): "▾ "
+        case .node(_, isOpen: false): "▸ "
+        }
+    }
+
+    /// - Parameter top: is shown with its whole path.
+    func name(below top: Path) -> String {
+        switch content {
+        case .more(let count): "… \(count) more"
+        case .node:
+            path == top ? path.shown : Path.shown(Array(path.lastComponent.utf8))
+        }
+    }
+
+    /// What there is to say of a node besides its name.
+    var details: [String] {
+        guard case .node(let node, let isOpen) = content else { return [] }
+        guard let stat = node.stat else { return ["may not be read"] }
+        var details: [String] = []
+        if stat.dataLength > 0 { details.append(Words.count(Int(stat.dataLength), "byte")) }
+        if !isOpen && node.childCount > 0 {
+            details.append(node.childCount == 1 ? "1 child" : "\(node.childCount) children")
+        }
+        if stat.isEphemeral { details.append("ephemeral") }
+        return details
+    }
+
+    var indent: String { String(repeating: "  ", count: level) }
+}
+
+extension [String] {
+    /// Where the first stands for which this holds, as it does for all behind it.
+    fileprivate func partitioningIndex(where holds: (String) -> Bool) -> Int {
+        var range = startIndex..<endIndex
+        while !range.isEmpty {
+            let middle = range.lowerBound + range.count / 2
+            range = holds(self[middle]) ? range.lowerBound..<middle : middle + 1..<range.upperBound
+        }
+        return range.lowerBound
+    }
+}

@@ -1,0 +1,58 @@
+import Glibc
+
+/// Why a file cannot be used; reads on from the file's name.
+package struct TextFileError: Error {
+    package var reason: String
+    /// There is no such file.
+    package var isMissing = false
+}
+
+package typealias TextFileReader = (String) throws(TextFileError) -> String
+
+extension ArraySlice<UInt8> {
+    /// The text without the mark that some editors put before it: that belongs to nobody's first word.
+    package var withoutByteOrderMark: Self {
+        let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
+        return starts(with: mark) ? dropFirst(mark.count) : self
+    }
+}
+
+/// Reads a whole file of text, of at most a mebibyte: it is a configuration, not data.
+///
+/// - Parameter mayBeLatin1: what is no UTF-8 is read as Java reads properties, a byte for a character. So
+///   comments may be in any encoding.
+package func readTextFile(
+    _ path: String, mayBeLatin1: Bool = false
+) throws(TextFileError) -> String {
+    let limit = 1 << 20
+    let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else {
+        let isMissing = errno == ENOENT
+        throw TextFileError(reason: "cannot be opened: \(lastError)", isMissing: isMissing)
+    }
+    defer { close(descriptor) }
+    var bytes: [UInt8] = []
+    var chunk = [UInt8](repeating: 0, count: 16_384)
+    while true {
+        let count = unsafe chunk.withUnsafeMutableBytes { buffer in
+            unsafe read(descriptor, buffer.baseAddress, buffer.count)
+        }
+        if count < 0 && errno == EINTR { continue }
+        guard count >= 0 else { throw TextFileError(reason: "cannot be read: \(lastError)") }
+        guard count > 0 else { break }
+        bytes += chunk.prefix(count)
+        guard bytes.count <= limit else {
+            throw TextFileError(reason: "is longer than \(limit) bytes; is it the right file?")
+        }
+    }
+    let content = bytes[...].withoutByteOrderMark
+    if let text = String(validating: content, as: UTF8.self) { return text }
+    guard mayBeLatin1, !content.contains(0) else {
+        throw TextFileError(reason: "is not UTF-8 text; save it as UTF-8")
+    }
+    return String(String.UnicodeScalarView(content.lazy.map { Unicode.Scalar($0) }))
+}
+
+private var lastError: String {
+    unsafe String(cString: strerror(errno))
+}

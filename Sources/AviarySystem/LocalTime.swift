@@ -1,0 +1,63 @@
+import AviaryStorage
+package import AviaryText
+import Glibc
+
+/// Times in the machine's zone, for what has to look as ZooKeeper's own programs print it.
+package enum LocalTime {
+    /// As Java's `Date.toString`: `Sat Nov 21 02:00:38 UTC 2026`.
+    package static func java(milliseconds: Int64) -> String {
+        text(milliseconds, "%a %b %d %H:%M:%S %Z %Y")
+    }
+
+    /// As C's `ctime`: `Sat Nov 21 02:00:38 2026`.
+    package static func c(milliseconds: Int64) -> String {
+        text(milliseconds, "%a %b %e %H:%M:%S %Y")
+    }
+
+    /// `2026-11-21 02:00:38`.
+    package static func short(milliseconds: Int64) -> String {
+        text(milliseconds, "%Y-%m-%d %H:%M:%S")
+    }
+
+    private static func text(_ milliseconds: Int64, _ format: String) -> String {
+        guard var parts = unsafe parts(milliseconds) else { return "\(milliseconds) ms" }
+        var room = [CChar](repeating: 0, count: 96)
+        let count = unsafe strftime(&room, room.count, format, &parts)
+        return String(decoding: room[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    }
+
+    private static func parts(_ milliseconds: Int64) -> tm? {
+        // Downwards also before 1970, whose second a division would round up.
+        var seconds = time_t((Double(milliseconds) / 1000).rounded(.down))
+        var parts = unsafe tm()
+        guard unsafe localtime_r(&seconds, &parts) != nil else { return nil }
+        return unsafe parts
+    }
+
+    /// How many milliseconds the machine's clocks are ahead of UTC when they show the time.
+    ///
+    /// - Parameter name: what the zone has to be called then, as CET or CEST; nil: anything.
+    package static func offset(whenShowing time: Timestamp, in name: String? = nil) -> Int64? {
+        let day: Int64 = 86_400_000
+        // Summer time may begin or end between.
+        for near in [time.milliseconds - day, time.milliseconds + day] {
+            guard let offset = offset(at: near) else { continue }
+            let moment = time.milliseconds - offset
+            let isSame = self.offset(at: moment) == offset
+            if isSame, name == nil || name == text(moment, "%Z") { return offset }
+        }
+        return nil
+    }
+
+    private static func offset(at milliseconds: Int64) -> Int64? {
+        guard let parts = unsafe parts(milliseconds) else { return nil }
+        return Int64(unsafe parts.tm_gmtoff) * 1000
+    }
+}
+
+/// Times as all tools print them: ISO 8601 in UTC, which `--since` and `--to-time` take.
+package enum UniversalTime {
+    package static func text(milliseconds: Int64) -> String {
+        Timestamp(milliseconds: milliseconds).text
+    }
+}

@@ -1,0 +1,27 @@
+import CGlibc
+
+/// What this build calls itself, and what it stands in for.
+package enum AviaryVersion {
+    /// Aviary's own version.
+    package static let number = "0.1.0"
+    /// The ZooKeeper release whose protocol, files and answers Aviary follows.
+    package static let compatible = "3.9.5"
+}
+
+extension AviaryVersion {
+    /// As the four letter words give it: monitoring looks for `X.Y.Z-` at the beginning.
+    package static let zooKeeperText =
+        "\(compatible)-aviary-\(number), built on \(buildDate) 00:00 UTC"
+
+    private static let buildDate = isoDate(unsafe String(cString: aviary_build_date()))
+
+    /// - Parameter date: as a C compiler writes it: `Feb  1 2026`.
+    static func isoDate(_ date: String) -> String {
+        let months = "JanFebMarAprMayJunJulAugSepOctNovDec"
+        let parts = date.split(separator: " ")
+        guard parts.count == 3, let place = months.firstRange(of: parts[0]) else { return date }
+        let month = months.distance(from: months.startIndex, to: place.lowerBound) / 3 + 1
+        let numbers = ["\(month)", String(parts[1])].map { $0.count < 2 ? "0" + $0 : $0 }
+        return "\(parts[2])-\(numbers[0])-\(numbers[1])"
+    }
+}

@@ -1,0 +1,34 @@
+package import AviaryWire
+
+extension JSONWriter {
+    package mutating func add(_ key: StaticString, _ zxid: Zxid) {
+        add(key, hexadecimal: UInt64(bitPattern: zxid.rawValue))
+    }
+
+    package mutating func add(_ key: StaticString, _ session: SessionID) {
+        add(key, hexadecimal: UInt64(bitPattern: session.rawValue))
+    }
+
+    package mutating func add(_ key: StaticString? = nil, _ path: Path) {
+        add(key, (path.bytes.isEmpty ? Path.root : path).description)
+    }
+
+    package mutating func add(_ key: StaticString, _ list: [ACL]) {
+        beginArray(key)
+        for entry in list {
+            beginObject()
+            add("permissions", entry.permissions.rawValue)
+            add("scheme", entry.identity.scheme.description)
+            add("id", entry.identity.id.description)
+            endObject()
+        }
+        endArray()
+    }
+
+    /// Its length, and the bytes in base64 if they are wanted.
+    package mutating func add(data: [UInt8]?, withBytes: Bool) {
+        add("dataLength", data?.count ?? 0)
+        guard withBytes else { return }
+        if let data { add("data", Base64.encode(data).description) } else { addNull("data") }
+    }
+}

@@ -1,0 +1,28 @@
+import AviaryWire
+
+/// Keeps the text of nodes, servers and certificates from driving a terminal. Pipes and files get it unchanged.
+package enum TerminalText {
+    /// Stands for ESC in this program's own colours until they are written. Others cannot know it, and could only
+    /// choose a colour with it.
+    package static let styleMark =
+        Unicode.Scalar(UInt32.random(in: 0x100000..<0x10FFFE)) ?? "\u{10FFFD}"
+
+    package static func escaped(_ text: String) -> String {
+        var result = String.UnicodeScalarView()
+        var rest = text.unicodeScalars[...]
+        while let scalar = rest.popFirst() {
+            let isLayout = scalar == "\n" || scalar == "\t" || scalar == "\r" && rest.first == "\n"
+            if scalar == styleMark, styles.contains(where: { rest.starts(with: $0.unicodeScalars) })
+            {
+                result.append("\u{1b}")
+            } else if scalar.isControl && !isLayout {
+                result.append(contentsOf: Path.shown(Array(scalar.utf8)).unicodeScalars)
+            } else {
+                result.append(scalar)
+            }
+        }
+        return String(result)
+    }
+
+    private static let styles = ["[0m", "[1m", "[2m", "[31m", "[32m"]
+}

@@ -1,0 +1,61 @@
+package import AviaryWire
+
+package enum Words {
+    package static func count(_ number: Int, _ noun: String) -> String {
+        if number == 1 { return "1 \(noun)" }
+        return "\(number) \(noun.hasSuffix("y") ? noun.dropLast() + "ies" : noun + "s")"
+    }
+
+    /// A word as a shell reads it.
+    package static func forShell(_ word: String) -> String {
+        let isPlain = word.allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "/._-+:=@%,".contains($0))
+        }
+        if isPlain && !word.isEmpty { return word }
+        return "'" + word.replacing("'", with: "'\\''") + "'"
+    }
+
+    package static func dataLength(_ data: [UInt8]?) -> String {
+        data.map { count($0.count, "byte") } ?? "no data"
+    }
+
+    /// Text in quotes, or hexadecimal.
+    package static func data(_ bytes: [UInt8]) -> String {
+        guard let text = String(validating: bytes, as: UTF8.self) else {
+            return "0x\(Hexadecimal.encode(bytes))"
+        }
+        let escaped = text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"")
+        return "\"" + Path.shown([UInt8](escaped.utf8)) + "\""
+    }
+
+    package static func acl(_ list: [ACL]) -> String {
+        list.map { entry in
+            let identity = entry.identity
+            let who = Path.shown(identity.scheme.bytes) + ":" + Path.shown(identity.id.bytes)
+            return who + ":" + permissions(entry.permissions)
+        }.joined(separator: ",")
+    }
+
+    /// As in `cdrwa`, the shell's order.
+    private static func permissions(_ set: Permissions) -> String {
+        let letters: [(Permissions, String)] = [
+            (.create, "c"), (.delete, "d"), (.read, "r"), (.write, "w"), (.admin, "a"),
+        ]
+        return letters.map { set.contains($0.0) ? $0.1 : "" }.joined()
+    }
+}
+
+extension Path {
+    /// For people: without what could move the cursor of a terminal.
+    package var shown: String { Self.shown(bytes.isEmpty ? Path.root.bytes : bytes) }
+
+    package static func shown(_ bytes: [UInt8]) -> String {
+        let isPlain = bytes.allSatisfy { $0 >= 0x20 && $0 < 0x7f }
+        let text = String(decoding: bytes, as: UTF8.self)
+        return isPlain ? text : String(text.unicodeScalars.flatMap { escaped($0) })
+    }
+
+    private static func escaped(_ scalar: Unicode.Scalar) -> String {
+        scalar.isControl ? "\\u{\(String(scalar.value, radix: 16))}" : String(scalar)
+    }
+}

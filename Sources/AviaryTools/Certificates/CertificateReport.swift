@@ -1,0 +1,180 @@
+import AviaryClient
+import AviaryCommandLine
+import AviaryConfiguration
+import AviarySystem
+import AviaryTLS
+import AviaryText
+
+/// What `aviary certificates check` has found, in the order of the files.
+struct CertificateReport {
+    private struct Line {
+        /// `clients`, `members` or `port`.
+        let side: String
+        let finding: TLSFinding
+    }
+
+    private struct Section {
+        let title: String
+        var lines: [Line]
+    }
+
+    private var sections: [Section] = []
+    /// Who asks ports; nobody in particular unless the files are a client's.
+    private var asker = TLSSettings()
+
+    var isRight: Bool { count(.wrong) == 0 }
+
+    private func count(_ weight: TLSFinding.Weight) -> Int {
+        sections.flatMap(\.lines).filter { $0.finding.weight == weight }.count
+    }
+
+    // MARK: Looking
+
+    /// - Parameters:
+    ///   - path: a configuration, or a directory with several.
+    ///   - client: a client's certificate, to see whether servers would accept it.
+    mutating func add(_ path: String, client: String?) async throws {
+        guard FileKind(path) == .directory else {
+            return try addFile(path, clients: client.map { [$0] } ?? [])
+        }
+        guard SecuredEnsemble.exists(at: path) else {
+            throw ConfigurationError(
+                file: path, line: nil,
+                reason: "this directory was not made by aviary init; name the zoo.cfg in it")
+        }
+        let ensemble = try SecuredEnsemble(existing: path)
+        let folders = ensemble.clients.map {
+            "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: $0))"
+        }
+        let certificates = zip(folders, ensemble.clients).map { "\($0)/\($1).pem" }
+        for folder in ensemble.serverFolders {
+            let file = "\(ensemble.path)/\(folder)/zoo.cfg"
+            // Beside an existing configuration there is none.
+            guard FileKind(file) == .file else { continue }
+            let others = ensemble.serverFolders.filter { $0 != folder }.map {
+                "\(ensemble.path)/\($0)/member.pem"
+            }
+            try addFile(
+                file, clients: certificates + (client.map { [$0] } ?? []),
+                members: others.filter { FileKind($0) == .file })
+        }
+        for folder in folders { try addFile("\(folder)/client.properties", clients: []) }
+        let administrator =
+            "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: SecuredEnsemble.administrator))"
+        asker.keyStore = StoreFile("\(administrator)/\(SecuredEnsemble.administrator).pem")
+        asker.trustStore = StoreFile("\(administrator)/ca.pem")
+    }
+
+    private mutating func addFile(_ file: String, clients: [String], members: [String] = []) throws
+    {
+        let text: String
+        do throws(TextFileError) {
+            text = try readTextFile(file, mayBeLatin1: true)
+        } catch {
+            throw ConfigurationError(file: file, line: nil, reason: error.reason)
+        }
+        let values = try ZooCfg.values(of: text, file: file)
+        if JavaClientSettings.describes(values) {
+            let settings = JavaClientSettings(
+                values: try ClientProperties(text, file: file), file: file)
+            let findings = settings.findings()
+            sections.append(
+                Section(title: file, lines: findings.map { Line(side: "client", finding: $0) }))
+            if let own = try? settings.settings() { asker = own }
+            return
+        }
+        let (configuration, _) = try ForeignConfiguration.read(file)
+        let review = EncryptionReview(configuration, keys: Set(values.keys))
+        var lines = review.findings.map { Line(side: "\($0.side)", finding: $0.finding) }
+        for client in clients {
+            let finding = verify(client, .clients, configuration)
+            lines.append(Line(side: "clients", finding: finding))
+        }
+        for member in members where values["ssl.quorum.keyStore.location"] != nil {
+            let finding = verify(member, .members, configuration)
+            if finding.weight == .wrong { lines.append(Line(side: "members", finding: finding)) }
+        }
+        // All about clients first.
+        let sorted =
+            lines.filter { $0.side == "clients" } + lines.filter { $0.side != "clients" }
+        sections.append(Section(title: file, lines: sorted))
+    }
+
+    /// Whether a server of this configuration would accept a caller's certificate.
+    private func verify(_ client: String, _ side: TLSSide, _ configuration: ServerConfiguration)
+        -> TLSFinding
+    {
+        do {
+            let settings = try configuration.tlsSettings(side) { FileKind($0) != .absent }
+            let context = try TLSContext(settings, as: [.server])
+            let refusal = try context.refusal(ofCertificateIn: StoreFile(client), as: .client)
+            return refusal.map { TLSFinding(.wrong, "\(client) is refused: \($0)") }
+                ?? TLSFinding(.right, "\(client) is accepted")
+        } catch {
+            return TLSFinding(.wrong, "\(error)")
+        }
+    }
+
+    mutating func ask(_ host: Host) async throws {
+        let findings = try await PortQuestion(host: host, client: asker).findings()
+        sections.append(
+            Section(
+                title: host.description,
+                lines: findings.map { Line(side: "port", finding: $0) }))
+    }
+
+    // MARK: Saying
+
+    func write(to writer: inout JSONWriter) {
+        writer.beginObject()
+        writer.add("ok", isRight)
+        writer.beginArray("sections")
+        for section in sections {
+            writer.beginObject()
+            writer.add("name", section.title)
+            writer.beginArray("findings")
+            for line in section.lines {
+                writer.beginObject()
+                writer.add("side", line.side)
+                writer.add("weight", line.finding.weight.word)
+                writer.add("text", line.finding.text)
+                writer.endObject()
+            }
+            writer.endArray()
+            writer.endObject()
+        }
+        writer.endArray()
+        writer.endObject()
+    }
+
+    func print(to output: Output) {
+        for section in sections {
+            output.line(output.bold(section.title))
+            for line in section.lines {
+                let weight = line.finding.weight
+                let word = weight.word.padded(to: 6)
+                let mark =
+                    switch weight {
+                    case .right: output.good(word)
+                    case .wrong: output.bad(word)
+                    case .note, .apache: word
+                    }
+                output.line("  \(line.side.padded(to: 7))  \(mark)  \(line.finding.text)")
+            }
+            output.line("")
+        }
+        let wrong = count(.wrong)
+        let count = "\(Words.count(wrong, "thing")) \(wrong == 1 ? "is" : "are") wrong."
+        output.line(wrong == 0 ? "Nothing is wrong." : count)
+    }
+}
+
+extension TLSFinding.Weight {
+    fileprivate var word: String { self == .right ? "ok" : rawValue }
+}
+
+extension String {
+    fileprivate func padded(to width: Int) -> String {
+        self + String(repeating: " ", count: max(0, width - count))
+    }
+}

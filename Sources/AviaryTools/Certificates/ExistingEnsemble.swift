@@ -1,0 +1,89 @@
+import AviaryConfiguration
+import AviarySystem
+import AviaryWire
+import Glibc
+import Zab
+
+/// The servers of a `zoo.cfg`, of Aviary or Apache, which need not be this machine's.
+struct ExistingEnsemble {
+    let names: ServerNames
+    /// Where the file is, as an absolute path.
+    let directory: String
+
+    init(_ file: String) throws(UsageError) {
+        let configuration: ServerConfiguration
+        do throws(ConfigurationError) {
+            (configuration, _) = try ForeignConfiguration.read(file)
+        } catch {
+            throw UsageError(error.description)
+        }
+        directory = Self.directory(of: file)
+        let members = configuration.ensemble?.members ?? []
+        if members.isEmpty {
+            names = ServerNames([(1, [Self.ownHost])])
+        } else {
+            names = ServerNames(members.map { ($0.id.rawValue, $0.addresses.map(\.host)) })
+        }
+    }
+
+    private static func directory(of file: String) -> String {
+        guard let path = unsafe realpath(file, nil) else { return "." }
+        defer { unsafe free(path) }
+        let text = unsafe String(cString: path)
+        return String(text[..<(text.lastIndex(of: "/") ?? text.startIndex)])
+    }
+
+    private static var ownHost: String {
+        var name = [CChar](repeating: 0, count: 256)
+        guard unsafe gethostname(&name, name.count - 1) == 0 else { return "localhost" }
+        return String(
+            decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    }
+}
+
+/// Reads a `zoo.cfg` on whatever machine it is.
+enum ForeignConfiguration {
+    /// - Returns: the configuration, with the first member as this server where there is no `myid` here.
+    static func read(
+        _ path: String
+    ) throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {
+        let text: String
+        do throws(TextFileError) {
+            text = try readTextFile(path, mayBeLatin1: true)
+        } catch {
+            throw ConfigurationError(file: path, line: nil, reason: error.reason)
+        }
+        var members = text
+        var (configuration, warnings) = try ZooCfg.parse(
+            text, file: path, exists: { FileKind($0) != .absent },
+            readFile: { file throws(TextFileError) in
+                do throws(TextFileError) {
+                    let content = try readTextFile(file)
+                    guard file.hasSuffix("/myid") else {
+                        members += "\n" + content
+                        return content
+                    }
+                    // Packages install one that is only a hint.
+                    let isNumber = content.contains(where: \.isNumber) && !content.contains(" ")
+                    return isNumber ? content : firstMember(in: members) ?? content
+                } catch {
+                    guard file.hasSuffix("/myid"), let first = firstMember(in: members) else {
+                        throw error
+                    }
+                    return first
+                }
+            })
+        configuration.file = path
+        return (configuration, warnings)
+    }
+
+    private static func firstMember(in text: String) -> String? {
+        for line in text.split(whereSeparator: \.isNewline) {
+            let line = line.drop(while: \.isWhitespace)
+            guard line.hasPrefix("server.") else { continue }
+            let number = line.dropFirst("server.".count).prefix(while: \.isNumber)
+            if !number.isEmpty { return String(number) }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,181 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryCore
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+import CGlibc
+import Glibc
+
+/// Files of a server that are only looked at.
+typealias ServerFiles = ReadOnlyFiles<PosixFiles>
+
+/// What a path on the command line names.
+struct Place: Hashable {
+    /// The directory of the files themselves, as in `/var/lib/aviary/version-2`.
+    let directory: String
+    /// Nil if the directory was named.
+    let file: String?
+
+    /// A file, a dataDir, or the directory `version-2` in it.
+    init(_ path: String) throws(StorageError) {
+        let trimmed = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
+        switch FileKind(trimmed) {
+        case .directory:
+            let inner = "\(trimmed)/\(Recovery.versionDirectory)"
+            directory = FileKind(inner) == .directory ? inner : trimmed
+            file = nil
+        case .file:
+            let slash = trimmed.lastIndex(of: "/")
+            let parent = slash.map { String(trimmed[..<$0]) } ?? "."
+            directory = parent.isEmpty ? "/" : parent
+            file = slash.map { String(trimmed[trimmed.index(after: $0)...]) } ?? trimmed
+        case .absent:
+            throw StorageError(.failed, "\(path) is not there, or may not be looked at")
+        }
+    }
+
+    /// A dataDir or a dataLogDir.
+    static func directory(_ path: String) throws(StorageError) -> String {
+        let place = try Place(path)
+        if place.file != nil { throw StorageError(.failed, "\(path) is not a directory") }
+        return place.directory
+    }
+
+    /// Where a server's snapshots and logs are, given its dataDir or its zoo.cfg.
+    ///
+    /// - Parameter logDir: the dataLogDir, if there is one and no zoo.cfg says so.
+    static func directories(
+        _ path: String, logDir: String?
+    ) throws(StorageError) -> (data: String, logs: String) {
+        guard FileKind(path) == .file else {
+            return (try directory(path), try directory(logDir ?? path))
+        }
+        let configuration: ServerConfiguration
+        do {
+            let text = try readTextFile(path, mayBeLatin1: true)
+            configuration = try ZooCfg.parse(
+                text, file: path, exists: { FileKind($0) != .absent },
+                readFile: { file throws(TextFileError) in try readTextFile(file) }
+            ).0
+        } catch let error as TextFileError {
+            throw StorageError(.failed, "\(path) \(error.reason)")
+        } catch {
+            throw StorageError(
+                .failed, "\(path) is neither a directory nor a zoo.cfg that can be read: \(error)")
+        }
+        return (
+            try directory(configuration.dataDir),
+            try directory(logDir ?? configuration.dataLogDir)
+        )
+    }
+
+    func open(_ progress: Progress) throws(StorageError) -> ServerFiles {
+        try Self.open(directory, progress)
+    }
+
+    static func open(
+        _ directory: String, _ progress: Progress
+    ) throws(StorageError) -> ServerFiles {
+        ReadOnlyFiles(try PosixFiles(reading: directory)) { progress.didRead($0) }
+    }
+}
+
+extension Recovery.Settings {
+    /// Nodes with a time to live are taken for what they are, whatever the server allows.
+    static var tools: Recovery.Settings {
+        var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
+        settings.extendedTypes = true
+        return settings
+    }
+}
+
+// MARK: - Arguments
+
+/// A zxid or a session id: a decimal number, a hexadecimal one with `0x` or with letters, or a file's name.
+struct IDArgument: ExpressibleByArgument {
+    let value: Int64
+    /// Digits that were read as decimal, and mean another number in hexadecimal.
+    private var ambiguousDigits: String?
+
+    init?(argument: String) {
+        // Java prints the sessions of servers above 127 as negative numbers.
+        if let decimal = Int64(argument) ?? UInt64(argument).map(Int64.init(bitPattern:)) {
+            value = decimal
+            if !(0...9).contains(decimal) { ambiguousDigits = argument }
+            return
+        }
+        let isMarked = argument.hasPrefix("0x") || argument.hasPrefix("0X")
+        let digits = isMarked ? String(argument.dropFirst(2)) : Self.ending(of: argument)
+        guard digits.first != "-", digits.first != "+", let bits = UInt64(digits, radix: 16) else {
+            return nil
+        }
+        value = Int64(bitPattern: bits)
+    }
+
+    /// What follows `log.` or `snapshot.`.
+    private static func ending(of text: String) -> String {
+        let names = ["log.", "snapshot."]
+        return names.first { text.hasPrefix($0) }.map { String(text.dropFirst($0.count)) } ?? text
+    }
+
+    /// Says on standard error how digits were read: they may have been copied from a file's name.
+    func mentionRadix(_ option: String) {
+        guard let digits = ambiguousDigits else { return }
+        let mayBeHexadecimal = digits.first?.isNumber == true && UInt64(digits, radix: 16) != nil
+        writeToStandardError(
+            "aviary: \(option) \(digits) is read as decimal, which is "
+                + "0x\(String(UInt64(bitPattern: value), radix: 16))"
+                + (mayBeHexadecimal ? "; for hexadecimal write 0x\(digits)\n" : "\n"))
+    }
+
+    var zxid: Zxid { Zxid(value) }
+    var session: SessionID { SessionID(value) }
+}
+
+struct TimeArgument: ExpressibleByArgument {
+    static let help = "as in 2026-11-21T04:46:12Z, or seconds since 1970"
+
+    let time: Timestamp
+    /// How far the machine's clocks are ahead of what was taken for UTC, in minutes.
+    private let ignoredMinutes: Int64
+
+    var milliseconds: Int64 { time.milliseconds }
+
+    init?(argument: String) {
+        guard let (time, zone) = Timestamp.parse(argument) else { return nil }
+        var ignored: Int64 = 0
+        switch zone {
+        case .unsaid:
+            self.time = time
+            ignored = LocalTime.offset(whenShowing: time) ?? 0
+        case .ahead(let offset):
+            self.time = Timestamp(milliseconds: time.milliseconds - offset)
+        case .named(let name):
+            guard let offset = LocalTime.offset(whenShowing: time, in: name) else { return nil }
+            self.time = Timestamp(milliseconds: time.milliseconds - offset)
+        }
+        ignoredMinutes = ignored / 60_000
+    }
+
+    /// Says on standard error that a time without a zone was taken for UTC, where clocks show another.
+    func mentionZone(_ option: String) {
+        if ignoredMinutes == 0 { return }
+        let minutes = abs(ignoredMinutes)
+        let digits = [minutes / 60, minutes % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }
+        writeToStandardError(
+            "aviary: \(option) has no zone and is taken for UTC, \(time.text); for the time of this "
+                + "machine add \(ignoredMinutes < 0 ? "-" : "+")\(digits.joined(separator: ":"))\n")
+    }
+}
+
+struct PathArgument: ExpressibleByArgument {
+    let path: Path
+
+    init?(argument: String) {
+        path = Path([UInt8](argument.utf8))
+        if !path.isValid { return nil }
+    }
+}

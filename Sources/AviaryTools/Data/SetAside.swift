@@ -1,0 +1,139 @@
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+import CGlibc
+import Glibc
+
+/// Moves the data of a server out of its way: each `version-2` gets another name beside it, and is
+/// empty then.
+struct SetAside {
+    struct Move: Hashable {
+        let from: String
+        let to: String
+    }
+
+    /// As far as the files can be read; they may be damaged.
+    let lastZxid: Zxid
+    /// Snapshots before logs: no server starts on logs alone, but one would on snapshots that lack them.
+    let moves: [Move]
+
+    /// Changes nothing yet.
+    ///
+    /// - Throws: `inUse` if a server has one of the directories.
+    init(dataDir: String, logDir: String?, at time: Timestamp) throws(StorageError) {
+        let data = try Self.directory(dataDir)
+        var logs = data
+        if let logDir { logs = try Self.directory(logDir) }
+        var last = Zxid.zero
+        if let first = data ?? logs {
+            last = try NewestZxid.find(
+                snapshots: try PosixFiles(reading: first),
+                logs: try PosixFiles(reading: logs ?? first))
+        }
+        lastZxid = last
+        moves = (data == logs ? [data] : [data, logs]).compactMap(\.self)
+            .filter { !(Listing.names(in: $0) ?? []).isEmpty }
+            .map { Move(from: $0, to: "\($0).\(last).\(time.forFileNames)") }
+        for move in moves { try Self.checkThatNoneUses(move.from) }
+    }
+
+    /// The `version-2` of a directory, by its canonical path; nil if there is none.
+    private static func directory(_ path: String) throws(StorageError) -> String? {
+        guard FileKind(path) == .directory else {
+            throw StorageError(.failed, "\(path) is not a directory, or may not be looked at")
+        }
+        let isInner = path.split(separator: "/").last.map(String.init) == Recovery.versionDirectory
+        let inner = isInner ? path : "\(path)/\(Recovery.versionDirectory)"
+        return FileKind(inner) == .absent ? nil : try PosixFiles(reading: inner).directory
+    }
+
+    private static func checkThatNoneUses(_ directory: String) throws(StorageError) {
+        let files = try PosixFiles(reading: directory)
+        do throws(StorageError) { _ = try DirectoryLock(files) } catch {
+            guard error.code == .inUse else { throw error }
+            throw StorageError(.inUse, "a server uses \(directory); stop it first")
+        }
+        // Apache's server locks nothing, but has its log open.
+        if let process = Listing.writer(below: directory) {
+            throw StorageError(
+                .inUse, "process \(process) writes to files in \(directory); stop it first")
+        }
+    }
+
+    /// All of it, or nothing.
+    func carryOut() throws(StorageError) {
+        var done: [Move] = []
+        do throws(StorageError) {
+            for move in moves {
+                try Self.carryOut(move)
+                done.append(move)
+                try NewDirectory.syncParent(of: move.from)
+            }
+        } catch {
+            for move in done.reversed() {
+                if unsafe rename(move.to, move.from) != 0 {
+                    writeToStandardError("aviary: \(move.from) is now \(move.to); rename it back\n")
+                }
+            }
+            throw error
+        }
+    }
+
+    /// Leaves an empty directory of the same owner: a server may not be allowed to make one.
+    private static func carryOut(_ move: Move) throws(StorageError) {
+        var old = aviary_file()
+        guard unsafe aviary_look(AT_FDCWD, move.from, 0, &old) == 0 else {
+            throw NewDirectory.failed("look at \(move.from)")
+        }
+        if unsafe rename(move.from, move.to) != 0 {
+            throw NewDirectory.failed("rename \(move.from) to \(move.to)")
+        }
+        if unsafe mkdir(move.from, 0o700) != 0
+            || chown(move.from, old.owner, old.group) != 0
+            || chmod(move.from, old.mode & 0o7777) != 0
+        {
+            writeToStandardError(
+                "aviary: \(move.from) could not be made anew; make it for the server's user\n")
+        }
+    }
+
+    /// For a shell: what brings the data back, whether or not there is other data by then.
+    func commands(dataDir: String, logDir: String?) -> String {
+        var words = ["aviary", "data", "set-aside", dataDir]
+        if let logDir { words += ["--log-dir", logDir] }
+        let commands = [words] + moves.map { ["mv", "-T", $0.to, $0.from] }
+        return commands.map { $0.map(Words.forShell).joined(separator: " ") }
+            .joined(separator: " && ")
+    }
+}
+
+extension SetAside {
+    /// The names in a dataDir of what was set aside there.
+    static func names(in dataDir: String) -> [String] {
+        (Listing.names(in: dataDir) ?? []).filter {
+            $0.hasPrefix("\(Recovery.versionDirectory).0x")
+        }
+    }
+
+    /// The latest epoch of what was set aside in a dataDir; 0 if nothing was.
+    static func latestEpoch(in dataDir: String) throws(StorageError) -> Int64 {
+        var latest: Int64 = 0
+        for name in names(in: dataDir) {
+            let files = try PosixFiles(reading: "\(dataDir)/\(name)")
+            latest = max(latest, try NewestZxid.epoch(snapshots: files, logs: files))
+            // The logs may have been elsewhere.
+            let zxid = name.split(separator: ".").dropFirst().first?.dropFirst(2)
+            let value = zxid.flatMap { Int64($0, radix: 16) } ?? 0
+            latest = max(latest, Int64(Zxid(value).epoch))
+        }
+        return latest
+    }
+}
+
+extension Timestamp {
+    /// As in `20261121T044612Z`: a colon means more than time to some programs.
+    fileprivate var forFileNames: String {
+        text.prefix { $0 != "." }.filter { $0 != "-" && $0 != ":" } + "Z"
+    }
+}

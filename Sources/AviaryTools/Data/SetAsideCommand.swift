@@ -1,0 +1,96 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviaryStorage
+import AviaryText
+import AviaryWire
+import Glibc
+
+struct SetAsideCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set-aside",
+        abstract: "Move a server's data aside, so that it begins with nothing.",
+        discussion: """
+            Renames version-2 in the dataDir, and in the dataLogDir if there is one, after the last \
+            transaction and the time, and leaves an empty one in its place. myid stays. Nothing is \
+            deleted: the output has the command that brings the data back.
+
+            A member of an ensemble then takes over the data of the others. That is right for a \
+            member whose files are damaged, or whose data is not that of its ensemble. Do it with one \
+            member at a time, and only while a majority of the others serves: what they do not have \
+            is lost to the ensemble. A standalone server begins with an empty tree.
+
+            With --json there is one object: directory, moved (false with --dry-run, or if there was \
+            nothing), lastZxid, moves (from, to), undo.
+
+            Examples:
+              aviary data set-aside /var/lib/aviary
+              aviary data set-aside /srv/zk --log-dir /srv/zklog --dry-run
+
+            Exit status: 0 the server would begin with nothing; 2 wrong use, a server uses the \
+            directory, or it cannot be renamed.
+            """)
+
+    @Argument(help: "The dataDir of zoo.cfg.", completion: .directory)
+    var dataDir: String
+
+    @Option(
+        help: ArgumentHelp("The dataLogDir of zoo.cfg, if it has one.", valueName: "directory"),
+        completion: .directory)
+    var logDir: String?
+
+    @Flag(help: "Say what would be done, and do nothing.")
+    var dryRun = false
+
+    @Flag(help: "One JSON object.")
+    var json = false
+
+    func run() throws {
+        let output = Output()
+        do throws(StorageError) {
+            let now = Timestamp(milliseconds: Int64(time(nil)) * 1000)
+            let aside = try SetAside(dataDir: dataDir, logDir: logDir, at: now)
+            if !dryRun { try aside.carryOut() }
+            report(aside, output)
+        } catch {
+            throw ToolExit.because(error)
+        }
+        try output.finish()
+    }
+
+    private func report(_ aside: SetAside, _ output: Output) {
+        let undo = aside.commands(dataDir: dataDir, logDir: logDir)
+        if json {
+            output.json { write(aside, undo, &$0) }
+            return
+        }
+        if aside.moves.isEmpty {
+            output.line("\(dataDir) holds no data: a server begins with nothing there")
+            return
+        }
+        output.line(
+            output.good("a server \(dryRun ? "would begin" : "begins") with nothing in \(dataDir)"))
+        output.line("  last zxid  \(aside.lastZxid)")
+        for move in aside.moves {
+            output.line("  \(dryRun ? "would move" : "moved     ") \(move.from)")
+            output.line("  to         \(move.to)")
+        }
+        if !dryRun { output.line("  undo       \(undo)") }
+    }
+
+    private func write(_ aside: SetAside, _ undo: String, _ json: inout JSONWriter) {
+        json.beginObject()
+        json.add("directory", dataDir)
+        json.add("moved", !dryRun && !aside.moves.isEmpty)
+        json.add("lastZxid", aside.lastZxid)
+        json.beginArray("moves")
+        for move in aside.moves {
+            json.beginObject()
+            json.add("from", move.from)
+            json.add("to", move.to)
+            json.endObject()
+        }
+        json.endArray()
+        json.add("undo", undo)
+        json.endObject()
+    }
+}

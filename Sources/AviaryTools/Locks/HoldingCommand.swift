@@ -1,0 +1,163 @@
+import ArgumentParser
+import AviaryClient
+import AviaryCommandLine
+import AviaryRecipes
+import AviarySystem
+import AviaryText
+import CJob
+import Glibc
+
+/// The command of `lock` and `elect`.
+struct JobOptions: ParsableArguments {
+    @Flag(help: "Release when the command ends, even if processes that it started still run.")
+    var allowDaemons = false
+
+    @Argument(
+        parsing: .postTerminator,
+        help: ArgumentHelp("The command and its arguments, after --.", valueName: "command"))
+    var words: [String]
+
+    func validate() throws {
+        if words.isEmpty { throw ValidationError("Write the command to run after --.") }
+    }
+}
+
+/// Runs a program while something is held, and ends as it does.
+struct HoldingRun: Sendable {
+    /// How it ends where not the program says how, as timeout(1) does.
+    enum Status {
+        static let timedOut: Int32 = 124
+        static let lost: Int32 = 125
+        static let notExecutable: Int32 = 126
+        static let notFound: Int32 = 127
+    }
+
+    static let help = """
+        Exit status: that of the command, or 128 plus the number of the signal that ended it; 124 not \
+        available in time; 125 lost while the command ran, or the servers failed; 126 the command \
+        cannot be run; 127 it does not exist; 2 wrong usage.
+        """
+
+    let command: JobOptions
+    let path: Path
+    /// Takes what is to be held, runs the closure meanwhile, and gives it back.
+    let hold:
+        @Sendable (ZooKeeper, LockOptions, @escaping @Sendable (Grant) async throws -> Int32)
+            async throws ->
+            Int32
+
+    func run(_ options: ServerOptions) async throws {
+        guard ProcessTree.isAvailable else {
+            writeToStandardError(
+                "aviary: the job's processes cannot be tracked; mount /proc for this pid namespace\n"
+            )
+            throw ExitCode(Status.lost)
+        }
+        let job = Job()
+        let status: Int32
+        do {
+            status = try await run(job, options, try Job.trapSignals())
+        } catch {
+            // If only the release failed, the end of the session has made up for it.
+            guard error is ClientError, let own = job.status else { throw complaint(about: error) }
+            status = own
+        }
+        if status == 128 + SIGINT { aviary_job_reraise_interrupt() }
+        if status != 0 { throw ExitCode(status) }
+    }
+
+    private func run(_ job: Job, _ options: ServerOptions, _ signals: AsyncStream<Job.Signal>)
+        async throws -> Int32
+    {
+        try await withThrowingTaskGroup(of: Int32.self) { group in
+            group.addTask {
+                try await options.withSession {
+                    try await run(job, $0, hasLogin: !options.credentials.isEmpty)
+                }
+            }
+            group.addTask {
+                for await signal in signals {
+                    if signal.number == SIGTSTP {
+                        job.suspend(on: signal)
+                    } else if !job.forward(signal) {
+                        return job.status ?? 128 + signal.number
+                    }
+                }
+                return Status.lost
+            }
+            defer { group.cancelAll() }
+            return try await group.next() ?? Status.lost
+        }
+    }
+
+    private func run(_ job: Job, _ zk: ZooKeeper, hasLogin: Bool) async throws -> Int32 {
+        try await withTaskCancellationHandler {
+            try await hold(zk, LockOptions(acl: hasLogin ? inheritedACL(zk) : ACL.clientDefault)) {
+                grant in
+                // The body is cancelled at half the session timeout, and must be gone at three quarters.
+                try await job.run(command, under: grant, grace: zk.negotiatedTimeout / 8)
+            }
+        } onCancel: {
+            // Closing the session gives up its place too, and does not wait for a server that is unreachable.
+            if job.preventStart() { Task { await zk.close() } }
+        }
+    }
+
+    /// The ACL of the path or of its nearest ancestor, so that a lock below a closed node is closed too.
+    private func inheritedACL(_ zk: ZooKeeper) async throws(ClientError) -> [ACL] {
+        var node = path
+        while true {
+            do throws(ClientError) {
+                let acl = try await zk.retrying { () throws(ClientError) in
+                    try await zk.getACL(node).acl
+                }
+                // Without the admin permission the digests are masked, and the login is all that can be named.
+                let usable = acl.filter {
+                    $0.identity.scheme != "digest" || !"\($0.identity.id)".hasSuffix(":x")
+                }
+                return usable == ACL.openToAll ? usable : usable + ACL.creatorOnly
+            } catch {
+                if error.refusal == .noAuth { return ACL.creatorOnly }
+                guard error.refusal == .noNode, node != .root, let parent = node.parent else {
+                    throw error
+                }
+                node = parent
+            }
+        }
+    }
+
+    private func complaint(about error: any Error) -> ExitCode {
+        let (message, status): (String, Int32)
+        switch error {
+        case let error as ExitCode: return error
+        case RecipeError.timedOut: return ExitCode(Status.timedOut)
+        case RecipeError.lockLost(let reason):
+            let deletion = "there is no such node any more; somebody has deleted it"
+            let cause = reason?.refusal == .noNode ? deletion : reason?.message
+            (message, status) = (
+                "\(path.shown) is held no more, and the command was ended: "
+                    + (cause ?? "the servers did not confirm it in time"), Status.lost
+            )
+        case RecipeError.numbersExhausted:
+            (message, status) = (
+                "\(path.shown) has used up its numbers: leave it idle for a minute, or take another path",
+                Status.lost
+            )
+        case let refusal as Job.SpawnError:
+            let reason = unsafe String(cString: strerror(refusal.code))
+            (message, status) = (
+                "\(command.words[0]): \(reason)",
+                refusal.code == ENOENT ? Status.notFound : Status.notExecutable
+            )
+        case let error as ClientError where error.refusal == .noAuth:
+            (message, status) = (
+                "the ACL of \(path.shown) or of its parent does not allow it; log in with --auth or AVIARY_AUTH",
+                Status.lost
+            )
+        case let error as ClientError: (message, status) = (error.message, Status.lost)
+        default: (message, status) = ("\(error)", Status.lost)
+        }
+        writeToStandardError("aviary: \(message)\n")
+        return ExitCode(status)
+    }
+}

@@ -1,0 +1,21 @@
+package import ArgumentParser
+
+/// The subcommands of `aviary` that this target implements, in the groups of `aviary --help`.
+package enum ToolCommands {
+    package static let setup = CommandGroup(
+        name: "Setup", subcommands: [InitCommand.self, CertificatesCommand.self])
+    package static let coordination = CommandGroup(
+        name: "Coordination",
+        subcommands: [LockCommand.self, ElectCommand.self, MembersCommand.self])
+    package static let operations = CommandGroup(
+        name: "Operations",
+        subcommands: [
+            StatusCommand.self, DoctorCommand.self, EnsembleCommand.self, BenchCommand.self,
+        ])
+    package static let data = CommandGroup(
+        name: "Data",
+        subcommands: [
+            BackupCommand.self, RestoreCommand.self, DataCommand.self, LogCommand.self,
+            SnapshotCommand.self,
+        ])
+}
