@@ -129,6 +129,7 @@ let package = Package(
             name: "AviarySystem",
             dependencies: [
                 "AviaryText", "AviaryStorage", "AviaryCore", "AviaryWire", "CGlibc", "CJob",
+                nioCore,
             ],
             swiftSettings: strict),
         .target(
@@ -219,7 +220,7 @@ let package = Package(
             name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         // Instructions for checksums that Swift has no name for.
         .target(name: "CChecksums"),
-        // MD5, SHA-1 and SHA-2, for the passwords of clients.
+        // MD5 and SHA-1, for the passwords of clients.
         .target(name: "CDigests"),
         // What NIOSSL does not expose of its BoringSSL.
         .target(name: "CCertificates", dependencies: [nioSSL]),
@@ -256,7 +257,8 @@ let package = Package(
             ],
             swiftSettings: relaxed),
         .testTarget(
-            name: "AviaryDigestsTests", dependencies: ["AviaryDigests", "AviaryWire"],
+            name: "AviaryDigestsTests",
+            dependencies: ["AviaryConfiguration", "AviaryDigests", "AviaryWire"],
             swiftSettings: relaxed),
         .testTarget(
             name: "AviaryTLSTests", dependencies: ["AviaryTLS"], swiftSettings: relaxed),

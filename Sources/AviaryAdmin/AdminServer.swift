@@ -2,7 +2,6 @@ package import AviaryConfiguration
 package import AviaryServer
 import AviarySockets
 package import AviaryTLS
-import Glibc
 package import Logging
 import NIOCore
 import NIOHTTP1

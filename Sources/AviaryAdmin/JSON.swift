@@ -1,3 +1,5 @@
+import AviaryText
+
 /// A value for the admin server's answers, laid out as Apache's are.
 enum JSON: Sendable {
     case null
@@ -11,92 +13,33 @@ enum JSON: Sendable {
 
     static func number(_ value: some BinaryInteger) -> JSON { .integer(Int64(clamping: value)) }
 
-    var text: String {
-        var text = ""
-        write(to: &text, indent: "")
-        return text
+    var text: String { text(.indented) }
+    var line: String { text(.oneLine) }
+
+    private func text(_ layout: JSONWriter.Layout) -> String {
+        var writer = JSONWriter(layout)
+        write(to: &writer)
+        return String(decoding: writer.bytes, as: UTF8.self)
     }
 
-    /// Without an end of a line in it.
-    var line: String {
-        var text = ""
-        writeLine(to: &text)
-        return text
-    }
-
-    private func writeLine(to text: inout String) {
+    private func write(to writer: inout JSONWriter) {
         switch self {
+        case .null: writer.addNull()
+        case .bool(let value): writer.add(nil, value)
+        case .integer(let value): writer.add(nil, value)
+        case .double(let value): writer.add(literal: value.isFinite ? "\(value)" : "\"\(value)\"")
+        case .string(let value): writer.add(nil, value)
         case .array(let values):
-            text += "["
-            for (index, value) in values.enumerated() {
-                if index > 0 { text += "," }
-                value.writeLine(to: &text)
-            }
-            text += "]"
+            writer.beginArray()
+            for value in values { value.write(to: &writer) }
+            writer.endArray()
         case .object(let members):
-            text += "{"
-            for (index, member) in members.enumerated() {
-                if index > 0 { text += "," }
-                Self.write(member.key, to: &text)
-                text += ":"
-                member.value.writeLine(to: &text)
+            writer.beginObject()
+            for (key, value) in members {
+                writer.add(key: key)
+                value.write(to: &writer)
             }
-            text += "}"
-        default: write(to: &text, indent: "")
+            writer.endObject()
         }
-    }
-
-    private func write(to text: inout String, indent: String) {
-        switch self {
-        case .null: text += "null"
-        case .bool(let value): text += value ? "true" : "false"
-        case .integer(let value): text += "\(value)"
-        case .double(let value): text += value.isFinite ? "\(value)" : "\"\(value)\""
-        case .string(let value): Self.write(value, to: &text)
-        case .array(let values):
-            if values.isEmpty {
-                text += "[ ]"
-                return
-            }
-            text += "[ "
-            for (index, value) in values.enumerated() {
-                if index > 0 { text += ", " }
-                value.write(to: &text, indent: indent)
-            }
-            text += " ]"
-        case .object(let members):
-            if members.isEmpty {
-                text += "{ }"
-                return
-            }
-            let inner = indent + "  "
-            text += "{\n"
-            for (index, member) in members.enumerated() {
-                text += inner
-                Self.write(member.key, to: &text)
-                text += " : "
-                member.value.write(to: &text, indent: inner)
-                text += index < members.count - 1 ? ",\n" : "\n"
-            }
-            text += "\(indent)}"
-        }
-    }
-
-    private static func write(_ value: String, to text: inout String) {
-        text += "\""
-        for scalar in value.unicodeScalars {
-            switch scalar {
-            case "\"": text += "\\\""
-            case "\\": text += "\\\\"
-            case "\n": text += "\\n"
-            case "\r": text += "\\r"
-            case "\t": text += "\\t"
-            case "\0"..<" ", "\u{7F}":
-                let digits = String(scalar.value, radix: 16, uppercase: true)
-                text += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-            default: text.unicodeScalars.append(scalar)
-            }
-        }
-        text += "\""
     }
 }

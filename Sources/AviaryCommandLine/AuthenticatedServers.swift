@@ -1,6 +1,6 @@
 import ArgumentParser
 import AviaryClient
-import Glibc
+import AviarySystem
 
 /// The servers, and who asks them.
 package struct AuthenticatedServers: ParsableArguments {
@@ -22,7 +22,7 @@ package struct AuthenticatedServers: ParsableArguments {
     }
 
     private func credentials() throws -> [AuthCredential] {
-        let variable = unsafe getenv("AVIARY_AUTH").map { unsafe String(cString: $0) }
+        let variable = Environment["AVIARY_AUTH"]
         guard let text = auth ?? (variable == "" ? nil : variable) else { return [] }
         let parts = text.split(separator: ":", maxSplits: 1)
         guard parts.count == 2 else {

@@ -4,7 +4,6 @@ import AviaryConfiguration
 import AviaryDigests
 import AviarySystem
 import AviaryTLS
-import Glibc
 
 /// Whether a command encrypts what it says to servers, and who it is to them.
 package struct ClientEncryption: ParsableArguments {
@@ -42,7 +41,7 @@ package struct ClientEncryption: ParsableArguments {
 
     /// Nil: connections are not encrypted. Ends the program if a file cannot be used.
     package func tls() throws -> ClientTLS? {
-        let flags = unsafe getenv(ClientProperties.variable).map { unsafe String(cString: $0) }
+        let flags = Environment[ClientProperties.variable]
         let keys: TLSKeys
         do throws(ConfigurationError) {
             let properties = try ClientProperties(

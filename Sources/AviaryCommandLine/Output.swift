@@ -3,14 +3,12 @@ import AviaryStorage
 import AviarySystem
 package import AviaryText
 import AviaryWire
-import Glibc
 
 /// What a tool prints, in larger pieces.
 package final class Output {
     private var pending: [UInt8] = []
-    private var failure: CInt?
-    /// Only on a terminal whose user did not set `NO_COLOR`.
-    let isColored = unsafe isatty(STDOUT_FILENO) == 1 && getenv("NO_COLOR") == nil
+    private var failure: Errno?
+    package let isColored = Descriptor.standardOutput.isColored
 
     private static let pieceByteCount = 1 << 16
 
@@ -41,18 +39,10 @@ package final class Output {
     }
 
     package func flush() {
-        if !pending.isEmpty { pending = TerminalText.safe(pending, for: STDOUT_FILENO) }
-        var written = 0
-        while written < pending.count && failure == nil {
-            let count = unsafe pending.withUnsafeBytes { bytes in
-                let rest = unsafe UnsafeRawBufferPointer(rebasing: bytes[written...])
-                return unsafe write(STDOUT_FILENO, rest.baseAddress, rest.count)
-            }
-            if count >= 0 {
-                written += count
-            } else if errno != EINTR {
-                failure = errno
-            }
+        do throws(Errno) {
+            if !pending.isEmpty && failure == nil { try Descriptor.standardOutput.print(pending) }
+        } catch {
+            failure = error
         }
         pending.removeAll(keepingCapacity: true)
     }
@@ -61,8 +51,8 @@ package final class Output {
     package func finish() throws {
         flush()
         guard let failure else { return }
-        let reason = unsafe String(cString: strerror(failure))
-        throw ToolExit.unusable("cannot write to standard output: \(reason)")
+
+        throw ToolExit.unusable("cannot write to standard output: \(failure)")
     }
 
     // MARK: Colours

@@ -1,29 +1,39 @@
 import AviarySystem
-import Glibc
 
-/// How much was read so far, on standard error: only on a terminal, and only after a second.
+/// A line on standard error that shows how far long work has come, on a terminal only.
 package final class Progress {
+    private let isShown: Bool
     private let start = ContinuousClock.now
-    private var shown: ContinuousClock.Instant?
+    private var shownAt: ContinuousClock.Instant?
     private var byteCount = 0
-    private let isTerminal = isatty(STDERR_FILENO) == 1
 
-    package init() {}
-
-    package func didRead(_ count: Int) {
-        byteCount += count
-        guard isTerminal else { return }
-        let now = ContinuousClock.now
-        guard now - start > .seconds(1), shown.map({ now - $0 > .milliseconds(200) }) ?? true
-        else { return }
-        shown = now
-        let seconds = (now - start).components.seconds
-        drawOnTerminal("\r\(byteCount >> 20) MiB read, \(seconds) s ", to: STDERR_FILENO)
+    package init(isShown: Bool = true) {
+        self.isShown = isShown && Descriptor.standardError.isTerminal
     }
 
-    /// Takes the line away again.
+    /// Replaces the line, at most five times a second.
+    package func show(_ text: @autoclosure () -> String) {
+        guard isShown, shownAt.map({ .now - $0 > .milliseconds(200) }) ?? true else { return }
+        shownAt = .now
+        Self.draw(text() + " ")
+    }
+
+    /// Counts bytes, and shows their total after the first second.
+    package func didRead(_ count: Int) {
+        byteCount += count
+        guard isShown, case let elapsed = .now - start, elapsed > .seconds(1) else { return }
+        show("\(byteCount >> 20) MiB read, \(elapsed.components.seconds) s")
+    }
+
+    /// Erases the line.
     package func finish() {
-        if shown != nil { drawOnTerminal("\r\u{1b}[K", to: STDERR_FILENO) }
-        shown = nil
+        if shownAt != nil { Self.draw("") }
+        shownAt = nil
+    }
+
+    package static func draw(_ text: String) {
+        if Descriptor.standardError.isTerminal {
+            drawOnTerminal("\r\(text)\u{1b}[K", to: .standardError)
+        }
     }
 }

@@ -1,5 +1,6 @@
 package import AviaryCore
-package import AviaryWire
+import AviaryText
+import AviaryWire
 import NIOCore
 package import Zab
 
@@ -83,17 +84,11 @@ extension ServerConfiguration {
         }
         return .words(words + ["isro"])
     }
-
-    /// What `/zookeeper/config` holds; nil: the node has no data.
-    package var configurationNodeText: ByteString? { ensemble?.text }
 }
 
 extension ServerConfiguration {
     package var dataArguments: String {
         let words = [dataDir] + (dataLogDir == dataDir ? [] : ["--log-dir", dataLogDir])
-        return words.map { word in
-            word.allSatisfy { $0.isLetter || $0.isNumber || "/._-".contains($0) }
-                ? word : "'" + word.replacing("'", with: #"'\''"#) + "'"
-        }.joined(separator: " ")
+        return words.map(Words.forShell).joined(separator: " ")
     }
 }

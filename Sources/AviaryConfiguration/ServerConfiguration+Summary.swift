@@ -1,7 +1,7 @@
 import AviaryCore
 import AviaryStorage
+import AviarySystem
 import AviaryWire
-import Glibc
 import Zab
 
 /// What `aviary config check` says of a configuration.
@@ -28,7 +28,7 @@ extension ServerConfiguration {
     private var directories: String {
         let log = dataLogDir == dataDir ? "" : ", transaction log in \(dataLogDir)"
         let path = "\(dataDir)/\(Recovery.versionDirectory)"
-        let isNew = unsafe access(path, F_OK) != 0
+        let isNew = !Files.exists(path)
         return "data in \(dataDir)\(log)" + (isNew ? "; there is none yet" : "")
     }
 

@@ -49,8 +49,11 @@ package struct DigestMD5Client: Sendable {
             return .refused
         }
         let realm = values["realm"] ?? []
-        let proof = proof(realm, nonce, "AUTHENTICATE")
-        state = .waitingForProof(self.proof(realm, nonce, ""))
+        let proof = DigestMD5Proof(
+            user: Array(user.utf8), password: Array(password.utf8), realm: realm, nonce: nonce,
+            clientNonce: Array(clientNonce.utf8),
+            authorizationID: namesAuthorization ? Array(user.utf8) : nil, uri: digestURI)
+        state = .waitingForProof(proof.ofServer)
         var text: [UInt8] = []
         func add(_ name: String, _ value: some Sequence<UInt8>) {
             text += Array("\(text.isEmpty ? "" : ",")\(name)=\"".utf8)
@@ -68,36 +71,8 @@ package struct DigestMD5Client: Sendable {
         text += Array(",nc=00000001".utf8)
         add("cnonce", clientNonce.utf8)
         add("digest-uri", digestURI.utf8)
-        text += Array(",maxbuf=65536,response=".utf8) + proof + Array(",qop=auth".utf8)
+        text += Array(",maxbuf=65536,response=".utf8) + proof.ofClient + Array(",qop=auth".utf8)
         if namesAuthorization { add("authzid", user.utf8) }
         return .answer(text)
-    }
-
-    /// RFC 2831, section 2.1.2.1.
-    private func proof(_ realm: [UInt8], _ nonce: [UInt8], _ method: String) -> [UInt8] {
-        let colon = UInt8(ascii: ":")
-        let secret = Self.latin1(user) + [colon] + realm + [colon] + Self.latin1(password)
-        let authorization = namesAuthorization ? [colon] + Array(user.utf8) : []
-        let first =
-            Digests.md5(secret) + [colon] + nonce + [colon] + Array(clientNonce.utf8)
-            + authorization
-        let second = Array("\(method):\(digestURI)".utf8)
-        let middle = Array(":00000001:\(clientNonce):auth:".utf8)
-        return Self.hexadecimalMD5(
-            Self.hexadecimalMD5(first) + [colon] + nonce + middle + Self.hexadecimalMD5(second))
-    }
-
-    private static func hexadecimalMD5(_ bytes: [UInt8]) -> [UInt8] {
-        Hexadecimal.encode(Digests.md5(bytes)).bytes
-    }
-
-    /// Text whose characters are all in ISO 8859-1 is hashed in that.
-    private static func latin1(_ text: String) -> [UInt8] {
-        var bytes: [UInt8] = []
-        for scalar in text.unicodeScalars {
-            guard let byte = UInt8(exactly: scalar.value) else { return Array(text.utf8) }
-            bytes.append(byte)
-        }
-        return bytes
     }
 }

@@ -12,18 +12,6 @@ package enum Digests {
         unsafe digest(of: message, length: 20, aviary_sha1)
     }
 
-    package static func sha256(_ message: [UInt8]) -> [UInt8] {
-        unsafe digest(of: message, length: 32, aviary_sha256)
-    }
-
-    package static func sha384(_ message: [UInt8]) -> [UInt8] {
-        unsafe digest(of: message, length: 48, aviary_sha384)
-    }
-
-    package static func sha512(_ message: [UInt8]) -> [UInt8] {
-        unsafe digest(of: message, length: 64, aviary_sha512)
-    }
-
     /// - Parameter function: writes as many bytes as `length` says.
     private static func digest(
         of message: [UInt8], length: Int,

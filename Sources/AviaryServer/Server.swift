@@ -4,7 +4,6 @@ import AviarySockets
 import AviaryStorage
 import AviarySystem
 import AviaryWire
-import Glibc
 package import Logging
 import NIOCore
 import NIOPosix
@@ -31,7 +30,7 @@ package struct Server: Sendable {
         logger: Logger,
         failed: @escaping @Sendable (LaunchError) -> Void
     ) async throws(LaunchError) -> Server {
-        let fileLimit = raiseFileLimit()
+        OwnProcess.raiseFileLimit()
         Memory.tune(loops: loopCount)
         var configuration = configuration
         let authentication = try authentication(configuration, logger)
@@ -44,7 +43,7 @@ package struct Server: Sendable {
         let replayed = data.replayed
         configuration.adopt(data.membership)
         let core = ServerCore(
-            settings: configuration.coreSettings(fileLimit: fileLimit), tree: data.tree,
+            settings: configuration.coreSettings(fileLimit: OwnProcess.fileLimit), tree: data.tree,
             authentication: authentication,
             standing: configuration.standing(recovered: data.recovered),
             randomSeed: .random(in: 1...UInt64.max), at: Clock.now)
@@ -175,19 +174,6 @@ package struct Server: Sendable {
 
     /// One core is left to the log thread: with as many loops as cores they fight over the lock.
     private static var loopCount: Int { max(1, System.coreCount - 1) }
-
-    /// Each client takes a descriptor, and the soft limit is often 1024.
-    ///
-    /// - Returns: how many descriptors there may be.
-    private static func raiseFileLimit() -> Int {
-        let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-        var limit = rlimit()
-        guard unsafe getrlimit(resource, &limit) == 0 else { return .max }
-        let before = limit.rlim_cur
-        limit.rlim_cur = limit.rlim_max
-        let isRaised = unsafe setrlimit(resource, &limit) == 0
-        return Int(clamping: isRaised ? limit.rlim_cur : before)
-    }
 }
 
 extension ServerConfiguration {

@@ -20,7 +20,17 @@ extension Channel {
     }
 }
 
-/// The same for a bootstrap.
+extension Channel {
+    /// Closes with a TCP reset: data that was not sent yet is lost.
+    package func closeWithReset() {
+        guard let options = self as? any SocketOptionProvider else { return close(promise: nil) }
+        options.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in
+            self.close(promise: nil)
+        }
+    }
+}
+
+/// `keepFromChildren` for a bootstrap.
 @Sendable
 package func keptFromChildren(_ channel: any Channel) -> EventLoopFuture<Void> {
     channel.eventLoop.makeCompletedFuture { try channel.keepFromChildren() }

@@ -5,17 +5,25 @@ import Glibc
 package enum Clock {
     package static var now: Now {
         Now(
-            monotonicMilliseconds: read(CLOCK_MONOTONIC) / 1000,
-            wallMilliseconds: read(CLOCK_REALTIME) / 1000)
+            monotonicMilliseconds: monotonicNanoseconds / 1_000_000,
+            wallMilliseconds: wallMilliseconds)
     }
 
-    /// What the calling thread has had of the processors.
-    static var threadMicroseconds: Int64 { read(CLOCK_THREAD_CPUTIME_ID) }
+    /// Since 1970.
+    package static var wallMilliseconds: Int64 { read(CLOCK_REALTIME) / 1_000_000 }
 
-    /// Microseconds.
+    /// What the calling thread has had of the processors.
+    static var threadMicroseconds: Int64 { read(CLOCK_THREAD_CPUTIME_ID) / 1000 }
+    package static var processSeconds: Double { Double(read(CLOCK_PROCESS_CPUTIME_ID)) / 1e9 }
+    package static var monotonicNanoseconds: Int64 { read(CLOCK_MONOTONIC) }
+
+    /// Blocks the thread.
+    package static func sleep(milliseconds: Int64) { usleep(UInt32(milliseconds * 1000)) }
+
+    /// Nanoseconds.
     private static func read(_ clock: clockid_t) -> Int64 {
         var time = timespec()
         unsafe clock_gettime(clock, &time)
-        return Int64(time.tv_sec) * 1_000_000 + Int64(time.tv_nsec) / 1000
+        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 }

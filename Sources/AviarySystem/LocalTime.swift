@@ -19,6 +19,11 @@ package enum LocalTime {
         text(milliseconds, "%Y-%m-%d %H:%M:%S")
     }
 
+    /// As ZooKeeper's log has it: `2026-12-17T19:24:20,185`.
+    package static func logback(milliseconds: Int64) -> String {
+        text(milliseconds, "%Y-%m-%dT%H:%M:%S,") + (milliseconds % 1000).digits(3)
+    }
+
     private static func text(_ milliseconds: Int64, _ format: String) -> String {
         guard var parts = unsafe parts(milliseconds) else { return "\(milliseconds) ms" }
         var room = [CChar](repeating: 0, count: 96)
@@ -52,12 +57,5 @@ package enum LocalTime {
     private static func offset(at milliseconds: Int64) -> Int64? {
         guard let parts = unsafe parts(milliseconds) else { return nil }
         return Int64(unsafe parts.tm_gmtoff) * 1000
-    }
-}
-
-/// Times as all tools print them: ISO 8601 in UTC, which `--since` and `--to-time` take.
-package enum UniversalTime {
-    package static func text(milliseconds: Int64) -> String {
-        Timestamp(milliseconds: milliseconds).text
     }
 }

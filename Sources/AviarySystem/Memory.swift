@@ -46,7 +46,7 @@ package struct Memory: Sendable {
         looks = 0
         aviary_malloc_trim()
         // What is allocated is as much as before; to look again would hold everybody up again.
-        restingBytes = Self.residentBytes.map { max(0, $0 - before.used) } ?? before.idle
+        restingBytes = Self.processBytes.map { max(0, $0.resident - before.used) } ?? before.idle
     }
 
     private mutating func look() -> (idle: Int, used: Int)? {
@@ -61,15 +61,13 @@ package struct Memory: Sendable {
     /// Bytes that are allocated, and resident bytes that are not.
     package static var idle: (idle: Int, used: Int)? {
         let used = aviary_malloc_used()
-        return residentBytes.map { (max(0, $0 - used), used) }
+        return processBytes.map { (max(0, $0.resident - used), used) }
     }
 
-    private static var residentBytes: Int? {
-        // Size and residence, in pages.
-        guard let text = try? readTextFile("/proc/self/statm"),
-            let pages = text.split(separator: " ").dropFirst().first.flatMap({ Int($0) })
-        else { return nil }
-        return pages * pageBytes
+    package static var processBytes: (virtual: Int, resident: Int)? {
+        guard let text = try? readTextFile("/proc/self/statm") else { return nil }
+        let pages = text.split(separator: " ").prefix(2).compactMap { Int($0) }
+        return pages.count == 2 ? (pages[0] * pageBytes, pages[1] * pageBytes) : nil
     }
 
     /// What the machine has.

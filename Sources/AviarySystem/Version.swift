@@ -1,3 +1,4 @@
+import AviaryText
 import CGlibc
 
 /// What this build calls itself, and what it stands in for.
@@ -17,11 +18,6 @@ extension AviaryVersion {
 
     /// - Parameter date: as a C compiler writes it: `Feb  1 2026`.
     static func isoDate(_ date: String) -> String {
-        let months = "JanFebMarAprMayJunJulAugSepOctNovDec"
-        let parts = date.split(separator: " ")
-        guard parts.count == 3, let place = months.firstRange(of: parts[0]) else { return date }
-        let month = months.distance(from: months.startIndex, to: place.lowerBound) / 3 + 1
-        let numbers = ["\(month)", String(parts[1])].map { $0.count < 2 ? "0" + $0 : $0 }
-        return "\(parts[2])-\(numbers[0])-\(numbers[1])"
+        Timestamp(date + " 00:00").map { String($0.text.prefix(10)) } ?? date
     }
 }

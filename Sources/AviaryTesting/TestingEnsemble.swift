@@ -1,3 +1,4 @@
+import AviarySystem
 public import AviaryWire
 public import Logging
 
@@ -79,7 +80,9 @@ public final class TestingEnsemble: Sendable {
         _ count: Int, in directory: TestingDirectory, _ settings: [String: String],
         _ logger: Logger?
     ) throws(TestingError) -> [TestingServer] {
-        let reserved = try (0..<3 * count).map { _ throws(TestingError) in try ReservedPort() }
+        let reserved = try (0..<3 * count).map { _ throws(TestingError) in
+            try ReservedPort.forTest()
+        }
         let ports = reserved.map(\.number)
         let lines = (1...count).map { number in
             "server.\(number)=127.0.0.1:\(ports[3 * number - 3]):\(ports[3 * number - 2])"

@@ -1,6 +1,7 @@
 import AviaryAdmin
 import AviaryConfiguration
 import AviaryServer
+import AviarySystem
 public import AviaryWire
 public import Logging
 import Synchronization
@@ -67,7 +68,7 @@ public final class TestingServer: Sendable {
     ) async throws -> TestingServer {
         let directory = try TestingDirectory()
         do {
-            let port = try ReservedPort()
+            let port = try ReservedPort.forTest()
             let server = TestingServer(
                 number: 1,
                 try TestingSettings.configuration(
@@ -229,5 +230,15 @@ public final class TestingServer: Sendable {
 
     private var notRunning: TestingError {
         TestingError("server \(number) does not run; call restart() first")
+    }
+}
+
+extension ReservedPort {
+    static func forTest() throws(TestingError) -> ReservedPort {
+        do throws(Errno) {
+            return try ReservedPort()
+        } catch {
+            throw TestingError("cannot reserve a port: \(error)")
+        }
     }
 }

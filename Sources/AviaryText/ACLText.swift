@@ -43,8 +43,3 @@ package enum ACLText {
             set, ByteString(item[..<first]), ByteString(item[item.index(after: first)..<last]))
     }
 }
-
-extension Permissions {
-    /// As ZooKeeper's shell writes them: `cdrwa`, or some of these.
-    package var letters: String { ACLText.letters(self) }
-}

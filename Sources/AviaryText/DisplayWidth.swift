@@ -30,3 +30,20 @@ package enum DisplayWidth {
         }
     }
 }
+
+extension String {
+    /// The blanks that fill this text up to `width` columns.
+    package func padding(to width: Int) -> String {
+        String(repeating: " ", count: max(0, width - DisplayWidth.of(self)))
+    }
+
+    package func padded(to width: Int) -> String { self + padding(to: width) }
+}
+
+extension BinaryInteger {
+    /// With leading zeros up to `count` digits.
+    package func digits(_ count: Int, radix: Int = 10) -> String {
+        let text = String(self, radix: radix)
+        return String(repeating: "0", count: Swift.max(0, count - text.count)) + text
+    }
+}

@@ -1,34 +1,61 @@
 import AviaryWire
 
-/// Writes one JSON value on one line.
+/// Writes one JSON value, with members in the order in which they are added.
 ///
 /// 64-bit numbers that are ids stand as strings with 0x: many readers of JSON keep 53 bits only.
 package struct JSONWriter {
-    package private(set) var bytes: [UInt8] = []
-    private var needsComma = false
+    package enum Layout {
+        case oneLine
+        /// As Apache's admin server lays it out.
+        case indented
+    }
 
-    package init() {}
+    package private(set) var bytes: [UInt8] = []
+    private let layout: Layout
+    private var needsComma = false
+    private var hasKey = false
+    /// Of objects; arrays are not indented.
+    private var depth = 0
+
+    package init(_ layout: Layout = .oneLine) { self.layout = layout }
 
     package mutating func beginObject(_ key: StaticString? = nil) {
-        begin(key)
-        bytes.append(UInt8(ascii: "{"))
+        add(key, literal: "{")
         needsComma = false
+        depth += 1
     }
 
     package mutating func endObject() {
+        depth -= 1
+        space(breaksLine: needsComma)
         bytes.append(UInt8(ascii: "}"))
         needsComma = true
     }
 
     package mutating func beginArray(_ key: StaticString? = nil) {
-        begin(key)
-        bytes.append(UInt8(ascii: "["))
+        add(key, literal: "[")
         needsComma = false
     }
 
     package mutating func endArray() {
+        space()
         bytes.append(UInt8(ascii: "]"))
         needsComma = true
+    }
+
+    /// Names the next value.
+    package mutating func add(key: String) {
+        if needsComma { bytes.append(UInt8(ascii: ",")) }
+        space(breaksLine: true)
+        addString(key)
+        bytes += (layout == .indented ? " : " : ":").utf8
+        hasKey = true
+    }
+
+    /// Adds text that is JSON already.
+    package mutating func add(_ key: StaticString? = nil, literal: String) {
+        begin(key)
+        bytes += literal.utf8
     }
 
     package mutating func add(_ key: StaticString? = nil, _ text: String) {
@@ -38,31 +65,23 @@ package struct JSONWriter {
 
     /// A zxid, a session or a digest.
     package mutating func add(_ key: StaticString? = nil, hexadecimal value: UInt64) {
-        begin(key)
-        addString("0x" + String(value, radix: 16))
+        add(key, "0x" + String(value, radix: 16))
     }
 
     package mutating func add(_ key: StaticString? = nil, _ number: some BinaryInteger) {
-        begin(key)
-        bytes.append(contentsOf: String(number).utf8)
+        add(key, literal: String(number))
     }
 
     package mutating func add(name: String, _ number: some BinaryInteger) {
-        begin(nil)
-        addString(name)
-        bytes.append(UInt8(ascii: ":"))
-        bytes.append(contentsOf: String(number).utf8)
+        add(key: name)
+        add(nil, number)
     }
 
     package mutating func add(_ key: StaticString? = nil, _ value: Bool) {
-        begin(key)
-        bytes.append(contentsOf: (value ? "true" : "false").utf8)
+        add(key, literal: "\(value)")
     }
 
-    package mutating func addNull(_ key: StaticString? = nil) {
-        begin(key)
-        bytes.append(contentsOf: "null".utf8)
-    }
+    package mutating func addNull(_ key: StaticString? = nil) { add(key, literal: "null") }
 
     package mutating func add(_ key: StaticString? = nil, _ texts: [String]) {
         beginArray(key)
@@ -71,11 +90,17 @@ package struct JSONWriter {
     }
 
     private mutating func begin(_ key: StaticString?) {
-        if needsComma { bytes.append(UInt8(ascii: ",")) }
-        needsComma = true
-        guard let key else { return }
-        addString(key.description)
-        bytes.append(UInt8(ascii: ":"))
+        if let key { add(key: key.description) }
+        if !hasKey && !bytes.isEmpty {
+            if needsComma { bytes.append(UInt8(ascii: ",")) }
+            space()
+        }
+        (needsComma, hasKey) = (true, false)
+    }
+
+    private mutating func space(breaksLine: Bool = false) {
+        guard layout == .indented else { return }
+        bytes += (breaksLine ? "\n" + "".padding(to: 2 * depth) : " ").utf8
     }
 
     private mutating func addString(_ text: String) {
@@ -85,6 +110,9 @@ package struct JSONWriter {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"):
                 bytes.append(UInt8(ascii: "\\"))
                 bytes.append(byte)
+            case 9 where layout == .indented: bytes += "\\t".utf8
+            case 10 where layout == .indented: bytes += "\\n".utf8
+            case 13 where layout == .indented: bytes += "\\r".utf8
             case 0..<0x20, 0x7f:
                 bytes.append(contentsOf: "\\u00".utf8)
                 bytes.append(contentsOf: Hexadecimal.encode([byte]).bytes)

@@ -19,21 +19,13 @@ package struct TextTable {
         }
         return rows.enumerated().map { index, row in
             let cells = row.indices.map { column in
-                let gap = String(
-                    repeating: " ", count: widths[column] - DisplayWidth.of(row[column]))
+                let gap = row[column].padding(to: widths[column])
                 let cell = sides[column] == .left ? row[column] + gap : gap + row[column]
                 return index == 0 ? emphasize(cell) : cell
             }
             let line = cells.joined(separator: "  ")
-            return index == 0 ? line : String(line.trimmingSuffix { $0 == " " })
+            return index == 0
+                ? line : String(line.dropLast(line.reversed().prefix { $0 == " " }.count))
         }
-    }
-}
-
-extension String {
-    fileprivate func trimmingSuffix(while isTrimmed: (Character) -> Bool) -> Substring {
-        var end = endIndex
-        while end > startIndex, isTrimmed(self[index(before: end)]) { end = index(before: end) }
-        return self[..<end]
     }
 }

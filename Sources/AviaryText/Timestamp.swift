@@ -10,15 +10,34 @@ package struct Timestamp: Hashable, Sendable {
 
     /// As in `2026-11-21T04:46:12.345Z`.
     package var text: String {
-        let day = Self.floorDivide(milliseconds, Self.dayMilliseconds)
+        let (date, time, rest) = parts
+        return
+            "\(date.year.digits(4))-\(date.month.digits(2))-\(date.day.digits(2))T\(time).\(rest.digits(3))Z"
+    }
+
+    /// As Java's `Date.toString`: `Sat Nov 21 01:44:06 UTC 2026`.
+    package var javaText: String {
+        let (date, time, _) = parts
+        return
+            "\(weekday) \(Self.months[Int(date.month) - 1]) \(date.day.digits(2)) \(time) UTC \(date.year)"
+    }
+
+    /// As in HTTP's headers: `Sat, 21 Nov 2026 01:44:06 GMT`.
+    package var httpText: String {
+        let (date, time, _) = parts
+        return
+            "\(weekday), \(date.day.digits(2)) \(Self.months[Int(date.month) - 1]) \(date.year) \(time) GMT"
+    }
+
+    private var day: Int64 { Self.floorDivide(milliseconds, Self.dayMilliseconds) }
+    private var weekday: String { Self.weekdays[Int((day % 7 + 7) % 7)] }
+
+    private var parts:
+        (date: (year: Int64, month: Int64, day: Int64), time: String, milliseconds: Int64)
+    {
         let rest = milliseconds - day * Self.dayMilliseconds
-        let (year, month, ofMonth) = Self.civil(fromDay: day)
-        let hour = rest / 3_600_000
-        let minute = rest / 60_000 % 60
-        let second = rest / 1000 % 60
-        return Self.padded(year, 4) + "-" + Self.padded(month, 2) + "-" + Self.padded(ofMonth, 2)
-            + "T" + Self.padded(hour, 2) + ":" + Self.padded(minute, 2) + ":"
-            + Self.padded(second, 2) + "." + Self.padded(rest % 1000, 3) + "Z"
+        let time = [rest / 3_600_000, rest / 60_000 % 60, rest / 1000 % 60].map { $0.digits(2) }
+        return (Self.civil(fromDay: day), time.joined(separator: ":"), rest % 1000)
     }
 
     /// What a text says of the zone that its time is in.
@@ -73,6 +92,8 @@ package struct Timestamp: Hashable, Sendable {
         return (Timestamp(milliseconds: milliseconds), zone)
     }
 
+    /// From 1 January 1970 on.
+    private static let weekdays = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"]
     private static let months = [
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
@@ -80,7 +101,7 @@ package struct Timestamp: Hashable, Sendable {
     /// A time with the name of its month, in the order of ISO 8601; nil if it has none.
     private static func rearranged(_ text: String) -> String? {
         var words = text.split { $0 == " " || $0 == "," }[...]
-        let weekdays = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
+
         if let first = words.first, weekdays.contains(String(first)) { words.removeFirst() }
         guard words.count >= 4,
             let place = words.firstIndex(where: { months.contains(String($0)) }),
@@ -91,7 +112,7 @@ package struct Timestamp: Hashable, Sendable {
         // Before the time, or at the very end.
         let isFirst = words.first?.contains(":") == false
         guard let year = isFirst ? words.popFirst() : words.popLast() else { return nil }
-        let date = "\(year)-\(padded(Int64(month + 1), 2))-\(padded(day, 2))"
+        let date = "\(year)-\((month + 1).digits(2))-\(day.digits(2))"
         return "\(date) \(words.joined(separator: " "))"
     }
 
@@ -121,11 +142,6 @@ package struct Timestamp: Hashable, Sendable {
     private static func floorDivide(_ value: Int64, _ divisor: Int64) -> Int64 {
         let quotient = value / divisor
         return value % divisor < 0 ? quotient - 1 : quotient
-    }
-
-    private static func padded(_ value: Int64, _ width: Int) -> String {
-        let digits = String(value)
-        return String(repeating: "0", count: max(0, width - digits.count)) + digits
     }
 }
 

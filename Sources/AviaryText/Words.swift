@@ -32,16 +32,8 @@ package enum Words {
         list.map { entry in
             let identity = entry.identity
             let who = Path.shown(identity.scheme.bytes) + ":" + Path.shown(identity.id.bytes)
-            return who + ":" + permissions(entry.permissions)
+            return who + ":" + ACLText.letters(entry.permissions)
         }.joined(separator: ",")
-    }
-
-    /// As in `cdrwa`, the shell's order.
-    private static func permissions(_ set: Permissions) -> String {
-        let letters: [(Permissions, String)] = [
-            (.create, "c"), (.delete, "d"), (.read, "r"), (.write, "w"), (.admin, "a"),
-        ]
-        return letters.map { set.contains($0.0) ? $0.1 : "" }.joined()
     }
 }
 

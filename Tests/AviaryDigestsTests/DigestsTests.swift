@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryDigests
 import AviaryWire
 import Testing
@@ -26,17 +27,17 @@ struct DigestsTests {
             abc: "a9993e364706816aba3e25717850c26c9cd0d89d",
             lengths: "dfc942b5ddc5fe6421ccada9be50fa42e873926c"),
         Known(
-            Digests.sha256,
+            DigestAlgorithm.sha256.hash,
             abc: "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad",
             lengths: "d5238871a46ac4a1a75ac3fb19d645b0b3b9e5f35f5f720e2b240d605c6b694e"),
         Known(
-            Digests.sha384,
+            DigestAlgorithm.sha384.hash,
             abc: "cb00753f45a35e8bb5a03d699ac65007272c32ab0eded1631a8b605a43ff5bed"
                 + "8086072ba1e7cc2358baeca134c825a7",
             lengths: "e3a73ee7e40ce4f9bb660f1ec279e2e3145ce11a3d066daaf5ba43639ef37a5e"
                 + "105d92e2090d8f782a96ca4c97457b29"),
         Known(
-            Digests.sha512,
+            DigestAlgorithm.sha512.hash,
             abc: "ddaf35a193617abacc417349ae20413112e6fa4e89a97ea20a9eeee64b55d39a"
                 + "2192992a274fc1a836ba3c23a3feebbd454d4423643ce80e2a9ac94fa54ca49f",
             lengths: "30d6c78a55e1f152f00703601a37b39b96c6c8fa2b3e66fb9c8182466b108d39"

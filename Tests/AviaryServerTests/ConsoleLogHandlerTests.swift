@@ -2,6 +2,7 @@ import Logging
 import Testing
 
 @testable import AviaryServer
+@testable import AviaryText
 
 @Suite struct `A line of the log` {
     private func line(
@@ -9,7 +10,8 @@ import Testing
         atSeconds seconds: Int = 0, milliseconds: Int = 0, isColored: Bool = false
     ) -> String {
         ConsoleLogHandler.line(
-            level, message, metadata, atSeconds: seconds, milliseconds: milliseconds,
+            level, message, metadata,
+            at: Timestamp(milliseconds: Int64(seconds * 1000 + milliseconds)),
             isColored: isColored)
     }
 

@@ -6,6 +6,7 @@ import Testing
 
 @testable import AviaryConfiguration
 @testable import AviaryServer
+@testable import AviarySystem
 
 /// Ports that are opened on more than one address.
 final class ListeningSocketsTests {
@@ -21,7 +22,7 @@ final class ListeningSocketsTests {
             do {
                 return try await attempt(endpoints)
             } catch let failure as ListeningSockets.Failure
-                where failure.reason == .other(EADDRINUSE)
+                where failure.reason == .other(Errno(EADDRINUSE))
             {
                 try await Task.sleep(for: .milliseconds(50))
             }
@@ -61,7 +62,7 @@ final class ListeningSocketsTests {
             sockets.channels.map(\.localAddress?.ipAddress) == ["127.0.0.1", "127.0.0.2"])
         #expect(sockets.absences.map(\.reason) == [.unknownName, .absentAddress])
         let taken = await failure([.init("127.0.0.3", port), .init("127.0.0.2", port)])
-        #expect(taken?.reason == .other(EADDRINUSE))
+        #expect(taken?.reason == .other(Errno(EADDRINUSE)))
         // None is left open by it.
         try await close(try await open([.init("127.0.0.3", port)]))
         try await close(sockets)

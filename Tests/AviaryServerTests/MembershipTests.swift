@@ -269,7 +269,6 @@ let threeMembers = memberLimits + ["server.1=a:1:2", "server.2=b:1:2", "server.3
                 server.3=c:1:2:participant;0.0.0.0:9
                 version=10000000a
                 """)
-        #expect(configuration.configurationNodeText == configuration.ensemble?.text)
     }
 
     @Test(

@@ -1,3 +1,4 @@
+import AviarySystem
 import Glibc
 import NIOCore
 import NIOPosix
@@ -36,11 +37,11 @@ struct PlainErrorsTests {
 
     @Test(arguments: [
         (
-            ListeningSockets.Failure.Reason.other(EADDRINUSE),
+            ListeningSockets.Failure.Reason.other(Errno(EADDRINUSE)),
             "stop what listens there, or set a port"
         ),
         (
-            .other(EACCES),
+            .other(Errno(EACCES)),
             "ports below 1024 need a right that this process lacks: set a port above 1023"
         ),
         (.absentAddress, "set an address"),

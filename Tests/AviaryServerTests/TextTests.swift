@@ -2,6 +2,7 @@ import AviaryWire
 import Foundation
 import Testing
 
+@testable import AviaryServer
 @testable import AviarySystem
 @testable import AviaryText
 
@@ -20,7 +21,7 @@ struct TextTests {
             (1_795_225_446_000, "Sat Nov 21 01:44:06 UTC 2026"),
         ] as [(Int64, String)])
     func `dates are written as Java writes them`(milliseconds: Int64, text: String) {
-        #expect(JavaDate.text(milliseconds: milliseconds) == text)
+        #expect(Timestamp(milliseconds: milliseconds).javaText == text)
     }
 
     @Test(arguments: [(0.0, "0.0"), (4.8, "4.8"), (0.31523, "0.3152"), (12.0, "12.0")])

@@ -71,7 +71,7 @@ extension SnapshotCommands {
                 Int64(tree.snapshot.newestVisibleZxid.epoch),
                 monitor.read { $0.latestEpoch })
             let epoch = try RestoredEpoch.choose(
-                named: nil, after: known, atMilliseconds: Clock.now.wallMilliseconds)
+                named: nil, after: known, atMilliseconds: Clock.wallMilliseconds)
             tree.beginEpoch(epoch)
             let zxid = tree.lastProcessedZxid
             let isBegun = monitor.restore(TreeBox(tree))

@@ -165,7 +165,7 @@ struct ConsoleAPI: Sendable {
                         .object([
                             ("scheme", .string("\(entry.identity.scheme)")),
                             ("id", .string("\(entry.identity.id)")),
-                            ("permissions", .string(entry.permissions.letters)),
+                            ("permissions", .string(ACLText.letters(entry.permissions))),
                         ])
                     })
             ), ("watchers", .array(node.watchers.map { .string("\($0)") })),

@@ -76,14 +76,18 @@ struct ConsoleAccounts: Sendable {
 
     // MARK: Logging in
 
+    private struct Login: Decodable {
+        let certificate: Bool?
+        let user: String?
+        let password: String?
+    }
+
     func logIn(_ request: AdminRequest) -> AdminResponse {
         if let refusal = Self.refusalToLogIn(request) { return .error(refusal, .forbidden) }
-        let members = JSONReader.object(request.body[...]) ?? [:]
-        if case .bool(true)? = members["certificate"] {
-            return logInByCertificate(request)
-        }
-        guard case .string(let user)? = members["user"],
-            case .string(let password)? = members["password"], !user.isEmpty, !user.contains(":")
+        let login = request.decodedBody(as: Login.self)
+        if login?.certificate == true { return logInByCertificate(request) }
+        guard let user = login?.user, let password = login?.password, !user.isEmpty,
+            !user.contains(":")
         else { return .error("Name a user, without a colon, and a password.", .badRequest) }
         guard user.utf8.count <= Self.maximumNameBytes else {
             return .error("A name has at most \(Self.maximumNameBytes) bytes.", .badRequest)

@@ -18,8 +18,8 @@ struct ConsoleWriting: Sendable {
         _ action: @escaping @Sendable (Request) -> AdminResponse?
     ) -> @Sendable (AdminRequest) -> AdminResponse {
         { request in
-            JSONReader.object(request.body[...]).flatMap {
-                action(Request(members: $0, principal: request.principal))
+            request.decodedBody(as: Request.Body.self).flatMap {
+                action(Request(body: $0, principal: request.principal))
             }
                 ?? .error("The request is not complete.", .badRequest)
         }
@@ -27,26 +27,26 @@ struct ConsoleWriting: Sendable {
 
     /// The JSON of a request.
     struct Request {
-        let members: [String: JSONReader.Value]
+        struct Body: Decodable {
+            let path: String?
+            /// The one that the browser has seen.
+            let version: Int32?
+            let data: String?
+            let acl: String?
+            let below: Int?
+            let session: String?
+        }
+
+        let body: Body
         let principal: AdminPrincipal
 
-        func text(_ name: String) -> String? {
-            if case .string(let text)? = members[name] { text } else { nil }
-        }
-
-        func number(_ name: String) -> Int? {
-            if case .number(let digits)? = members[name] { Int(digits) } else { nil }
-        }
-
-        var path: Path? { text("path").map { Path($0) } }
-        /// The one that the browser has seen.
-        var version: Int32? { number("version").flatMap { Int32(exactly: $0) } }
-        var data: [UInt8]? { text("data").flatMap { Base64.decode($0) } }
+        var path: Path? { body.path.map { Path($0) } }
+        var data: [UInt8]? { body.data.flatMap { Base64.decode($0) } }
 
         /// One entry a line, as in `world:anyone:r`; nil: there is a mistake in it.
         var acl: [ACL]? {
             var hasMistake = false
-            let lines = (text("acl") ?? "").split(whereSeparator: \.isNewline)
+            let lines = (body.acl ?? "").split(whereSeparator: \.isNewline)
             let list = lines.compactMap { line in
                 ACLText.entry(line) { _ in hasMistake = true }
             }
@@ -69,7 +69,8 @@ struct ConsoleWriting: Sendable {
     }
 
     func setData(_ request: Request) -> AdminResponse? {
-        guard let path = request.path, let data = request.data, let version = request.version else {
+        guard let path = request.path, let data = request.data, let version = request.body.version
+        else {
             return nil
         }
         return write(
@@ -77,7 +78,7 @@ struct ConsoleWriting: Sendable {
     }
 
     func setACL(_ request: Request) -> AdminResponse? {
-        guard let path = request.path, let version = request.version else { return nil }
+        guard let path = request.path, let version = request.body.version else { return nil }
         guard let acl = request.acl else { return Self.wrongACL }
         return write(
             .setACL, SetACLRequest(path: path, acl: acl, version: version), request.principal)
@@ -130,8 +131,8 @@ struct ConsoleWriting: Sendable {
 
     /// With what is below it, in one transaction, if its number is the one that the browser has said.
     func delete(_ request: Request) -> AdminResponse? {
-        guard let path = request.path, let version = request.version,
-            let count = request.number("below")
+        guard let path = request.path, let version = request.body.version,
+            let count = request.body.below
         else { return nil }
         let own = VersionRequest(path: path, version: version)
         if count == 0 { return write(.delete, own, request.principal) }
@@ -152,7 +153,7 @@ struct ConsoleWriting: Sendable {
     // MARK: Sessions
 
     func close(_ request: Request) -> AdminResponse? {
-        guard let text = request.text("session"), text.hasPrefix("0x"),
+        guard let text = request.body.session, text.hasPrefix("0x"),
             let number = UInt64(text.dropFirst(2), radix: 16)
         else { return nil }
         let session = SessionID(Int64(bitPattern: number))

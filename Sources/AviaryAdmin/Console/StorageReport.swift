@@ -3,8 +3,6 @@ import AviaryCore
 import AviaryServer
 import AviaryStorage
 import AviarySystem
-import CGlibc
-import Glibc
 import NIOHTTP1
 import Zab
 
@@ -98,12 +96,6 @@ struct StorageReport {
 
     /// In milliseconds since 1970; nil: the file has gone.
     private static func modified(_ name: String, in directories: [String]) -> Int64? {
-        for directory in directories {
-            var file = aviary_file()
-            if unsafe aviary_look(AT_FDCWD, "\(directory)/\(name)", 0, &file) == 0 {
-                return file.modified * 1000
-            }
-        }
-        return nil
+        directories.lazy.compactMap { try? Files.status(of: "\($0)/\(name)").modified * 1000 }.first
     }
 }

@@ -3,6 +3,7 @@ import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
+import FoundationEssentials
 import NIOCore
 import NIOHTTP1
 
@@ -44,6 +45,11 @@ struct AdminRequest: Sendable {
 
     /// Of the body; 0 if the request does not say.
     var announcedBytes: Int { headers.first(name: "Content-Length").map { Int($0) ?? .max } ?? 0 }
+
+    /// Nil if the body is not JSON of this form.
+    func decodedBody<Body: Decodable>(as type: Body.Type) -> Body? {
+        try? JSONDecoder().decode(type, from: Data(body))
+    }
 
     func value(_ name: String) -> String? { query.first { $0.name == name }?.value }
 
@@ -129,7 +135,7 @@ struct AdminResponse: Error {
     func head(_ version: HTTPVersion, byteCount: Int?, isKeptAlive: Bool) -> HTTPResponseHead {
         var all = HTTPHeaders(headers + Self.protection)
         all.add(name: "Content-Type", value: contentType)
-        all.add(name: "Date", value: JavaDate.httpText(milliseconds: Clock.now.wallMilliseconds))
+        all.add(name: "Date", value: Timestamp(milliseconds: Clock.wallMilliseconds).httpText)
         if let byteCount { all.add(name: "Content-Length", value: "\(byteCount)") }
         if !isKeptAlive { all.add(name: "Connection", value: "close") }
         // Not "digest", which browsers would take for HTTP's own scheme.

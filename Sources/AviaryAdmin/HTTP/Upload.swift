@@ -1,6 +1,5 @@
 import AviaryStorage
 import AviarySystem
-import Glibc
 import NIOCore
 import Synchronization
 
@@ -52,9 +51,9 @@ final class Upload: Sendable {
 
     fileprivate static func clear(_ directory: String) {
         for compression in SnapshotCompression.allCases {
-            _ = unsafe unlink("\(directory)/\(name(compression))")
+            try? Files.remove("\(directory)/\(name(compression))")
         }
-        _ = unsafe rmdir(directory)
+        try? Files.remove(directory)
     }
 
     func append(_ bytes: ByteBuffer) {

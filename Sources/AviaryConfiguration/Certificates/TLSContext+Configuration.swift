@@ -1,5 +1,5 @@
+import AviarySystem
 package import AviaryTLS
-import Glibc
 package import Logging
 
 extension TLSContext {
@@ -21,7 +21,7 @@ extension TLSContext {
                 exitCode: 2)
         }
         do throws(ConfigurationError) {
-            var settings = try configuration.tlsSettings(side) { unsafe access($0, F_OK) == 0 }
+            var settings = try configuration.tlsSettings(side, exists: Files.exists)
             adjust(&settings)
             do throws(TLSFileError) {
                 try self.init(settings, as: roles)

@@ -45,44 +45,6 @@ struct QuotaTable: Sendable {
     }
 }
 
-/// The text of a quota's nodes: `count=1,bytes=2`, and hard limits after an odd `=`.
-///
-/// Source: StatsTrack, ZooKeeper 3.9.5.
-struct QuotaText: Hashable, Sendable {
-    var count: Int64 = -1
-    var bytes: Int64 = -1
-    var countHardLimit: Int64 = -1
-    var byteHardLimit: Int64 = -1
-
-    init(count: Int64, bytes: Int64) {
-        self.count = count
-        self.bytes = bytes
-    }
-
-    /// Nil if the text cannot be understood.
-    init?(_ text: [UInt8]) {
-        let separators: Set<UInt8> = [UInt8(ascii: ","), UInt8(ascii: ";")]
-        for item in text.split(whereSeparator: separators.contains) {
-            let parts = item.split(
-                separator: UInt8(ascii: "="), omittingEmptySubsequences: false)
-            guard parts.count >= 2,
-                let value = Int64(String(decoding: parts[1], as: UTF8.self))
-                    ?? (parts[1].isEmpty ? -1 : nil)
-            else { return nil }
-            switch String(decoding: parts[0], as: UTF8.self) {
-            case "count": count = value
-            case "bytes": bytes = value
-            case "countHardLimit": countHardLimit = value
-            case "byteHardLimit": byteHardLimit = value
-            default: break
-            }
-        }
-    }
-
-    /// What a statistics node holds.
-    var usage: [UInt8] { [UInt8]("count=\(count),bytes=\(bytes)".utf8) }
-}
-
 // MARK: - Keeping count
 
 extension DataTree {

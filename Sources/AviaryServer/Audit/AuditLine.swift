@@ -1,7 +1,6 @@
 import AviaryCore
 import AviaryText
 import AviaryWire
-import Glibc
 
 /// A change as Apache's audit log has it: fields with tabs between them, empty ones left out.
 ///
@@ -101,6 +100,6 @@ extension ACL {
         let id =
             identity.scheme == "digest"
             ? String("\(identity.id)".prefix { $0 != ":" }) : "\(identity.id)"
-        return "\(identity.scheme):\(id):\(permissions.letters)"
+        return "\(identity.scheme):\(id):\(ACLText.letters(permissions))"
     }
 }

@@ -2,7 +2,6 @@ import AviaryConfiguration
 import AviaryCore
 import AviarySystem
 import AviaryWire
-import Glibc
 import Logging
 import NIOPosix
 import Synchronization
@@ -15,7 +14,7 @@ final class AuditLog: Sendable {
     private static let maximumQueueBytes = 64 << 20
 
     private struct State: Sendable {
-        var queue: [(entry: AuditEntry, time: timespec)] = []
+        var queue: [(entry: AuditEntry, time: Int64)] = []
         var queuedBytes = 0
         var dropped = 0
         var notices = NoticePace(perMinute: 1)
@@ -37,14 +36,14 @@ final class AuditLog: Sendable {
         logger.logLevel = min(logger.logLevel, .info)
         self.logger = logger
         hasFile = configuration.auditFile != nil
-        owner = unsafe getpwuid(getuid()).map { unsafe String(cString: $0.pointee.pw_name) } ?? ""
+        owner = Environment.userName ?? ""
         if let path = configuration.auditFile {
-            do throws(TextFileError) {
+            do throws(Errno) {
                 file = Mutex(try RotatedFile(path))
             } catch {
                 throw LaunchError(
                     message:
-                        "audit.file=\(path) \(error.reason); create its directory, or leave it out",
+                        "audit.file=\(path) cannot be written: \(error); create its directory, or leave it out",
                     exitCode: 2)
             }
         } else {
@@ -57,7 +56,7 @@ final class AuditLog: Sendable {
     var droppedCount: Int { state.withLock { $0.dropped } }
 
     func write(_ entry: AuditEntry, for host: Host) {
-        let time = Self.now
+        let time = Clock.wallMilliseconds
         let count = state.withLock { state -> Int? in
             guard state.queuedBytes < Self.maximumQueueBytes else { return nil }
             state.queuedBytes += entry.estimatedBytes
@@ -70,7 +69,7 @@ final class AuditLog: Sendable {
 
     /// - Parameter operation: `serverStart` or `serverStop`.
     func write(server operation: String, result: String) {
-        let time = Self.now
+        let time = Clock.wallMilliseconds
         thread.submit { [self] _ in
             _ = write([(AuditLine(server: operation, result: result, owner: owner), time)])
         }
@@ -97,7 +96,7 @@ final class AuditLog: Sendable {
         host.state.withLock { $0.core.auditWritten(through: zxid) }
     }
 
-    private func write(_ lines: [(AuditLine, timespec)]) -> Bool {
+    private func write(_ lines: [(AuditLine, Int64)]) -> Bool {
         guard hasFile else {
             for (line, _) in lines {
                 logger.log(
@@ -107,11 +106,15 @@ final class AuditLog: Sendable {
             return true
         }
         let text = lines.map { line, time in
-            "\(Self.text(of: time)) \(line.isFailure ? "ERROR" : "INFO") audit.Slf4jAuditLogger: \(line.text)\n"
+            "\(LocalTime.logback(milliseconds: time)) \(line.isFailure ? "ERROR" : "INFO") audit.Slf4jAuditLogger: \(line.text)\n"
         }.joined()
-        guard let error = file.withLock({ $0?.append(text) ?? nil }) else { return true }
-        drop(lines.count, error)
-        return false
+        do throws(Errno) {
+            try file.withLock { file throws(Errno) in try file?.append(text) }
+            return true
+        } catch {
+            drop(lines.count, error.description)
+            return false
+        }
     }
 
     private func drop(_ count: Int, _ reason: String) {
@@ -123,25 +126,6 @@ final class AuditLog: Sendable {
         logger.error(
             "the audit log cannot be written",
             metadata: ["error": "\(reason)", "dropped": "\(total)"])
-    }
-
-    private static var now: timespec {
-        var time = timespec()
-        unsafe clock_gettime(CLOCK_REALTIME, &time)
-        return time
-    }
-
-    /// As in 2026-12-17T19:24:20,185, in the machine's time zone.
-    private static func text(of time: timespec) -> String {
-        var seconds = time.tv_sec
-        var parts = unsafe tm()
-        unsafe localtime_r(&seconds, &parts)
-        var buffer = [CChar](repeating: 0, count: 32)
-        let count = unsafe strftime(&buffer, buffer.count, "%Y-%m-%dT%H:%M:%S", &parts)
-        let text = String(
-            decoding: buffer.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        let milliseconds = String(time.tv_nsec / 1_000_000)
-        return "\(text),\(String(repeating: "0", count: 3 - milliseconds.count))\(milliseconds)"
     }
 }
 

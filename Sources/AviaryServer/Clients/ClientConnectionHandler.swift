@@ -1,7 +1,7 @@
 import AviaryCore
+import AviarySockets
 import AviaryTLS
 import AviaryWire
-import Glibc
 package import NIOCore
 
 /// One client's socket: bytes in, bytes out. What they mean is the core's to say.
@@ -10,6 +10,15 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     typealias InboundOut = Never
     typealias OutboundIn = Never
     typealias OutboundOut = ByteBuffer
+
+    private enum State: Equatable {
+        /// Left when the first four bytes show a frame or a four letter word.
+        case new
+        /// Left when the core, the client or an error ends the connection.
+        case open
+        /// The last bytes are being sent.
+        case closing(byClient: Bool)
+    }
 
     private let host: Host
     private let words: FourLetterWords
@@ -20,11 +29,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var context: ChannelHandlerContext?
     /// What has come and is not a whole frame yet.
     private var pending = ByteBuffer()
-    /// Whether the first four bytes are still to be looked at.
-    private var isFresh = true
-    private var isClosing = false
-    /// The client has ended the connection, or at least its side.
-    private var hasLeft = false
+    private var state = State.new
     /// A read was asked for when none was to be made.
     private var hasHeldRead = false
     private var needsFlush = false
@@ -77,7 +82,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        if let id { host.disconnect(id, byClient: !isClosing || hasLeft, on: context.eventLoop) }
+        if let id {
+            host.disconnect(id, byClient: state != .closing(byClient: false), on: context.eventLoop)
+        }
         id = nil
         closeLimit?.cancel()
         context.fireChannelInactive()
@@ -93,10 +100,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             pending.writeBuffer(&bytes)
             buffers.giveBack(&bytes)
         }
-        if isFresh {
-            guard let isWord = takeWord() else { return }
-            isFresh = false
-            if isWord { return }
+        if state == .new {
+            guard takeWord() == false else { return }
+            state = .open
         }
         takePending(context)
     }
@@ -146,10 +152,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if let event = event as? ChannelEvent, event == .inputClosed {
-            if !isClosing { hasLeft = true }
-            close()
-        }
+        if let event = event as? ChannelEvent, event == .inputClosed { close(byClient: true) }
         context.fireUserInboundEventTriggered(event)
     }
 
@@ -158,6 +161,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     // MARK: Sending
+
+    private var isClosing: Bool { if case .closing = state { true } else { false } }
 
     /// Whether the client takes what it is sent.
     var isWritable: Bool { !isClosing && context?.channel.isWritable == true }
@@ -196,9 +201,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     /// After everything that was written is sent, or the client has had time enough to take it.
-    private func close(after farewell: ByteBuffer = ByteBuffer()) {
+    private func close(after farewell: ByteBuffer = ByteBuffer(), byClient: Bool = false) {
         if isClosing { return }
-        isClosing = true
+        state = .closing(byClient: byClient)
         guard let context else { return }
         needsFlush = false
         if hasHeldRead { context.read() }
@@ -216,12 +221,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// written and not sent is lost.
     func reset() {
         guard let channel = context?.channel else { return }
-        isClosing = true
-        guard let options = channel as? any SocketOptionProvider else {
-            return channel.close(promise: nil)
-        }
-        options.setSoLinger(linger(l_onoff: 1, l_linger: 0))
-            .whenComplete { _ in channel.close(promise: nil) }
+        if !isClosing { state = .closing(byClient: false) }
+        channel.closeWithReset()
     }
 
     private var closeLimit: Scheduled<Void>?

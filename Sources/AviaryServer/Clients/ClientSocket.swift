@@ -1,4 +1,4 @@
-import Glibc
+import AviarySystem
 import NIOCore
 import NIOPosix
 
@@ -14,11 +14,11 @@ struct ClientSocket: Sendable {
         channel = try await bootstrap.bind(
             unixDomainSocketPath: path, cleanupExistingSocketFile: true
         ).get()
-        _ = unsafe chmod(path, 0o666)
+        try? Files.setMode(0o666, of: path)
     }
 
     func close() async throws {
-        _ = unsafe unlink(path)
+        try? Files.remove(path)
         try await channel.close()
     }
 }

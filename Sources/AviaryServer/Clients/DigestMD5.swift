@@ -50,9 +50,13 @@ package struct DigestMD5: SASLExchange {
                 isMeantForThis(response), let password = passwords[response.user]
             else { return .refused }
             checkedUser = response.user
-            guard Self.isEqual(proof(response, password, "AUTHENTICATE"), response.proof)
+            let proof = DigestMD5Proof(
+                user: response.user.bytes, password: password.bytes, realm: Array(realm.utf8),
+                nonce: nonce, clientNonce: response.clientNonce,
+                authorizationID: response.authorizationID?.bytes, uri: response.digestURI)
+            guard Self.isEqual(proof.ofClient, response.proof)
             else { return .refused }
-            let own = [UInt8]("rspauth=".utf8) + proof(response, password, "")
+            let own = [UInt8]("rspauth=".utf8) + proof.ofServer
             return .authenticated(user: response.user, token: own)
         case .ended: return .refused
         }
@@ -71,38 +75,6 @@ package struct DigestMD5: SASLExchange {
             // Deviation: Java lets a user authenticate as itself and names it so, whatever it asks
             // to be; here who asks to be somebody else is told no.
             && response.authorizationID.map { $0 == response.user } ?? true
-    }
-
-    /// RFC 2831, section 2.1.2.1.
-    private func proof(
-        _ response: DigestResponse, _ password: ByteString, _ method: String
-    ) -> [UInt8] {
-        let colon = UInt8(ascii: ":")
-        var first = Digests.md5(
-            Self.latin1(response.user.bytes) + [colon] + [UInt8](response.realm.utf8) + [colon]
-                + Self.latin1(password.bytes))
-        first += [colon] + nonce + [colon] + response.clientNonce
-        if let id = response.authorizationID { first += [colon] + id.bytes }
-        let second = [UInt8]("\(method):\(response.digestURI)".utf8)
-        let middle = [UInt8](":\(response.nonceCount):".utf8)
-        return Self.hexadecimalMD5(
-            Self.hexadecimalMD5(first) + [colon] + nonce + middle + response.clientNonce
-                + [UInt8](":\(response.quality):".utf8) + Self.hexadecimalMD5(second))
-    }
-
-    private static func hexadecimalMD5(_ bytes: [UInt8]) -> [UInt8] {
-        Hexadecimal.encode(Digests.md5(bytes)).bytes
-    }
-
-    /// Text whose characters are all in ISO 8859-1 is hashed in that.
-    private static func latin1(_ utf8: [UInt8]) -> [UInt8] {
-        let scalars = String(decoding: utf8, as: UTF8.self).unicodeScalars
-        var bytes: [UInt8] = []
-        for scalar in scalars {
-            guard let byte = UInt8(exactly: scalar.value) else { return utf8 }
-            bytes.append(byte)
-        }
-        return bytes
     }
 
     /// Takes as long for a proof that is nearly right as for one that is all wrong.

@@ -3,7 +3,6 @@ import AviaryCore
 import AviaryStorage
 import AviarySystem
 import AviaryWire
-import Glibc
 import Logging
 import NIOCore
 import NIOPosix

@@ -1,6 +1,6 @@
 import AviaryConfiguration
 import AviaryStorage
-import Glibc
+import AviarySystem
 
 /// The operator's word that an empty database is meant to be one: a file in `dataLogDir`, beside
 /// `version-2`.
@@ -14,10 +14,10 @@ struct InitializeFile {
         path = "\(configuration.dataLogDir)/\(Recovery.initializeFile)"
     }
 
-    var exists: Bool { unsafe access(path, F_OK) == 0 }
+    var exists: Bool { Files.exists(path) }
 
     /// Its word counts once.
     func remove() {
-        if exists { _ = unsafe unlink(path) }
+        try? Files.remove(path)
     }
 }

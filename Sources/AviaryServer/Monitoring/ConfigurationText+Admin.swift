@@ -1,8 +1,6 @@
 import AviaryConfiguration
 import AviarySystem
 package import AviaryWire
-import CGlibc
-import Glibc
 
 /// What the admin server says of settings and files.
 extension ConfigurationText {
@@ -37,24 +35,20 @@ extension ConfigurationText {
     package var newestSnapshot: (zxid: Zxid, size: Int, seconds: Int64)? {
         let directory = configuration.dataDir + "/version-2"
         let prefix = "snapshot."
-        let newest = FileSizes.names(in: directory).compactMap { name -> (Int64, String)? in
+        let newest = (Files.names(in: directory) ?? []).compactMap { name -> (Int64, String)? in
             guard name.hasPrefix(prefix) else { return nil }
             let digits = name.dropFirst(prefix.count).prefix { $0 != "." }
             return Int64(digits, radix: 16).map { ($0, name) }
         }.max { $0.0 < $1.0 }
-        var file = aviary_file()
-        guard let newest, unsafe aviary_look(AT_FDCWD, "\(directory)/\(newest.1)", 0, &file) == 0
+        guard let newest, let file = try? Files.status(of: "\(directory)/\(newest.1)")
         else { return nil }
-        return (Zxid(newest.0), Int(file.size), file.modified)
+        return (Zxid(newest.0), file.size, file.modified)
     }
 
     /// Room on the disk of each data directory, in bytes.
     package var disks: [(directory: String, free: Int, size: Int)] {
         Set([configuration.dataDir, configuration.dataLogDir]).sorted().compactMap { directory in
-            var system = statvfs()
-            guard unsafe statvfs(directory, &system) == 0 else { return nil }
-            let block = Int(system.f_frsize)
-            return (directory, Int(system.f_bavail) * block, Int(system.f_blocks) * block)
+            Files.space(at: directory).map { (directory, $0.free, $0.size) }
         }
     }
 

@@ -2,8 +2,6 @@ package import AviaryConfiguration
 import AviaryCore
 import AviarySystem
 import AviaryTLS
-import CGlibc
-import Glibc
 import Zab
 
 /// What `conf`, `dirs` and `mntr` say of the server's surroundings.
@@ -34,9 +32,9 @@ package struct ConfigurationText: Sendable {
             clientPort=\(port)
             secureClientPort=\(configuration.encryption.secureClientPort)
             dataDir=\(data)
-            dataDirSize=\(FileSizes.total(in: data))
+            dataDirSize=\(Files.size(ofDirectory: data))
             dataLogDir=\(log)
-            dataLogSize=\(FileSizes.total(in: log))
+            dataLogSize=\(Files.size(ofDirectory: log))
             tickTime=\(configuration.core.tickTimeMilliseconds)
             maxClientCnxns=\(configuration.core.maxClientCnxns)
             minSessionTimeout=\(configuration.core.minimumSessionTimeoutMilliseconds)
@@ -79,8 +77,8 @@ package struct ConfigurationText: Sendable {
     /// In bytes.
     package var directorySizes: (data: Int, log: Int) {
         (
-            FileSizes.total(in: configuration.dataDir + "/version-2"),
-            FileSizes.total(in: configuration.dataLogDir + "/version-2")
+            Files.size(ofDirectory: configuration.dataDir + "/version-2"),
+            Files.size(ofDirectory: configuration.dataLogDir + "/version-2")
         )
     }
 
@@ -91,19 +89,18 @@ package struct ConfigurationText: Sendable {
     }
 
     package func environmentValues(version: String) -> [(String, String)] {
-        var system = utsname()
-        unsafe uname(&system)
+        let machine = Environment.machine
         return [
             ("zookeeper.version", version),
-            ("host.name", Self.text(of: system.nodename)),
+            ("host.name", machine.host),
             // Some look for the key.
             ("java.version", "none, this is Swift"),
-            ("os.name", Self.text(of: system.sysname)),
-            ("os.arch", Self.text(of: system.machine)),
-            ("os.version", Self.text(of: system.release)),
-            ("user.name", Self.variable("USER")),
-            ("user.home", Self.variable("HOME")),
-            ("user.dir", Self.variable("PWD")),
+            ("os.name", machine.system),
+            ("os.arch", machine.architecture),
+            ("os.version", machine.release),
+            ("user.name", Environment["USER"] ?? ""),
+            ("user.home", Environment["HOME"] ?? ""),
+            ("user.dir", Environment["PWD"] ?? ""),
         ] + Self.memory
     }
 
@@ -115,53 +112,5 @@ package struct ConfigurationText: Sendable {
             ("os.memory.max", "\(Memory.machineBytes >> 20)MB"),
             ("os.memory.total", "\((idle + used) >> 20)MB"),
         ]
-    }
-
-    private static func variable(_ name: String) -> String {
-        guard let value = unsafe getenv(name) else { return "" }
-        return unsafe String(cString: value)
-    }
-
-    /// The C string in one of `utsname`'s fields.
-    private static func text<Field>(of field: Field) -> String {
-        unsafe withUnsafeBytes(of: field) { bytes in
-            unsafe String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
-        }
-    }
-
-    var fileDescriptors: [(key: String, value: Int)] {
-        var limit = rlimit()
-        unsafe getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
-        return [
-            ("open_file_descriptor_count", FileSizes.names(in: "/proc/self/fd").count),
-            ("max_file_descriptor_count", Int(clamping: limit.rlim_cur)),
-        ]
-    }
-}
-
-/// Sizes as a listing shows them.
-enum FileSizes {
-    /// Bytes of the files of a directory; 0 if it cannot be read.
-    static func total(in directory: String) -> Int {
-        names(in: directory).reduce(0) { sum, name in
-            var file = aviary_file()
-            let result = unsafe aviary_look(AT_FDCWD, "\(directory)/\(name)", 0, &file)
-            return result == 0 ? sum + Int(file.size) : sum
-        }
-    }
-
-    static func names(in directory: String) -> [String] {
-        guard let handle = unsafe opendir(directory) else { return [] }
-        defer { unsafe closedir(handle) }
-        var names: [String] = []
-        while let entry = unsafe readdir(handle) {
-            let name = unsafe withUnsafePointer(to: &entry.pointee.d_name) { pointer in
-                unsafe pointer.withMemoryRebound(to: CChar.self, capacity: 256) {
-                    unsafe String(cString: $0)
-                }
-            }
-            if name != "." && name != ".." { names.append(name) }
-        }
-        return names
     }
 }

@@ -151,7 +151,7 @@ final class FourLetterWords: Sendable {
             text += "Session Sets (\(due.count))/(\(sessionCount)):\n"
             for (at, sessions) in due {
                 let wall = at - now.monotonicMilliseconds + now.wallMilliseconds
-                text += "\(sessions.count) expire at \(JavaDate.text(milliseconds: wall)):\n"
+                text += "\(sessions.count) expire at \(Timestamp(milliseconds: wall).javaText):\n"
                 for session in sessions { text += "\t\(session)\n" }
             }
         }
@@ -162,7 +162,7 @@ final class FourLetterWords: Sendable {
         }
         text += "Connections dump:\nConnections Sets (1)/(\(connections.count)):\n"
         text +=
-            "\(connections.count) expire at \(JavaDate.text(milliseconds: now.wallMilliseconds)):\n"
+            "\(connections.count) expire at \(Timestamp(milliseconds: now.wallMilliseconds).javaText):\n"
         for view in connections {
             text += "\tip: /\(view.remote.host):\(view.remote.port) sessionId: \(view.session)\n"
         }

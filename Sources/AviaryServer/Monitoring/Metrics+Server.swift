@@ -27,7 +27,8 @@ extension Metrics {
         }
         if let count = host.droppedAuditLines { gauge("audit_lines_dropped", count) }
         gauge("fsync_threshold_exceed_count", host.diskStatistics.slowSyncs)
-        for (key, value) in configuration.fileDescriptors { gauge(key, value) }
+        gauge("open_file_descriptor_count", OwnProcess.openFileCount)
+        gauge("max_file_descriptor_count", OwnProcess.fileLimit)
         host.enter { core, _, _ in addQuorumTimes(core) }
         for queue in host.learnerQueues.all {
             summary("learner_handler_qp_size", queue.sizes, of: "\(queue.learner)")

@@ -1,6 +1,6 @@
 package import AviaryConfiguration
 import AviarySockets
-import Glibc
+import AviarySystem
 package import NIOCore
 package import NIOPosix
 
@@ -15,7 +15,7 @@ package struct ListeningSockets: Sendable {
             case unknownName
             /// The address is another machine's, or of a family that this one does not have.
             case absentAddress
-            case other(CInt)
+            case other(Errno)
         }
 
         let endpoint: PeerAddress.Endpoint
@@ -126,8 +126,10 @@ private struct Targets: Sendable {
 
 extension ListeningSockets.Failure.Reason {
     fileprivate init(_ error: any Error) {
-        let code = (error as? IOError)?.errnoCode ?? 0
-        self = code == EADDRNOTAVAIL || code == EAFNOSUPPORT ? .absentAddress : .other(code)
+        let code = Errno((error as? IOError)?.errnoCode ?? 0)
+        self =
+            code == .addressUnavailable || code == .unsupportedAddressFamily
+            ? .absentAddress : .other(code)
     }
 }
 

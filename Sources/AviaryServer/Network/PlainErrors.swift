@@ -1,6 +1,6 @@
 import AviaryConfiguration
+import AviarySystem
 import AviaryWire
-import Glibc
 import NIOCore
 import NIOPosix
 
@@ -8,7 +8,7 @@ import NIOPosix
 /// noticed.
 package func plainText(of error: any Error) -> String {
     switch error {
-    case let error as IOError: plainText(ofCode: error.errnoCode)
+    case let error as IOError: Errno(error.errnoCode).description
     case let error as NIOConnectionError: plainText(of: error)
     case let error as SocketAddressError.UnknownHost:
         "\(error.host) has no address (\(error.errorDescription))"
@@ -35,8 +35,6 @@ private func plainText(of error: NIOConnectionError) -> String {
     return causes.isEmpty ? "it has no address" : causes.joined(separator: ", ")
 }
 
-private func plainText(ofCode code: CInt) -> String { unsafe String(cString: strerror(code)) }
-
 extension WireError {
     var words: String {
         switch self {
@@ -57,8 +55,8 @@ extension ListeningSockets.Failure {
     func advice(port: String, address: String) -> String {
         switch reason {
         case .unknownName, .absentAddress: address
-        case .other(EADDRINUSE): "stop what listens there, or \(port)"
-        case .other(EACCES):
+        case .other(.addressInUse): "stop what listens there, or \(port)"
+        case .other(.permissionDenied):
             "ports below 1024 need a right that this process lacks: \(port) above 1023, or grant it "
                 + "CAP_NET_BIND_SERVICE"
         case .other: port

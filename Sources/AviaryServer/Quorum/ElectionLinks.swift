@@ -1,7 +1,7 @@
 import AviaryConfiguration
 import AviaryCore
+import AviarySystem
 import AviaryWire
-import Glibc
 import Logging
 import NIOCore
 import Zab
@@ -333,12 +333,6 @@ final class ElectionLinks {
 extension Channel {
     /// The other side, for the log.
     var remote: String { remoteAddress.map { "\($0)" } ?? "unknown" }
-}
-
-extension ChannelOption where Self == ChannelOptions.Types.SocketOption {
-    /// Fails a connection whose data, or SYN, stays unacknowledged for this many milliseconds. Otherwise TCP's
-    /// backoff keeps a link silent for up to two minutes after a partition has healed.
-    static var userTimeout: Self { .tcpOption(NIOBSDSocket.Option(rawValue: TCP_USER_TIMEOUT)) }
 }
 
 extension TimeAmount {

@@ -96,7 +96,7 @@ extension ServerConfiguration {
         if ensemble == nil { return .standalone }
         var settings = quorumSettings()
         settings.epochByClock = Zxid.epochByClock(
-            atMilliseconds: Clock.now.wallMilliseconds, after: recovered.acceptedEpoch)
+            atMilliseconds: Clock.wallMilliseconds, after: recovered.acceptedEpoch)
         settings.markSeed = .random(in: 1...UInt64.max)
         return .member(settings, recovered)
     }

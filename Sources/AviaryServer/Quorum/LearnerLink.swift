@@ -45,7 +45,7 @@ final class LearnerLink: ChannelInboundHandler {
     /// Messages that have come, and those of them after the learner was brought up to date.
     private var received = (all: 0, requests: 0)
     /// When it came, in milliseconds since 1970.
-    private let since = Clock.now.wallMilliseconds
+    private let since = Clock.wallMilliseconds
 
     /// The longest data in the first packet: a stranger gets no more memory than this.
     private static let introduction = QuorumPacketDecoder(maximumLength: 4096)

@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviarySockets
+import AviarySystem
 import AviaryTLS
 import AviaryWire
 import NIOCore

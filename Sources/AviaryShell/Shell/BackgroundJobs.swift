@@ -1,3 +1,5 @@
+import AviarySystem
+
 /// Work that goes on beside the commands, as printing a watch's events, in a task group that ends
 /// with the shell.
 @ShellActor

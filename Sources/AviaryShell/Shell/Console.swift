@@ -1,7 +1,6 @@
 import AviaryCommandLine
 import AviarySystem
 import AviaryText
-import Glibc
 
 /// Where the shell prints: answers on standard output, complaints on standard error, and both above
 /// the line that is being typed.

@@ -1,5 +1,4 @@
 import AviarySystem
-import Glibc
 import NIOPosix
 
 /// Where the shell's lines come from.
@@ -45,9 +44,7 @@ final class StandardInput {
         begin()
         isPolling = true
         let read = try? await threads.runIfActive { () -> [UInt8] in
-            var descriptor = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
-            let isReady = unsafe poll(&descriptor, 1, 100) == 1
-            return isReady ? Self.readNow() : []
+            Descriptor.standardInput.isReadable(withinMilliseconds: 100) ? Self.readNow() : []
         }
         isPolling = false
         defer {
@@ -71,16 +68,7 @@ final class StandardInput {
     }
 
     private nonisolated static func readNow() -> [UInt8] {
-        while true {
-            let bytes = unsafe [UInt8](unsafeUninitializedCapacity: 4096) { room, count in
-                count = unsafe max(0, Glibc.read(STDIN_FILENO, room.baseAddress, room.count))
-            }
-            if bytes.isEmpty && errno == EINTR {
-                errno = 0
-                continue
-            }
-            return bytes
-        }
+        (try? Descriptor.standardInput.read(upTo: 4096)) ?? []
     }
 }
 

@@ -1,7 +1,6 @@
 import ArgumentParser
 import AviaryCommandLine
 import AviarySystem
-import Glibc
 
 package struct ShellCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -101,7 +100,7 @@ package struct ShellCommand: AsyncParsableCommand {
         settings.waitsForConnection = waitsForConnection
         settings.form = json ? .json : table ? .table : .plain
         settings.isInteractive = words.isEmpty
-        let isTerminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
+        let isTerminal = Terminal.isAttached
         settings.isQuiet = quiet || (words.isEmpty && isTerminal)
         if !settings.isQuiet && settings.form == .plain {
             writeToStandardOutput("Connecting to \(server)\n")

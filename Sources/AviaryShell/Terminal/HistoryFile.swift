@@ -1,4 +1,4 @@
-import Glibc
+import AviarySystem
 
 /// Lines that were typed in this session and earlier ones.
 @ShellActor
@@ -20,11 +20,8 @@ final class HistoryFile {
 
     /// `AVIARY_HISTORY`, or `.aviary_history` in the home directory.
     static var standardPath: String? {
-        if let named = unsafe getenv("AVIARY_HISTORY") {
-            let path = unsafe String(cString: named)
-            return path.isEmpty ? nil : path
-        }
-        return unsafe getenv("HOME").map { unsafe String(cString: $0) + "/.aviary_history" }
+        if let path = Environment["AVIARY_HISTORY"] { return path.isEmpty ? nil : path }
+        return Environment["HOME"].map { $0 + "/.aviary_history" }
     }
 
     func add(_ line: String) {

@@ -186,9 +186,7 @@ final class LineEditor: LineSource, ScreenLine {
         var lines: [String] = []
         var rest = shown[...]
         while !rest.isEmpty {
-            let cells = rest.prefix(perLine).map {
-                $0 + String(repeating: " ", count: column - DisplayWidth.of($0))
-            }
+            let cells = rest.prefix(perLine).map { $0.padded(to: column) }
             lines.append(cells.joined())
             rest = rest.dropFirst(perLine)
         }

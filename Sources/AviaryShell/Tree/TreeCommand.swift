@@ -1,8 +1,8 @@
 import ArgumentParser
 import AviaryClient
 import AviaryCommandLine
+import AviarySystem
 import AviaryText
-import Glibc
 
 package struct TreeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -74,7 +74,7 @@ package struct TreeCommand: AsyncParsableCommand {
 
     func run() async throws {
         let servers = try asker.options()
-        if follow && (isatty(STDIN_FILENO) == 0 || isatty(STDOUT_FILENO) == 0) {
+        if follow && !Terminal.isAttached {
             throw ToolExit.unusable(
                 "--follow needs a terminal; `aviary shell watch -r` prints changes into a pipe")
         }

@@ -2,7 +2,6 @@ import AviaryClient
 import AviaryCommandLine
 import AviarySystem
 import AviaryText
-import Glibc
 import UnixSignals
 
 /// A tree on a terminal: keys open and close its nodes, and what changes is shown.
@@ -65,7 +64,7 @@ final class TreeView {
             }
             leave()
             // Not by returning: a thread waits for a key. The session has nothing that must go with it.
-            exit(128 + signal.rawValue)
+            OwnProcess.exit(128 + signal.rawValue)
         }
     }
 

@@ -1,5 +1,4 @@
 import AviaryCore
-import Glibc
 
 /// Keeps a thread that writes much from taking the disk for itself.
 package struct Pace {
@@ -16,6 +15,6 @@ package struct Pace {
         bytes += count
         let due = Int64(bytes * 1000 / bytesPerSecond)
         let early = due - (Clock.now.monotonicMilliseconds - start)
-        if early > 0 { usleep(UInt32(early * 1000)) }
+        if early > 0 { Clock.sleep(milliseconds: early) }
     }
 }

@@ -38,11 +38,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
                 if errno != 0 { throw failed("list", "") }
                 return entries
             }
-            let name = unsafe withUnsafePointer(to: &entry.pointee.d_name) { pointer in
-                unsafe pointer.withMemoryRebound(to: CChar.self, capacity: 256) {
-                    unsafe String(cString: $0)
-                }
-            }
+            let name = unsafe Files.name(of: entry)
             var file = aviary_file()
             if unsafe aviary_look(dirfd(handle), name, 0, &file) != 0 {
                 // Removed since it was listed.
@@ -186,19 +182,12 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         if Glibc.close(closed.descriptor) != 0 { throw failed("close", file) }
     }
 
-    /// The file that a path leads to through symbolic links; the path itself if there is none.
-    package static func resolved(_ path: String) -> String {
-        guard let real = unsafe realpath(path, nil) else { return path }
-        defer { unsafe free(real) }
-        return unsafe String(cString: real)
-    }
-
     /// Replaces a file of the operator's atomically. A link to it stays, and it gets the mode of `model`, and its
     /// owner as far as this process may give files away.
     package static func replace(_ path: String, with text: String, like model: String)
         throws(StorageError)
     {
-        let target = resolved(path)
+        let target = Files.canonical(path) ?? path
         let name = String(target.split(separator: "/").last ?? "")
         var files = try PosixFiles(directory: target.dropLast(name.count) + ".")
         var old = aviary_file()
@@ -274,17 +263,16 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
     private static func canonicalPath(
         _ directory: String, rights: CInt, remedy: String
     ) throws(StorageError) -> String {
-        guard unsafe access(directory, rights) == 0, let path = unsafe realpath(directory, nil)
+        guard unsafe access(directory, rights) == 0, let path = Files.canonical(directory)
         else { throw StorageError(errno, "cannot use the directory \(directory)", remedy) }
-        defer { unsafe free(path) }
-        return unsafe String(cString: path)
+        return path
     }
 }
 
 extension StorageError {
     /// - Parameter code: as the operating system gave it.
     init(_ code: CInt, _ what: String, _ remedy: String, file: String? = nil) {
-        let reason = unsafe String(cString: strerror(code))
+        let reason = Errno(code).description
         self.init(
             .failed, "\(what): \(reason); \(remedy)", file: file == "" ? nil : file, cause: reason,
             isOutOfRoom: code == ENOSPC || code == EDQUOT)

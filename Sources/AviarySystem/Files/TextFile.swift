@@ -1,5 +1,3 @@
-import Glibc
-
 /// Why a file cannot be used; reads on from the file's name.
 package struct TextFileError: Error {
     package var reason: String
@@ -25,25 +23,15 @@ package func readTextFile(
     _ path: String, mayBeLatin1: Bool = false
 ) throws(TextFileError) -> String {
     let limit = 1 << 20
-    let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else {
-        let isMissing = errno == ENOENT
-        throw TextFileError(reason: "cannot be opened: \(lastError)", isMissing: isMissing)
-    }
-    defer { close(descriptor) }
-    var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: 16_384)
-    while true {
-        let count = unsafe chunk.withUnsafeMutableBytes { buffer in
-            unsafe read(descriptor, buffer.baseAddress, buffer.count)
-        }
-        if count < 0 && errno == EINTR { continue }
-        guard count >= 0 else { throw TextFileError(reason: "cannot be read: \(lastError)") }
-        guard count > 0 else { break }
-        bytes += chunk.prefix(count)
-        guard bytes.count <= limit else {
-            throw TextFileError(reason: "is longer than \(limit) bytes; is it the right file?")
-        }
+    let bytes: [UInt8]
+    do throws(Errno) {
+        bytes = try Files.read(path, limit: limit)
+    } catch {
+        let reason =
+            if error == .fileTooLarge {
+                "is longer than \(limit) bytes; is it the right file?"
+            } else { "cannot be \(FileKind(path) == .directory ? "read" : "opened"): \(error)" }
+        throw TextFileError(reason: reason, isMissing: error == .notFound)
     }
     let content = bytes[...].withoutByteOrderMark
     if let text = String(validating: content, as: UTF8.self) { return text }
@@ -51,8 +39,4 @@ package func readTextFile(
         throw TextFileError(reason: "is not UTF-8 text; save it as UTF-8")
     }
     return String(String.UnicodeScalarView(content.lazy.map { Unicode.Scalar($0) }))
-}
-
-private var lastError: String {
-    unsafe String(cString: strerror(errno))
 }

@@ -1,6 +1,6 @@
 package import Glibc
 
-/// The processes that have come from this one, as /proc shows them.
+/// Other processes, as /proc shows them.
 package enum ProcessTree {
     /// False if /proc is missing, or belongs to another pid namespace.
     package static var isAvailable: Bool {
@@ -24,20 +24,31 @@ package enum ProcessTree {
     }
 
     private static func parents() -> [(process: pid_t, parent: pid_t)] {
-        guard let directory = unsafe opendir("/proc") else { return [] }
-        defer { unsafe closedir(directory) }
-        var found: [(pid_t, pid_t)] = []
-        while let entry = unsafe readdir(directory) {
-            let name = unsafe withUnsafePointer(to: &entry.pointee.d_name) { name in
-                unsafe name.withMemoryRebound(to: CChar.self, capacity: 256) {
-                    unsafe String(cString: $0)
-                }
-            }
-            if let process = pid_t(name), let parent = parent(of: name) {
-                found.append((process, parent))
+        (Files.names(in: "/proc") ?? []).compactMap { name in
+            pid_t(name).flatMap { process in parent(of: name).map { (process, $0) } }
+        }
+    }
+
+    /// The number of another process that has a file below a directory open to write. Those of other
+    /// users may be hidden.
+    ///
+    /// - Parameter directory: its canonical path.
+    package static func writer(below directory: String) -> Int? {
+        let own = OwnProcess.id
+        return (Files.names(in: "/proc") ?? []).compactMap { Int($0) }.first { process in
+            if process == own { return false }
+            let folder = "/proc/\(process)/fd"
+            return (Files.names(in: folder) ?? []).contains {
+                isWritten("\(folder)/\($0)", directory)
             }
         }
-        return found
+    }
+
+    /// A link to an open file has the rights that the file was opened with.
+    private static func isWritten(_ link: String, _ directory: String) -> Bool {
+        guard let file = try? Files.status(of: link, followsLinks: false), file.mode & S_IWUSR != 0
+        else { return false }
+        return Files.canonical(link)?.hasPrefix("\(directory)/") ?? false
     }
 
     /// A bit for each signal, from the lowest; nil if the process has ended.
@@ -49,12 +60,7 @@ package enum ProcessTree {
     }
 
     private static func contents(of path: String) -> String? {
-        let file = unsafe open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return nil }
-        defer { close(file) }
-        var bytes = [UInt8](repeating: 0, count: 4096)
-        let count = unsafe read(file, &bytes, bytes.count)
-        return count > 0 ? String(decoding: bytes.prefix(count), as: UTF8.self) : nil
+        (try? Files.read(path, limit: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
     }
 
     /// Nil if the process has ended.

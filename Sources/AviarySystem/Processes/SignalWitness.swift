@@ -1,27 +1,25 @@
 import CJob
-package import Glibc
+import Glibc
 
 /// Tells a signal for this process alone from one that the whole job has received already, as from systemd or
 /// `kill -- -PGID`. Forwarding the latter would interrupt the job's cleanup.
 ///
 /// The kernel does not say who else got a signal, so an idle child with all signals blocked collects them.
-package struct SignalWitness {
+struct SignalWitness {
     /// How long a sender may take from this process to the next.
-    package static let delayMicroseconds: UInt32 = 50_000
+    static let delayMicroseconds: UInt32 = 50_000
 
-    package private(set) var process: pid_t?
+    private(set) var process: pid_t?
     private var pending: UInt64 = 0
     private var reported: UInt64 = 0
 
-    package init() {}
-
-    package mutating func start() {
+    mutating func start() {
         let child = aviary_job_spawn_witness()
         process = child > 0 ? child : nil
     }
 
     /// A pending signal cannot be cleared, so this is true only once for each.
-    package mutating func take(_ signal: CInt) -> Bool {
+    mutating func take(_ signal: CInt) -> Bool {
         refresh()
         let bit = UInt64(1) << (signal - 1) & pending & ~reported
         reported |= bit
@@ -29,7 +27,7 @@ package struct SignalWitness {
     }
 
     /// The witness ends with the command, so that an absence of children means the end of the job.
-    package mutating func childEnded(_ child: pid_t, isCommand: Bool) {
+    mutating func childEnded(_ child: pid_t, isCommand: Bool) {
         if child == process { process = nil }
         guard isCommand, let process else { return }
         refresh()

@@ -3,7 +3,6 @@ import AviaryClient
 import AviaryCommandLine
 import AviarySystem
 import AviaryText
-import Glibc
 
 package struct BenchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -141,30 +140,27 @@ package struct BenchCommand: AsyncParsableCommand {
 /// A file that is opened before the measuring, so that nobody waits for a plot that cannot be written.
 private struct PlotFile {
     private let path: String
-    private let descriptor: CInt
+    private let descriptor: Descriptor
 
     init(_ path: String) throws {
         self.path = path
-        descriptor = unsafe open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o666)
-        if descriptor < 0 { throw Self.failed(path) }
+        do throws(Errno) {
+            descriptor = try Descriptor.open(path, .write)
+        } catch {
+            throw ToolExit.unusable("cannot write \(path): \(error)")
+        }
     }
 
     func write(_ text: String) throws {
-        defer { close(descriptor) }
-        var bytes = Array(text.utf8)[...]
-        while !bytes.isEmpty {
-            let count = unsafe bytes.withUnsafeBytes {
-                unsafe Glibc.write(descriptor, $0.baseAddress, $0.count)
+        defer { descriptor.close() }
+        do throws(Errno) {
+            try descriptor.write(Array(text.utf8))
+            try descriptor.truncate(to: text.utf8.count)
+        } catch {
+            // A pipe cannot be truncated.
+            if error != .invalidArgument {
+                throw ToolExit.unusable("cannot write \(path): \(error)")
             }
-            if count < 0 && errno != EINTR { throw Self.failed(path) }
-            bytes = bytes.dropFirst(max(0, count))
         }
-        let length = off_t(text.utf8.count)
-        if ftruncate(descriptor, length) != 0 && errno != EINVAL { throw Self.failed(path) }
-    }
-
-    private static func failed(_ path: String) -> ExitCode {
-        let reason = unsafe String(cString: strerror(errno))
-        return ToolExit.unusable("cannot write \(path): \(reason)")
     }
 }

@@ -1,7 +1,7 @@
 import ArgumentParser
 import AviaryClient
+import AviarySystem
 import AviaryWire
-import Glibc
 
 /// What a benchmark asks of the servers, over and over.
 enum BenchWorkload: String, CaseIterable, Sendable, ExpressibleByArgument {
@@ -90,11 +90,7 @@ struct BenchPlan: Sendable {
 
 /// Nanoseconds of a clock that only goes forward.
 enum BenchClock {
-    static func now() -> Int64 {
-        var time = timespec()
-        unsafe clock_gettime(CLOCK_MONOTONIC, &time)
-        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
-    }
+    static func now() -> Int64 { Clock.monotonicNanoseconds }
 
     /// Returns at once if the time is past; throws only when the task is cancelled.
     static func sleep(until due: Int64) async throws(CancellationError) {

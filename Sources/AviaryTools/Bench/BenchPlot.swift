@@ -1,4 +1,4 @@
-import Glibc
+import AviarySystem
 
 /// Draws throughput and latency over time as SVG.
 struct BenchPlot {
@@ -89,7 +89,7 @@ struct BenchPlot {
             decades += 1
         }
         func y(_ nanoseconds: Double) -> Double {
-            let share = log10(max(bottom, nanoseconds) / bottom) / Double(decades)
+            let share = decimalLogarithm(max(bottom, nanoseconds) / bottom) / Double(decades)
             return panel.bottom - share * panel.height
         }
         var value = bottom

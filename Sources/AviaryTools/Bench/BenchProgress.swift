@@ -1,19 +1,16 @@
+import AviaryCommandLine
 import AviarySystem
 import AviaryText
-import Glibc
 
 /// One line on standard error that tells how it goes: only on a terminal.
 struct BenchProgress: Sendable {
-    private let isTerminal = isatty(STDERR_FILENO) == 1
     private let plan: BenchPlan
 
     init(_ plan: BenchPlan) {
         self.plan = plan
     }
 
-    func tell(_ text: String) {
-        if isTerminal { drawOnTerminal("\r\(text)\u{1b}[K", to: STDERR_FILENO) }
-    }
+    func tell(_ text: String) { Progress.draw(text) }
 
     func show(_ interval: BenchInterval, errors: Int) {
         let latency = interval.latency
@@ -26,9 +23,7 @@ struct BenchProgress: Sendable {
     }
 
     /// Takes the line away again.
-    func finish() {
-        if isTerminal { drawOnTerminal("\r\u{1b}[K", to: STDERR_FILENO) }
-    }
+    func finish() { Progress.draw("") }
 }
 
 /// Numbers for people.
@@ -52,7 +47,6 @@ enum BenchWords {
         let scaled = Int((value.magnitude * scale).rounded())
         let whole = "\(value < 0 ? "-" : "")\(scaled / Int(scale))"
         if digits == 0 { return whole }
-        let rest = "\(scaled % Int(scale))"
-        return whole + "." + String(repeating: "0", count: digits - rest.count) + rest
+        return whole + "." + (scaled % Int(scale)).digits(digits)
     }
 }

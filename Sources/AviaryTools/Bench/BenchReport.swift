@@ -37,7 +37,7 @@ extension BenchResult {
         let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
         return rows.map { row in
             zip(row, widths).enumerated().map { index, cell in
-                let blank = String(repeating: " ", count: cell.1 - cell.0.count)
+                let blank = cell.0.padding(to: cell.1)
                 return index == 0 ? cell.0 + blank : blank + cell.0
             }.joined(separator: "   ")
         }

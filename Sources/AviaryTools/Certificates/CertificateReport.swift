@@ -105,7 +105,7 @@ struct CertificateReport {
         -> TLSFinding
     {
         do {
-            let settings = try configuration.tlsSettings(side) { FileKind($0) != .absent }
+            let settings = try configuration.tlsSettings(side, exists: Files.exists)
             let context = try TLSContext(settings, as: [.server])
             let refusal = try context.refusal(ofCertificateIn: StoreFile(client), as: .client)
             return refusal.map { TLSFinding(.wrong, "\(client) is refused: \($0)") }
@@ -171,10 +171,4 @@ struct CertificateReport {
 
 extension TLSFinding.Weight {
     fileprivate var word: String { self == .right ? "ok" : rawValue }
-}
-
-extension String {
-    fileprivate func padded(to width: Int) -> String {
-        self + String(repeating: " ", count: max(0, width - count))
-    }
 }

@@ -1,7 +1,6 @@
 import AviaryConfiguration
 import AviarySystem
 import AviaryWire
-import Glibc
 import Zab
 
 /// The servers of a `zoo.cfg`, of Aviary or Apache, which need not be this machine's.
@@ -20,24 +19,15 @@ struct ExistingEnsemble {
         directory = Self.directory(of: file)
         let members = configuration.ensemble?.members ?? []
         if members.isEmpty {
-            names = ServerNames([(1, [Self.ownHost])])
+            names = ServerNames([(1, [Environment.machine.host])])
         } else {
             names = ServerNames(members.map { ($0.id.rawValue, $0.addresses.map(\.host)) })
         }
     }
 
     private static func directory(of file: String) -> String {
-        guard let path = unsafe realpath(file, nil) else { return "." }
-        defer { unsafe free(path) }
-        let text = unsafe String(cString: path)
+        guard let text = Files.canonical(file) else { return "." }
         return String(text[..<(text.lastIndex(of: "/") ?? text.startIndex)])
-    }
-
-    private static var ownHost: String {
-        var name = [CChar](repeating: 0, count: 256)
-        guard unsafe gethostname(&name, name.count - 1) == 0 else { return "localhost" }
-        return String(
-            decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 }
 
@@ -55,7 +45,7 @@ enum ForeignConfiguration {
         }
         var members = text
         var (configuration, warnings) = try ZooCfg.parse(
-            text, file: path, exists: { FileKind($0) != .absent },
+            text, file: path, exists: Files.exists,
             readFile: { file throws(TextFileError) in
                 do throws(TextFileError) {
                     let content = try readTextFile(file)

@@ -135,7 +135,7 @@ struct InitReport {
         output.line(output.bold("Clients connect to \(connect)"))
         let width = clients.map(\.count).max() ?? 0
         for client in clients {
-            let space = String(repeating: " ", count: width - client.count)
+            let space = client.padding(to: width)
             let role = client == SecuredEnsemble.administrator ? "; may do everything" : ""
             output.line(
                 "  \(Words.forShell(folder(of: client)))\(space)  \(identity(of: client))\(role)")

@@ -20,7 +20,7 @@ struct JavaClientSettings {
         var configuration = ServerConfiguration(dataDir: "", clientPort: -1)
         configuration.file = file
         configuration.encryption.clients = values.keys
-        return try configuration.tlsSettings(.clients) { FileKind($0) != .absent }
+        return try configuration.tlsSettings(.clients, exists: Files.exists)
     }
 
     func findings() -> [TLSFinding] {

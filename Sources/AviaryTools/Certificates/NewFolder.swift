@@ -1,12 +1,12 @@
 import AviaryStorage
-import Glibc
+import AviarySystem
 
 /// A directory whose files get their place together, or not at all.
 struct NewFolder {
     private struct File {
         let path: String
         let text: String
-        let mode: mode_t
+        let mode: UInt32
     }
 
     private var files: [File] = []
@@ -53,44 +53,37 @@ struct NewFolder {
     }
 
     private func make(_ path: String) throws(StorageError) {
-        if unsafe mkdir(path, 0o755) != 0 { throw NewDirectory.failed("make \(path)") }
+        try attempt("make \(path)") { try Files.makeDirectory(path, mode: 0o755) }
     }
 
     private func remove(_ root: String) {
-        for file in files { unsafe unlink("\(root)/\(file.path)") }
-        for folder in folders.reversed() { unsafe rmdir("\(root)/\(folder)") }
-        unsafe rmdir(root)
+        for path in files.map(\.path) + folders.reversed() + [""] {
+            try? Files.remove("\(root)/\(path)")
+        }
     }
 }
 
 enum FileText {
     /// Makes a file, durably; one that is there is an error.
-    static func write(_ text: String, to path: String, mode: mode_t) throws(StorageError) {
-        let descriptor = unsafe open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
-        guard descriptor >= 0 else { throw NewDirectory.failed("make \(path)") }
-        defer { close(descriptor) }
-        var rest = Array(text.utf8)[...]
-        while !rest.isEmpty {
-            let count = unsafe rest.withUnsafeBytes {
-                unsafe Glibc.write(descriptor, $0.baseAddress, $0.count)
-            }
-            if count < 0 && errno == EINTR { continue }
-            guard count > 0 else { throw NewDirectory.failed("write \(path)") }
-            rest = rest.dropFirst(count)
+    static func write(_ text: String, to path: String, mode: UInt32) throws(StorageError) {
+        let file = try attempt("make \(path)") {
+            try Descriptor.open(path, .createNew, permissions: mode)
         }
-        if fsync(descriptor) != 0 { throw NewDirectory.failed("write \(path)") }
+        defer { file.close() }
+        try attempt("write \(path)") {
+            try file.write(Array(text.utf8))
+            try file.sync()
+        }
     }
 
     /// Puts a new text in a file's place at once, for this user only.
     static func replaceSecret(_ path: String, with text: String) throws(StorageError) {
-        let temporary = "\(path).unfinished-\(getpid())"
+        let temporary = "\(path).unfinished-\(OwnProcess.id)"
         do throws(StorageError) {
             try write(text, to: temporary, mode: 0o600)
-            if unsafe rename(temporary, path) != 0 {
-                throw NewDirectory.failed("rename \(temporary) to \(path)")
-            }
+            try attempt("rename \(temporary) to \(path)") { try Files.rename(temporary, to: path) }
         } catch {
-            unsafe unlink(temporary)
+            try? Files.remove(temporary)
             throw error
         }
         try NewDirectory.syncParent(of: path)

@@ -107,14 +107,14 @@ struct SecuredEnsemble {
 
     var clients: [String] {
         let folder = "\(path)/\(Self.clientsFolder)"
-        return (Listing.names(in: folder) ?? []).filter {
+        return (Files.names(in: folder) ?? []).filter {
             FileKind("\(folder)/\($0)") == .directory
         }
     }
 
     /// The folders of servers: those with a server's certificate.
     var serverFolders: [String] {
-        let names = Listing.names(in: path) ?? []
+        let names = Files.names(in: path) ?? []
         return names.filter { FileKind("\(path)/\($0)/server.pem") == .file }
     }
 

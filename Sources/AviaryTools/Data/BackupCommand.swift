@@ -5,7 +5,6 @@ import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
-import Glibc
 
 package struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -117,12 +116,16 @@ package struct BackupCommand: ParsableCommand {
                 directory: "\(target.temporaryPath)/\(Recovery.versionDirectory)")
             // It has every node, whatever its ACL.
             copy.creationMode = 0o600
-            for path in [target.temporaryPath, copy.directory] where unsafe chmod(path, 0o700) != 0
-            {
-                writeToStandardError(
-                    "aviary: \(NewDirectory.failed("make \(path) private").message)\n")
+            for path in [target.temporaryPath, copy.directory] {
+                do throws(Errno) {
+                    try Files.setMode(0o700, of: path)
+                } catch {
+                    writeToStandardError("aviary: cannot make \(path) private: \(error)\n")
+                }
             }
-            let tree = try backup.make(of: files, logs: logs, to: &copy) { usleep(50_000) }
+            let tree = try backup.make(of: files, logs: logs, to: &copy) {
+                Clock.sleep(milliseconds: 50)
+            }
             try target.complete()
             return tree
         } catch {

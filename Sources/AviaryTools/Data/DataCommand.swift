@@ -2,9 +2,9 @@ import ArgumentParser
 import AviaryCommandLine
 import AviaryCore
 import AviaryStorage
+import AviarySystem
 import AviaryText
 import AviaryWire
-import Glibc
 
 package struct DataCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -82,7 +82,7 @@ struct VerifyDataCommand: ParsableCommand {
         do throws(StorageError) {
             return try rehearseOnce(&recovery, files, logs)
         } catch {
-            usleep(50_000)
+            Clock.sleep(milliseconds: 50)
             return try rehearseOnce(&recovery, files, logs)
         }
     }

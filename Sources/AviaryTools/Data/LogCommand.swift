@@ -3,7 +3,6 @@ import AviaryCommandLine
 import AviaryStorage
 import AviarySystem
 import AviaryWire
-import Glibc
 
 package struct LogCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -185,7 +184,7 @@ package struct LogCommand: ParsableCommand {
             if !follow { break }
             output.flush()
             progress.finish()
-            repeat { usleep(100_000) } while try !cursor.refresh(files)
+            repeat { Clock.sleep(milliseconds: 100) } while try !cursor.refresh(files)
         }
         output.flush()
         progress.finish()
@@ -211,7 +210,7 @@ package struct LogCommand: ParsableCommand {
                 // A page of what is being written may be seen before the one in front of it.
                 guard follow, error.code == .corrupt, looks < 10 else { throw error }
                 looks += 1
-                usleep(100_000)
+                Clock.sleep(milliseconds: 100)
                 _ = try cursor.refresh(files)
             }
         }

@@ -1,7 +1,6 @@
 import AviaryStorage
 import AviarySystem
 import AviaryWire
-import Glibc
 
 /// A directory of data that is made under a temporary name, and gets its own when it is whole.
 struct NewDirectory {
@@ -13,7 +12,7 @@ struct NewDirectory {
     init(_ path: String) {
         let trimmed = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
         self.path = trimmed
-        temporaryPath = "\(trimmed).unfinished-\(getpid())"
+        temporaryPath = "\(trimmed).unfinished-\(OwnProcess.id)"
     }
 
     /// The name of a file in a directory that is not free, or the path itself; nil if it is free.
@@ -23,14 +22,14 @@ struct NewDirectory {
         case .file: return path
         case .directory: break
         }
-        guard let names = Listing.names(in: path) else { return path }
+        guard let names = Files.names(in: path) else { return path }
         return names.first { !allowed.contains($0) }
     }
 
     /// Gives the directory its name, durably.
     func complete() throws(StorageError) {
-        if unsafe rename(temporaryPath, path) != 0 {
-            throw Self.failed("rename \(temporaryPath) to \(path)")
+        try attempt("rename \(temporaryPath) to \(path)") {
+            try Files.rename(temporaryPath, to: path)
         }
         try Self.syncParent(of: path)
     }
@@ -38,10 +37,11 @@ struct NewDirectory {
     static func syncParent(of path: String) throws(StorageError) {
         let slash = path.lastIndex(of: "/")
         let parent = slash.map { String(path[..<$0]) } ?? "."
-        let descriptor = unsafe open(parent.isEmpty ? "/" : parent, O_RDONLY | O_DIRECTORY)
-        if descriptor < 0 { throw failed("open \(parent)") }
-        defer { close(descriptor) }
-        if fsync(descriptor) != 0 { throw failed("sync \(parent)") }
+        let directory = try attempt("open \(parent)") {
+            try Descriptor.open(parent.isEmpty ? "/" : parent, .read)
+        }
+        defer { directory.close() }
+        try attempt("sync \(parent)") { try directory.sync() }
     }
 
     /// Removes what was made under the temporary name; what cannot be removed is named.
@@ -49,17 +49,19 @@ struct NewDirectory {
     /// - Parameter inner: the directory in it that has the files; nil if they are in itself.
     func abandon(inner: String?) {
         let folder = inner.map { "\(temporaryPath)/\($0)" } ?? temporaryPath
-        while let name = Self.whatIsIn(folder), name != folder {
-            if unsafe unlink("\(folder)/\(name)") != 0 { break }
-        }
-        if inner != nil { unsafe rmdir(folder) }
-        if unsafe rmdir(temporaryPath) != 0 && errno != ENOENT {
+        for name in Files.names(in: folder) ?? [] { try? Files.remove("\(folder)/\(name)") }
+        for path in [folder, temporaryPath] { try? Files.remove(path) }
+        if Files.exists(temporaryPath) {
             writeToStandardError("aviary: \(temporaryPath) could not be removed; remove it\n")
         }
     }
+}
 
-    static func failed(_ what: String) -> StorageError {
-        let reason = unsafe String(cString: strerror(errno))
-        return StorageError(.failed, "cannot \(what): \(reason)", cause: reason)
+/// Runs a file operation, and turns its error into "cannot ACTION: reason".
+func attempt<Result>(_ action: String, _ body: () throws -> Result) throws(StorageError) -> Result {
+    do {
+        return try body()
+    } catch {
+        throw StorageError(.failed, "cannot \(action): \(error)", cause: "\(error)")
     }
 }

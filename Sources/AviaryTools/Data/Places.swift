@@ -6,8 +6,6 @@ import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
-import CGlibc
-import Glibc
 
 /// Files of a server that are only looked at.
 typealias ServerFiles = ReadOnlyFiles<PosixFiles>
@@ -57,7 +55,7 @@ struct Place: Hashable {
         do {
             let text = try readTextFile(path, mayBeLatin1: true)
             configuration = try ZooCfg.parse(
-                text, file: path, exists: { FileKind($0) != .absent },
+                text, file: path, exists: Files.exists,
                 readFile: { file throws(TextFileError) in try readTextFile(file) }
             ).0
         } catch let error as TextFileError {
@@ -164,7 +162,7 @@ struct TimeArgument: ExpressibleByArgument {
     func mentionZone(_ option: String) {
         if ignoredMinutes == 0 { return }
         let minutes = abs(ignoredMinutes)
-        let digits = [minutes / 60, minutes % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }
+        let digits = [minutes / 60, minutes % 60].map { $0.digits(2) }
         writeToStandardError(
             "aviary: \(option) has no zone and is taken for UTC, \(time.text); for the time of this "
                 + "machine add \(ignoredMinutes < 0 ? "-" : "+")\(digits.joined(separator: ":"))\n")

@@ -5,7 +5,6 @@ import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
-import Glibc
 
 package struct RestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -173,7 +172,7 @@ package struct RestoreCommand: ParsableCommand {
             try NewestZxid.epoch(snapshots: files, logs: logs),
             try SetAside.latestEpoch(in: newDir))
         return try RestoredEpoch.choose(
-            named: epoch, after: known, atMilliseconds: Int64(time(nil)) * 1000)
+            named: epoch, after: known, atMilliseconds: Clock.wallMilliseconds)
     }
 
     /// Fills `version-2` under another name first: a server never starts on half of it.

@@ -2,8 +2,6 @@ import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
-import CGlibc
-import Glibc
 
 /// Moves the data of a server out of its way: each `version-2` gets another name beside it, and is
 /// empty then.
@@ -33,7 +31,7 @@ struct SetAside {
         }
         lastZxid = last
         moves = (data == logs ? [data] : [data, logs]).compactMap(\.self)
-            .filter { !(Listing.names(in: $0) ?? []).isEmpty }
+            .filter { !(Files.names(in: $0) ?? []).isEmpty }
             .map { Move(from: $0, to: "\($0).\(last).\(time.forFileNames)") }
         for move in moves { try Self.checkThatNoneUses(move.from) }
     }
@@ -55,7 +53,7 @@ struct SetAside {
             throw StorageError(.inUse, "a server uses \(directory); stop it first")
         }
         // Apache's server locks nothing, but has its log open.
-        if let process = Listing.writer(below: directory) {
+        if let process = ProcessTree.writer(below: directory) {
             throw StorageError(
                 .inUse, "process \(process) writes to files in \(directory); stop it first")
         }
@@ -72,7 +70,7 @@ struct SetAside {
             }
         } catch {
             for move in done.reversed() {
-                if unsafe rename(move.to, move.from) != 0 {
+                if (try? Files.rename(move.to, to: move.from)) == nil {
                     writeToStandardError("aviary: \(move.from) is now \(move.to); rename it back\n")
                 }
             }
@@ -82,17 +80,15 @@ struct SetAside {
 
     /// Leaves an empty directory of the same owner: a server may not be allowed to make one.
     private static func carryOut(_ move: Move) throws(StorageError) {
-        var old = aviary_file()
-        guard unsafe aviary_look(AT_FDCWD, move.from, 0, &old) == 0 else {
-            throw NewDirectory.failed("look at \(move.from)")
+        let old = try attempt("look at \(move.from)") { try Files.status(of: move.from) }
+        try attempt("rename \(move.from) to \(move.to)") {
+            try Files.rename(move.from, to: move.to)
         }
-        if unsafe rename(move.from, move.to) != 0 {
-            throw NewDirectory.failed("rename \(move.from) to \(move.to)")
-        }
-        if unsafe mkdir(move.from, 0o700) != 0
-            || chown(move.from, old.owner, old.group) != 0
-            || chmod(move.from, old.mode & 0o7777) != 0
-        {
+        do throws(Errno) {
+            try Files.makeDirectory(move.from, mode: 0o700)
+            try Files.setOwner(of: move.from, like: old)
+            try Files.setMode(old.mode & 0o7777, of: move.from)
+        } catch {
             writeToStandardError(
                 "aviary: \(move.from) could not be made anew; make it for the server's user\n")
         }
@@ -111,7 +107,7 @@ struct SetAside {
 extension SetAside {
     /// The names in a dataDir of what was set aside there.
     static func names(in dataDir: String) -> [String] {
-        (Listing.names(in: dataDir) ?? []).filter {
+        (Files.names(in: dataDir) ?? []).filter {
             $0.hasPrefix("\(Recovery.versionDirectory).0x")
         }
     }

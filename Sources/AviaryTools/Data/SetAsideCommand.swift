@@ -1,9 +1,9 @@
 import ArgumentParser
 import AviaryCommandLine
 import AviaryStorage
+import AviarySystem
 import AviaryText
 import AviaryWire
-import Glibc
 
 struct SetAsideCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -47,7 +47,7 @@ struct SetAsideCommand: ParsableCommand {
     func run() throws {
         let output = Output()
         do throws(StorageError) {
-            let now = Timestamp(milliseconds: Int64(time(nil)) * 1000)
+            let now = Timestamp(milliseconds: Clock.wallMilliseconds)
             let aside = try SetAside(dataDir: dataDir, logDir: logDir, at: now)
             if !dryRun { try aside.carryOut() }
             report(aside, output)

@@ -93,7 +93,7 @@ extension Diagnosis {
         output.line(headline)
         for finding in findings {
             let urgency = finding.urgency.rawValue
-            let padding = String(repeating: " ", count: 9 - urgency.count)
+            let padding = urgency.padding(to: 9)
             let mark = finding.urgency == .note ? urgency : output.bad(urgency)
             output.line("\(mark)\(padding)\(finding.problem)")
             output.line("         \(finding.advice)")

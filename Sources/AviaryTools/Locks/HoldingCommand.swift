@@ -4,8 +4,6 @@ import AviaryCommandLine
 import AviaryRecipes
 import AviarySystem
 import AviaryText
-import CJob
-import Glibc
 
 /// The command of `lock` and `elect`.
 struct JobOptions: ParsableArguments {
@@ -27,7 +25,7 @@ struct HoldingRun: Sendable {
     /// How it ends where not the program says how, as timeout(1) does.
     enum Status {
         static let timedOut: Int32 = 124
-        static let lost: Int32 = 125
+        static let lost = Job.lostStatus
         static let notExecutable: Int32 = 126
         static let notFound: Int32 = 127
     }
@@ -62,7 +60,7 @@ struct HoldingRun: Sendable {
             guard error is ClientError, let own = job.status else { throw complaint(about: error) }
             status = own
         }
-        if status == 128 + SIGINT { aviary_job_reraise_interrupt() }
+        Job.reraiseInterrupt(after: status)
         if status != 0 { throw ExitCode(status) }
     }
 
@@ -77,7 +75,7 @@ struct HoldingRun: Sendable {
             }
             group.addTask {
                 for await signal in signals {
-                    if signal.number == SIGTSTP {
+                    if signal.isSuspension {
                         job.suspend(on: signal)
                     } else if !job.forward(signal) {
                         return job.status ?? 128 + signal.number
@@ -95,7 +93,11 @@ struct HoldingRun: Sendable {
             try await hold(zk, LockOptions(acl: hasLogin ? inheritedACL(zk) : ACL.clientDefault)) {
                 grant in
                 // The body is cancelled at half the session timeout, and must be gone at three quarters.
-                try await job.run(command, under: grant, grace: zk.negotiatedTimeout / 8)
+                try await job.run(
+                    lastArguments: command.words.count, allowsDaemons: command.allowDaemons,
+                    under: Job.Lease(token: "\(grant.token)", node: "\(grant.node)") {
+                        try grant.check()
+                    }, grace: zk.negotiatedTimeout / 8)
             }
         } onCancel: {
             // Closing the session gives up its place too, and does not wait for a server that is unreachable.
@@ -143,11 +145,10 @@ struct HoldingRun: Sendable {
                 "\(path.shown) has used up its numbers: leave it idle for a minute, or take another path",
                 Status.lost
             )
-        case let refusal as Job.SpawnError:
-            let reason = unsafe String(cString: strerror(refusal.code))
+        case let refusal as Errno:
             (message, status) = (
-                "\(command.words[0]): \(reason)",
-                refusal.code == ENOENT ? Status.notFound : Status.notExecutable
+                "\(command.words[0]): \(refusal)",
+                refusal == .notFound ? Status.notFound : Status.notExecutable
             )
         case let error as ClientError where error.refusal == .noAuth:
             (message, status) = (

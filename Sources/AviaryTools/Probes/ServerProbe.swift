@@ -1,8 +1,8 @@
 import AviaryClient
 import AviaryDoctor
+import AviarySystem
 import AviaryTLS
 import AviaryWire
-import Glibc
 import Zab
 
 /// What one server has said at one moment.
@@ -72,10 +72,10 @@ struct ServerProbe: Sendable {
                 }
         }
         guard visit.look.mode != nil else { return visit }
-        let from = Self.wallMilliseconds
+        let from = Clock.wallMilliseconds
         let complete = try? await ZooKeeper.withSession("\(host)", configuration: client) { zk in
             let isConnected = (try? await zk.connect(within: Self.sessionLimit)) != nil
-            let to = Self.wallMilliseconds
+            let to = Clock.wallMilliseconds
             var visit = visit
             // srvr again: only now the server is known to have heard of the epoch.
             for word in MemberSample.words {
@@ -96,12 +96,6 @@ struct ServerProbe: Sendable {
             visit.configuration = try? EnsembleConfiguration(received: ByteString(data))
         }
         visit.rootACL = try? await zk.getACL("/").acl
-    }
-
-    private static var wallMilliseconds: Int64 {
-        var time = timespec()
-        unsafe clock_gettime(CLOCK_REALTIME, &time)
-        return Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000
     }
 
     // MARK: Other ports

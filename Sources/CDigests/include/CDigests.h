@@ -7,10 +7,7 @@
 /// MD5, RFC 1321: writes 16 bytes.
 void aviary_md5(const uint8_t *message, size_t length, uint8_t *digest);
 
-/// FIPS 180-4: these write 20, 32, 48 and 64 bytes.
+/// SHA-1, FIPS 180-4: writes 20 bytes.
 void aviary_sha1(const uint8_t *message, size_t length, uint8_t *digest);
-void aviary_sha256(const uint8_t *message, size_t length, uint8_t *digest);
-void aviary_sha384(const uint8_t *message, size_t length, uint8_t *digest);
-void aviary_sha512(const uint8_t *message, size_t length, uint8_t *digest);
 
 #endif

@@ -2,7 +2,6 @@ import ArgumentParser
 import AviaryConfiguration
 import AviaryServer
 import AviarySystem
-import Glibc
 
 /// Where a server's settings come from: a file, the command line, and Java's variables.
 struct ConfigurationSource: ParsableArguments {
@@ -30,7 +29,7 @@ struct ConfigurationSource: ParsableArguments {
         if let dataDir { options.append(("--data-dir", "dataDir", dataDir)) }
         var (configuration, warnings) = try ZooCfg.parse(
             text, file: zooCfg ?? "default settings", environment: Self.environment,
-            options: options, exists: { FileKind($0) != .absent },
+            options: options, exists: Files.exists,
             readFile: { path throws(TextFileError) in try readTextFile(path) })
         configuration.file = zooCfg
         return (configuration, warnings)
@@ -38,10 +37,6 @@ struct ConfigurationSource: ParsableArguments {
 
     /// The variables that hold options for Java.
     private static var environment: [String: String] {
-        var values: [String: String] = [:]
-        for name in ZooCfg.variables {
-            if let value = unsafe getenv(name) { values[name] = unsafe String(cString: value) }
-        }
-        return values
+        ZooCfg.variables.reduce(into: [:]) { $0[$1] = Environment[$1] }
     }
 }

@@ -3,7 +3,6 @@ import AviaryCommandLine
 import AviaryServer
 import AviarySimulation
 import AviarySystem
-import Glibc
 
 struct SimulateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -127,7 +126,7 @@ struct SimulateCommand: ParsableCommand {
     private func runSeed(
         _ seed: UInt64, _ scenario: Scenario?, _ runs: inout SimulationRuns, _ output: Output
     ) {
-        TrapNotice.willRun(seed)
+        TrapNotice.set("aviary: a precondition failed; run again with --trace: seed \(seed)")
         let sink: ((String) -> Void)? = trace ? { writeToStandardOutput($0 + "\n") } : nil
         let simulator = Simulator(
             seed: seed, scenario: scenario, sabotage: sabotage, sink: sink)

@@ -2,18 +2,17 @@ import AviaryCommandLine
 import AviarySimulation
 import AviarySystem
 import AviaryText
-import Glibc
 
 /// What came of one seed after the other.
 struct SimulationRuns {
     private let start = ContinuousClock.now
-    let progress: SeedProgress
+    let progress: Progress
     private(set) var count: UInt64 = 0
     private(set) var statistics = SimulationStatistics()
     private(set) var failures: [SimulationOutcome] = []
 
     init(isSingle: Bool) {
-        progress = SeedProgress(isShown: !isSingle)
+        progress = Progress(isShown: !isSingle)
     }
 
     var elapsed: Duration { ContinuousClock.now - start }
@@ -71,51 +70,5 @@ struct SimulationRuns {
             json.add(name: count.name, statistics[count])
         }
         json.endObject()
-    }
-}
-
-/// A line on standard error that tells how far it is: on a terminal only.
-final class SeedProgress {
-    private let isShown: Bool
-    private var shownAt: ContinuousClock.Instant?
-
-    init(isShown: Bool) {
-        self.isShown = isShown && isatty(STDERR_FILENO) == 1
-    }
-
-    func show(_ text: @autoclosure () -> String) {
-        let now = ContinuousClock.now
-        guard isShown, shownAt.map({ now - $0 > .milliseconds(200) }) ?? true else { return }
-        shownAt = now
-        drawOnTerminal("\r\u{1b}[K\(text()) ", to: STDERR_FILENO)
-    }
-
-    func finish() {
-        if shownAt != nil { drawOnTerminal("\r\u{1b}[K", to: STDERR_FILENO) }
-        shownAt = nil
-    }
-}
-
-/// A failed precondition ends the process: then the seed must be known too.
-enum TrapNotice {
-    private static let prefix = "aviary: a precondition failed; run again with --trace: seed "
-    /// Written by the one thread there is, between runs, and read in the signal's handler.
-    nonisolated(unsafe) private static var text: [UInt8] = []
-    nonisolated(unsafe) private static var previous = sigaction()
-
-    static func willRun(_ seed: UInt64) {
-        unsafe text = Array("\n\(prefix)\(seed)\n".utf8)
-    }
-
-    /// Says which seed it is, and leaves the rest to who was told before: Swift's backtrace.
-    static func install() {
-        var action = sigaction()
-        unsafe action.__sigaction_handler.sa_handler = { signal in
-            unsafe TrapNotice.text.withUnsafeBytes { bytes in
-                _ = unsafe Glibc.write(STDERR_FILENO, bytes.baseAddress, bytes.count)
-            }
-            unsafe sigaction(signal, &TrapNotice.previous, nil)
-        }
-        unsafe sigaction(SIGILL, &action, &previous)
     }
 }

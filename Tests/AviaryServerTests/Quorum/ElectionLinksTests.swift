@@ -5,6 +5,7 @@ import Testing
 import Zab
 
 @testable import AviaryConfiguration
+@testable import AviaryServer
 
 /// Who keeps which connection of the election port, and what is sent on it.
 struct ElectionLinksTests {

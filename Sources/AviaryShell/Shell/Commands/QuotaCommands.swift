@@ -5,7 +5,7 @@ extension Command {
     static let quotaCommands = [setquota, listquota, delquota]
 
     private static let kinds:
-        [(option: String, field: any WritableKeyPath<Quota, Int64> & Sendable)] = [
+        [(option: String, field: any WritableKeyPath<QuotaText, Int64> & Sendable)] = [
             ("n", \.count), ("b", \.bytes), ("N", \.countHardLimit), ("B", \.byteHardLimit),
         ]
 
@@ -30,15 +30,14 @@ extension Command {
         if invocation.arguments.isEmpty { throw .usage(invocation.command) }
         let value: Int64? = try invocation.number(
             kind.option, orSay: "NumberFormatException happens when parsing the option value")
-        var quota = Quota()
-        quota[keyPath: kind.field] = value ?? -1
+
         if "nN".contains(kind.option) && (value ?? 0) < 1 {
             throw ShellError("the num quota must be greater than zero")
         }
         if "bB".contains(kind.option) && (value ?? -1) < 0 {
             throw ShellError("the bytes quota must be greater than or equal to zero")
         }
-        try await QuotaNodes(shell, invocation[0]).set(quota)
+        try await QuotaNodes(shell, invocation[0]).set(kind.field, to: value ?? -1)
         if shell.form != .plain { shell.answer(.done) }
     }
 
@@ -69,54 +68,13 @@ extension Command {
             return
         }
         if let kind = kinds.first(where: { invocation.has($0.option) }) {
-            var quota = Quota(text)
+            var quota = QuotaText(Array(text.utf8)) ?? QuotaText()
             quota[keyPath: kind.field] = -1
-            _ = try await shell.ask(.setData(Path(nodes.limitsText), Array(quota.text.utf8)))
+            _ = try await shell.ask(.setData(Path(nodes.limitsText), Array(quota.limits.utf8)))
         } else {
             try await nodes.delete()
         }
         if shell.form != .plain { shell.answer(.done) }
-    }
-}
-
-/// Limits; -1 is none.
-///
-/// Source of the text: org.apache.zookeeper.StatsTrack.toString, 3.9.5.
-struct Quota {
-    var count: Int64 = -1
-    var bytes: Int64 = -1
-    var byteHardLimit: Int64 = -1
-    var countHardLimit: Int64 = -1
-
-    init() {}
-
-    init(_ text: String) {
-        for part in text.split(whereSeparator: { $0 == "," || $0 == ";" }) {
-            let sides = part.split(separator: "=")
-            guard sides.count >= 2, let value = Int64(sides[1]) else { continue }
-            switch sides[0] {
-            case "count": count = value
-            case "bytes": bytes = value
-            case "byteHardLimit": byteHardLimit = value
-            case "countHardLimit": countHardLimit = value
-            default: continue
-            }
-        }
-    }
-
-    var text: String {
-        "count=\(count),bytes=\(bytes)=;byteHardLimit=\(byteHardLimit);"
-            + "countHardLimit=\(countHardLimit)"
-    }
-
-    /// With the limits that the other sets.
-    func merged(with other: Quota) -> Quota {
-        var merged = self
-        if other.count > -1 { merged.count = other.count }
-        if other.bytes > -1 { merged.bytes = other.bytes }
-        if other.countHardLimit > -1 { merged.countHardLimit = other.countHardLimit }
-        if other.byteHardLimit > -1 { merged.byteHardLimit = other.byteHardLimit }
-        return merged
     }
 }
 
@@ -148,7 +106,7 @@ private struct QuotaNodes {
         }
     }
 
-    func set(_ quota: Quota) async throws(ShellError) {
+    func set(_ field: WritableKeyPath<QuotaText, Int64>, to value: Int64) async throws(ShellError) {
         if path.hasPrefix(Self.top) {
             throw ShellError("cannot set a quota under the path: \(Self.top)")
         }
@@ -157,22 +115,22 @@ private struct QuotaNodes {
         guard try await shell.ask(.exists(checked)) != nil else {
             throw ShellError("\(path) does not exist.")
         }
-        if let old = try await text(of: limitsText) {
-            try await change(Quota(old).merged(with: quota))
-            return
-        }
+        let old = try await text(of: limitsText)
+        var quota = old.flatMap { QuotaText(Array($0.utf8)) } ?? QuotaText()
+        quota[keyPath: field] = value
+        if old != nil { return try await change(quota) }
         try await refuseNesting()
         var made = ""
         for name in (Self.top + path).split(separator: "/") {
             made += "/\(name)"
             try await makeIfMissing(made, nil)
         }
-        try await makeIfMissing(limitsText, quota.text)
+        try await makeIfMissing(limitsText, quota.limits)
         try await makeIfMissing(statisticsText, "count=0,bytes=0")
     }
 
-    private func change(_ quota: Quota) async throws(ShellError) {
-        let used = Quota(try await text(of: statisticsText) ?? "")
+    private func change(_ quota: QuotaText) async throws(ShellError) {
+        let used = QuotaText(Array((try await text(of: statisticsText) ?? "").utf8)) ?? QuotaText()
         for limit in [quota.count, quota.countHardLimit] where limit > -1 && limit < used.count {
             shell.console.line(
                 "[Warning]: the count quota you create is less than the existing "
@@ -185,7 +143,7 @@ private struct QuotaNodes {
                     + "bytes:\(used.bytes)")
             break
         }
-        _ = try await shell.ask(.setData(Path(limitsText), Array(quota.text.utf8)))
+        _ = try await shell.ask(.setData(Path(limitsText), Array(quota.limits.utf8)))
     }
 
     private func makeIfMissing(_ path: String, _ text: String?) async throws(ShellError) {

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryText
 
 extension Command {
     /// What concerns the shell and its session, not the tree.
@@ -67,7 +68,7 @@ extension Shell {
     fileprivate func listCommands() {
         let width = Command.all.map(\.name.count).max() ?? 0
         for command in Command.all {
-            let gap = String(repeating: " ", count: width - command.name.count)
+            let gap = command.name.padding(to: width)
             console.line("\(console.bold(command.name))\(gap)  \(command.help)")
         }
         console.line("")
@@ -80,8 +81,8 @@ extension Shell {
         console.line(command.help)
         for option in command.options {
             let head = option.spelling + (option.value.map { " \($0)" } ?? "")
-            let gap = String(repeating: " ", count: max(1, 18 - head.count))
-            console.line("  \(head)\(gap)\(option.help)")
+
+            console.line("  \(head.padded(to: 17)) \(option.help)")
         }
     }
 }

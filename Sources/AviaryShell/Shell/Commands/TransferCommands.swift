@@ -1,7 +1,6 @@
 import AviaryClient
 import AviarySystem
 import AviaryText
-import Glibc
 
 extension Command {
     /// Subtrees into files and back.
@@ -118,43 +117,24 @@ extension Shell {
 
 /// A file as a whole.
 enum WholeFile {
-    private static let longest = 1 << 30
-
     static func read(_ file: String) throws(ShellError) -> [UInt8] {
-        let descriptor = unsafe open(file, O_RDONLY)
-        if descriptor < 0 { throw failure("read", file) }
-        defer { close(descriptor) }
-        var bytes: [UInt8] = []
-        while true {
-            let piece = unsafe [UInt8](unsafeUninitializedCapacity: 1 << 16) { room, count in
-                count = unsafe max(0, Glibc.read(descriptor, room.baseAddress, room.count))
-            }
-            if piece.isEmpty { return bytes }
-            bytes += piece
-            if bytes.count > longest {
+        do throws(Errno) {
+            return try Files.read(file, limit: 1 << 30)
+        } catch {
+            if error == .fileTooLarge {
                 throw ShellError("\(file) is longer than 1 GiB; import it in parts")
             }
+            throw ShellError("cannot read \(file): \(error)")
         }
     }
 
     static func write(_ bytes: [UInt8], to file: String) throws(ShellError) {
-        let descriptor = unsafe open(file, O_WRONLY | O_CREAT | O_TRUNC, 0o600)
-        if descriptor < 0 { throw failure("write", file) }
-        defer { close(descriptor) }
-        var written = 0
-        while written < bytes.count {
-            let count = unsafe bytes.withUnsafeBytes { raw in
-                unsafe Glibc.write(
-                    descriptor, raw.baseAddress?.advanced(by: written), raw.count - written)
-            }
-            if count < 0 && errno == EINTR { continue }
-            if count <= 0 { throw failure("write", file) }
-            written += count
+        do throws(Errno) {
+            let descriptor = try Descriptor.open(file, .overwrite, permissions: 0o600)
+            defer { descriptor.close() }
+            try descriptor.write(bytes)
+        } catch {
+            throw ShellError("cannot write \(file): \(error)")
         }
-    }
-
-    private static func failure(_ verb: String, _ file: String) -> ShellError {
-        let reason = unsafe String(cString: strerror(errno))
-        return ShellError("cannot \(verb) \(file): \(reason)")
     }
 }

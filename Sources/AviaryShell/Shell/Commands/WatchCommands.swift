@@ -1,7 +1,6 @@
 import AviaryClient
 import AviarySystem
 import AviaryText
-import Glibc
 
 extension Command {
     static let watchCommands = [addWatch, removewatches, printwatches, watch]
@@ -113,16 +112,16 @@ extension Shell {
                 json.add("event", event.kind.word)
                 json.add("path", event.path)
                 if let zxid = event.zxid { json.add("zxid", zxid) }
-                json.add("time", Self.now)
+                json.add("time", Clock.wallMilliseconds)
                 json.endObject()
             }
             return
         }
-        let format = inLocalTime ? LocalTime.short : UniversalTime.text
-        let time = console.dim(format(Self.now))
+        let format = inLocalTime ? LocalTime.short : { Timestamp(milliseconds: $0).text }
+        let time = console.dim(format(Clock.wallMilliseconds))
         let zxid = event.zxid.map { "  zxid \(PlainForm.hexadecimal($0))" } ?? ""
         let word = event.kind.word
-        let gap = String(repeating: " ", count: 8 - min(word.count, 8))
+        let gap = word.padding(to: 8)
         let colored =
             switch event.kind {
             case .created: console.good(word)
@@ -130,12 +129,6 @@ extension Shell {
             default: word
             }
         console.line("\(time)  \(colored)\(gap)  \(event.path.shown)\(console.dim(zxid))")
-    }
-
-    private static var now: Int64 {
-        var time = timespec()
-        _ = unsafe clock_gettime(CLOCK_REALTIME, &time)
-        return Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000
     }
 }
 

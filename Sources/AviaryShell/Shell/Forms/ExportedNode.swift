@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryText
+import FoundationEssentials
 
 /// A node in an export: a line of JSON.
 ///
@@ -129,48 +130,80 @@ struct ExportedNode {
     /// - Parameter isOld: of the file that the line is from.
     /// - Throws: what is wrong with the line.
     init(_ line: ArraySlice<UInt8>, isOld: Bool) throws(ShellError) {
-        guard let members = JSONReader.object(line) else {
-            throw ShellError("this is not an object of JSON on one line")
+        let members: Members
+        do {
+            members = try JSONDecoder().decode(Members.self, from: Data(line))
+        } catch {
+            throw error as? ShellError ?? ShellError("this is not an object of JSON on one line")
         }
-        guard case .string(let path)? = members["path"], path.hasPrefix("/") else {
-            throw ShellError("\"path\" is missing, or does not begin with /")
-        }
-        self.path = path
-        kind = try Self.kind(members["kind"])
-        // All of its lines had these.
-        let hasBase64 =
-            isOld && members["base64"] == nil && members["kind"] != nil && members["acl"] != nil
-        data = try Self.data(members, isBase64: hasBase64)
+        (path, kind, acl, ttl) = (members.path, members.kind, members.acl, members.ttl)
+        createdChildren = members.createdChildren
+        let hasBase64 = isOld && members.hasOldKeys
+        data = try members.bytes(isBase64: hasBase64)
         isDoubtful = hasBase64 && data.map { String(validating: $0, as: UTF8.self) == nil } ?? false
-        ttl = Self.number(members["ttlMilliseconds"])
-        createdChildren = Self.number(members["createdChildren"]) ?? 0
         if kind == .ttl && ttl == nil {
             throw ShellError("\"kind\" is ttl, and \"ttlMilliseconds\" is missing")
         }
-        acl = try Self.acl(members["acl"])
+    }
+}
+
+/// The members of one line of an export.
+private struct Members: Decodable {
+    private enum Key: CodingKey {
+        case path, kind, data, base64, acl, ttlMilliseconds, createdChildren
     }
 
-    private static func kind(_ value: JSONReader.Value?) throws(ShellError) -> Kind {
-        guard let value else { return .persistent }
-        guard case .string(let word) = value else { throw ShellError("\"kind\" is no text") }
-        if let kind = Kind(rawValue: word) { return kind }
-        let kinds = Kind.allCases.map(\.rawValue).joined(separator: ", ")
+    let path: String
+    var kind = ExportedNode.Kind.persistent
+    var acl = ACL.openToAll
+    let ttl: Int64?
+    let createdChildren: Int64
+    /// Whether it has the keys that every line of version 0.1 had.
+    let hasOldKeys: Bool
+    private let text: String?
+    private let base64: String?
+
+    init(from decoder: any Decoder) throws {
+        let all = try decoder.container(keyedBy: Key.self)
+        guard let path = try? all.decode(String.self, forKey: .path), path.hasPrefix("/") else {
+            throw ShellError("\"path\" is missing, or does not begin with /")
+        }
+        self.path = path
+        if all.contains(.kind) { kind = try Self.kind(try? all.decode(String.self, forKey: .kind)) }
+        do {
+            text = try all.decodeIfPresent(String.self, forKey: .data)
+        } catch {
+            throw ShellError("\"data\" is neither text in quotes nor null")
+        }
+        base64 = try? all.decode(String.self, forKey: .base64)
+        ttl = try? all.decode(Int64.self, forKey: .ttlMilliseconds)
+        createdChildren = (try? all.decode(Int64.self, forKey: .createdChildren)) ?? 0
+        if all.contains(.acl) {
+            acl = try Self.acl((try? all.decode([[String]].self, forKey: .acl)) ?? [])
+        }
+        hasOldKeys = !all.contains(.base64) && all.contains(.kind) && all.contains(.acl)
+    }
+
+    private static func kind(_ word: String?) throws(ShellError) -> ExportedNode.Kind {
+        guard let word else { throw ShellError("\"kind\" is no text") }
+        if let kind = ExportedNode.Kind(rawValue: word) { return kind }
+        let kinds = ExportedNode.Kind.allCases.map(\.rawValue).joined(separator: ", ")
         throw ShellError("\"kind\" is \"\(word)\" and must be one of \(kinds)")
     }
 
-    private static func data(
-        _ members: [String: JSONReader.Value], isBase64: Bool
-    ) throws(ShellError) -> [UInt8]? {
-        var text: String?
-        switch members["data"] {
-        case .string(let string)?: text = string
-        case .null?, nil: break
-        default: throw ShellError("\"data\" is neither text in quotes nor null")
+    private static func acl(_ entries: [[String]]) throws(ShellError) -> [ACL] {
+        let acl = entries.filter { $0.count == 3 }.compactMap {
+            ACLText.entry("\($0[1]):\($0[2]):\($0[0])") { _ in }
         }
-        // What cannot be decoded, a person has written.
+        if !acl.isEmpty && acl.count == entries.count { return acl }
+        throw ShellError("\"acl\" is not a list such as [[\"cdrwa\",\"world\",\"anyone\"]]")
+    }
+
+    func bytes(isBase64: Bool) throws(ShellError) -> [UInt8]? {
+        // Text that is not base64 was written by hand.
         if isBase64, let bytes = text.flatMap({ Base64.decode($0) }) { return bytes }
         let written = text.map { Array($0.utf8) }
-        guard case .string(let base64)? = members["base64"] else { return written }
+        guard let base64 else { return written }
         guard let bytes = Base64.decode(base64) else {
             throw ShellError("\"base64\" is not base64")
         }
@@ -179,25 +212,5 @@ struct ExportedNode {
                 "\"data\" and \"base64\" are not the same; leave \"base64\" out to import the text")
         }
         return bytes
-    }
-
-    private static func acl(_ value: JSONReader.Value?) throws(ShellError) -> [ACL] {
-        guard let value else { return ACL.openToAll }
-        var acl: [ACL] = []
-        if case .array(let entries) = value {
-            for entry in entries {
-                guard case .array(let parts) = entry, parts.count == 3,
-                    case .string(let letters) = parts[0], case .string(let scheme) = parts[1],
-                    case .string(let id) = parts[2]
-                else { continue }
-                acl += ACLText.parse("\(scheme):\(id):\(letters)") { _ in }
-            }
-            if !acl.isEmpty && acl.count == entries.count { return acl }
-        }
-        throw ShellError("\"acl\" is not a list such as [[\"cdrwa\",\"world\",\"anyone\"]]")
-    }
-
-    private static func number(_ value: JSONReader.Value?) -> Int64? {
-        if case .number(let digits)? = value { Int64(digits) } else { nil }
     }
 }

@@ -86,13 +86,9 @@ enum HexDump {
     }
 
     private static func line(_ offset: Int, _ bytes: ArraySlice<UInt8>) -> String {
-        let digits = bytes.map { padded(String($0, radix: 16), 2) + " " }.joined()
+        let digits = bytes.map { $0.digits(2, radix: 16) + " " }.joined()
         let ascii = bytes.map { (0x20..<0x7f).contains($0) ? String(UnicodeScalar($0)) : "." }
-        let gap = String(repeating: " ", count: 48 - digits.count)
-        return "\(padded(String(offset, radix: 16), 8))  \(digits)\(gap) \(ascii.joined())"
-    }
 
-    private static func padded(_ text: String, _ count: Int) -> String {
-        String(repeating: "0", count: max(0, count - text.count)) + text
+        return "\(offset.digits(8, radix: 16))  \(digits.padded(to: 48)) \(ascii.joined())"
     }
 }

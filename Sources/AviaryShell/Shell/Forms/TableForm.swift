@@ -47,7 +47,7 @@ extension Shell {
         for (name, stat) in children.sorted(by: { Self.isOrdered($0.name, $1.name) }) {
             table.add([
                 Path.shown(Array(name.utf8)), "\(stat.dataLength)", "\(stat.numChildren)",
-                "\(stat.version)", UniversalTime.text(milliseconds: stat.mtime), owner(stat),
+                "\(stat.version)", Timestamp(milliseconds: stat.mtime).text, owner(stat),
             ])
         }
         console.lines(table.lines(emphasize: console.bold))
@@ -70,12 +70,12 @@ extension Shell {
             ("children", "\(stat.numChildren)"),
             (
                 "created",
-                "\(UniversalTime.text(milliseconds: stat.ctime))  zxid "
+                "\(Timestamp(milliseconds: stat.ctime).text)  zxid "
                     + PlainForm.hexadecimal(stat.czxid)
             ),
             (
                 "changed",
-                "\(UniversalTime.text(milliseconds: stat.mtime))  zxid "
+                "\(Timestamp(milliseconds: stat.mtime).text)  zxid "
                     + "\(PlainForm.hexadecimal(stat.mzxid))  version \(stat.version)"
             ),
             ("children's", "zxid \(PlainForm.hexadecimal(stat.pzxid))  version \(stat.cversion)"),
@@ -83,7 +83,7 @@ extension Shell {
             ("kind", holder.isEmpty ? "persistent" : holder),
         ]
         for (name, value) in fields {
-            let gap = String(repeating: " ", count: 10 - name.count)
+            let gap = name.padding(to: 10)
             console.line("\(console.bold(name))\(gap)  \(value)")
         }
     }

@@ -8,7 +8,7 @@ package final class ReservedPort: Sendable {
     package let number: Int
     private let descriptor: CInt
 
-    package init() throws(TestingError) {
+    package init() throws(Errno) {
         let descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
@@ -23,9 +23,9 @@ package final class ReservedPort: Sendable {
         let size = socklen_t(MemoryLayout<CInt>.size)
         guard isBound, unsafe setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &enabled, size) == 0
         else {
-            let reason = unsafe String(cString: strerror(errno))
+            let error = Errno.current
             close(descriptor)
-            throw TestingError("cannot reserve a port: \(reason)")
+            throw error
         }
         self.descriptor = descriptor
         number = Int(UInt16(bigEndian: address.sin_port))

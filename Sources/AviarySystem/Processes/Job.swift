@@ -1,5 +1,3 @@
-import AviaryRecipes
-import AviarySystem
 import CJob
 import Dispatch
 import Glibc
@@ -8,15 +6,25 @@ import Synchronization
 /// A command and all processes that it starts, which may run only while a lock is held.
 ///
 /// The command stays in this process group and terminal. This process adopts its orphans, so no descendant escapes.
-final class Job: Sendable {
-    struct SpawnError: Error {
-        let code: CInt
+package final class Job: Sendable {
+    /// What the job runs under.
+    package struct Lease: Sendable {
+        let variables: (token: String, node: String)
+        let check: @Sendable () throws -> Void
+
+        /// - Parameter check: throws once the lock is no longer held.
+        package init(token: String, node: String, check: @escaping @Sendable () throws -> Void) {
+            variables = ("AVIARY_TOKEN=\(token)", "AVIARY_NODE=\(node)")
+            self.check = check
+        }
     }
 
-    struct Signal: Sendable {
-        let number: CInt
+    package struct Signal: Sendable {
+        package let number: CInt
         /// This whole process group has received it already.
         var isGroupWide = false
+
+        package var isSuspension: Bool { number == SIGTSTP }
     }
 
     /// How long a suspended program has to restore the terminal.
@@ -26,17 +34,27 @@ final class Job: Sendable {
     /// Children that this process had before its exec, such as the reader of `> >(tee log)`.
     private let outsiders = Set(ProcessTree.descendants())
     /// Set while processes of the job may exist.
-    private let running = Mutex<Grant?>(nil)
+    private let running = Mutex<Lease?>(nil)
     private let isAborted = Atomic(false)
     private let witness = Mutex(SignalWitness())
     private let exitStatus = Mutex<Int32?>(nil)
 
-    /// Set once the job has ended by itself.
-    var status: Int32? { exitStatus.withLock { $0 } }
+    /// The exit status of a job whose processes could not be waited for.
+    package static let lostStatus: Int32 = 125
 
-    static func trapSignals() throws(SpawnError) -> AsyncStream<Signal> {
+    package init() {}
+
+    /// Set once the job has ended by itself.
+    package var status: Int32? { exitStatus.withLock { $0 } }
+
+    /// Dies of SIGINT if the job did, so that a calling script stops too.
+    package static func reraiseInterrupt(after status: Int32) {
+        if status == 128 + SIGINT { aviary_job_reraise_interrupt() }
+    }
+
+    package static func trapSignals() throws(Errno) -> AsyncStream<Signal> {
         let pipe = aviary_job_trap_signals()
-        guard pipe >= 0 else { throw SpawnError(code: errno) }
+        guard pipe >= 0 else { throw .current }
         let (signals, continuation) = AsyncStream.makeStream(of: Signal.self)
         onOwnThread {
             var byte: UInt8 = 0
@@ -55,15 +73,17 @@ final class Job: Sendable {
 
     /// Runs the job until its last process has ended. Cancelling the task sends SIGTERM, and SIGKILL after `grace`.
     ///
+    /// - Parameter count: how many of this process's last arguments are the command.
     /// - Returns: the command's exit status, or 128 plus the signal that ended it.
-    func run(_ options: JobOptions, under grant: Grant, grace: Duration) async throws -> Int32 {
-        let (count, allowsDaemons) = (options.words.count, options.allowDaemons)
-        return try await withTaskCancellationHandler {
+    package func run(
+        lastArguments count: Int, allowsDaemons: Bool, under lease: Lease, grace: Duration
+    ) async throws -> Int32 {
+        try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
                 // The command dies with the thread that starts it, so that one waits for it too.
                 Self.onOwnThread { [self] in
                     continuation.resume(
-                        with: Result { wait(for: try spawn(count, grant), allowsDaemons) })
+                        with: Result { wait(for: try spawn(count, lease), allowsDaemons) })
                 }
             }
         } onCancel: {
@@ -79,24 +99,24 @@ final class Job: Sendable {
     }
 
     /// - Returns: false if the job is running already.
-    func preventStart() -> Bool {
+    package func preventStart() -> Bool {
         isAborted.store(true, ordering: .releasing)
         return running.withLock { $0 == nil }
     }
 
-    private func spawn(_ count: Int, _ grant: Grant) throws -> pid_t {
+    private func spawn(_ count: Int, _ lease: Lease) throws -> pid_t {
         try running.withLock { running in
             if isAborted.load(ordering: .acquiring) { throw CancellationError() }
-            try grant.check()
+            try lease.check()
             witness.withLock { $0.start() }
             var process: CInt = 0
             let code = unsafe aviary_job_spawn(
-                CInt(count), "AVIARY_TOKEN=\(grant.token)", "AVIARY_NODE=\(grant.node)", &process)
+                CInt(count), lease.variables.token, lease.variables.node, &process)
             guard code == 0 else {
                 witness.withLock { $0.childEnded(process, isCommand: true) }
-                throw SpawnError(code: code)
+                throw Errno(code)
             }
-            running = grant
+            running = lease
             return process
         }
     }
@@ -117,13 +137,13 @@ final class Job: Sendable {
         } else {
             exitStatus.withLock { $0 = result }
         }
-        return result ?? HoldingRun.Status.lost
+        return result ?? Self.lostStatus
     }
 
     /// Sends a signal that this process has received to every process of the job that has not.
     ///
     /// - Returns: false if the job has not started, or has ended.
-    func forward(_ signal: Signal) -> Bool {
+    package func forward(_ signal: Signal) -> Bool {
         if running.withLock({ $0 == nil }) { return false }
         if !signal.isGroupWide { usleep(SignalWitness.delayMicroseconds) }
         let isWitnessed = witness.withLock { $0.take(signal.number) }
@@ -144,10 +164,10 @@ final class Job: Sendable {
     }
 
     /// Suspends the job together with this process, which cannot confirm the lock meanwhile.
-    func suspend(on signal: Signal) {
+    package func suspend(on signal: Signal) {
         if send(signal) { usleep(Self.suspensionGraceMicroseconds) }
         send(Signal(number: SIGSTOP))
         aviary_job_suspend()
-        if running.withLock({ $0?.isValid }) == true { send(Signal(number: SIGCONT)) }
+        if (try? running.withLock({ $0 })?.check()) != nil { send(Signal(number: SIGCONT)) }
     }
 }

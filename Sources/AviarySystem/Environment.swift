@@ -1,0 +1,27 @@
+import Glibc
+
+/// The surroundings of this process.
+package enum Environment {
+    package static subscript(name: String) -> String? {
+        unsafe getenv(name).map { unsafe String(cString: $0) }
+    }
+
+    package static var userName: String? {
+        unsafe getpwuid(getuid()).map { unsafe String(cString: $0.pointee.pw_name) }
+    }
+
+    /// As uname(2) reports it.
+    package static var machine:
+        (host: String, system: String, release: String, architecture: String)
+    {
+        var names = utsname()
+        unsafe uname(&names)
+        return (text(names.nodename), text(names.sysname), text(names.release), text(names.machine))
+    }
+
+    private static func text<Field>(_ field: Field) -> String {
+        unsafe withUnsafeBytes(of: field) {
+            unsafe String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+        }
+    }
+}

@@ -1,0 +1,101 @@
+import CGlibc
+import Glibc
+
+package struct FileStatus: Sendable {
+    package let inode: UInt64
+    package let size: Int
+    /// In seconds since 1970.
+    package let modified: Int64
+    package let mode: UInt32
+    package let owner: UInt32
+    package let group: UInt32
+    package let isDirectory: Bool
+}
+
+package enum FileKind: Hashable {
+    case file
+    case directory
+    case absent
+
+    package init(_ path: String) {
+        self = (try? Files.status(of: path)).map { $0.isDirectory ? .directory : .file } ?? .absent
+    }
+}
+
+/// Operations on paths.
+package enum Files {
+    package static func exists(_ path: String) -> Bool { unsafe access(path, F_OK) == 0 }
+
+    package static func status(of path: String, followsLinks: Bool = true) throws(Errno)
+        -> FileStatus
+    {
+        var file = aviary_file()
+        try Errno.check {
+            unsafe aviary_look(AT_FDCWD, path, followsLinks ? 0 : AT_SYMLINK_NOFOLLOW, &file)
+        }
+        return FileStatus(
+            inode: file.inode, size: Int(file.size), modified: file.modified, mode: file.mode,
+            owner: file.owner, group: file.group, isDirectory: file.is_directory != 0)
+    }
+
+    /// Sorted; nil if the directory cannot be read.
+    package static func names(in directory: String) -> [String]? {
+        guard let handle = unsafe opendir(directory) else { return nil }
+        defer { unsafe closedir(handle) }
+        var names: [String] = []
+        while let entry = unsafe readdir(handle) { names.append(unsafe name(of: entry)) }
+        return names.filter { $0 != "." && $0 != ".." }.sorted()
+    }
+
+    /// An entry may be shorter than its struct, so the name is read in place.
+    static func name(of entry: UnsafeMutablePointer<dirent>) -> String {
+        unsafe withUnsafePointer(to: &entry.pointee.d_name) { pointer in
+            unsafe pointer.withMemoryRebound(to: CChar.self, capacity: 256) {
+                unsafe String(cString: $0)
+            }
+        }
+    }
+
+    /// Bytes of the files in a directory; 0 if it cannot be read.
+    package static func size(ofDirectory path: String) -> Int {
+        (names(in: path) ?? []).reduce(0) { $0 + ((try? status(of: "\(path)/\($1)").size) ?? 0) }
+    }
+
+    /// Bytes of the file system that holds a path.
+    package static func space(at path: String) -> (free: Int, size: Int)? {
+        var system = statvfs()
+        guard unsafe statvfs(path, &system) == 0 else { return nil }
+        return (Int(system.f_bavail * system.f_frsize), Int(system.f_blocks * system.f_frsize))
+    }
+
+    /// Absolute and without symbolic links; nil if the path leads nowhere.
+    package static func canonical(_ path: String) -> String? {
+        guard let real = unsafe realpath(path, nil) else { return nil }
+        defer { unsafe free(real) }
+        return unsafe String(cString: real)
+    }
+
+    package static func read(_ path: String, limit: Int) throws(Errno) -> [UInt8] {
+        let file = try Descriptor.open(path, .read)
+        defer { file.close() }
+        return try file.readToEnd(limit: limit)
+    }
+
+    package static func makeDirectory(_ path: String, mode: UInt32) throws(Errno) {
+        try Errno.check { unsafe mkdir(path, mode) }
+    }
+    package static func rename(_ path: String, to other: String) throws(Errno) {
+        try Errno.check { unsafe Glibc.rename(path, other) }
+    }
+    /// Removes a file or an empty directory.
+    package static func remove(_ path: String) throws(Errno) {
+        try Errno.check { unsafe Glibc.remove(path) }
+    }
+    package static func setMode(_ mode: UInt32, of path: String) throws(Errno) {
+        try Errno.check { unsafe chmod(path, mode) }
+    }
+
+    package static func setOwner(of path: String, like model: FileStatus) throws(Errno) {
+        try Errno.check { unsafe chown(path, model.owner, model.group) }
+    }
+}

@@ -1,0 +1,3 @@
+import Glibc
+
+package func decimalLogarithm(_ value: Double) -> Double { log10(value) }

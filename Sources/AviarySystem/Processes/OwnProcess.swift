@@ -1,0 +1,43 @@
+import Glibc
+
+/// This process, and what it uses.
+package enum OwnProcess {
+    package static var id: Int { Int(getpid()) }
+
+    package static func exit(_ status: CInt) -> Never { Glibc.exit(status) }
+
+    /// Without the descriptor that counts them.
+    package static var openFileCount: Int {
+        Files.names(in: "/proc/self/fd").map { $0.count - 1 } ?? 0
+    }
+
+    private static let openFiles = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+
+    package static var fileLimit: Int {
+        var limit = rlimit()
+        return unsafe getrlimit(openFiles, &limit) == 0 ? Int(clamping: limit.rlim_cur) : .max
+    }
+
+    /// Each client takes a descriptor, and the soft limit is often 1024.
+    package static func raiseFileLimit() {
+        var limit = rlimit()
+        guard unsafe getrlimit(openFiles, &limit) == 0 else { return }
+        limit.rlim_cur = limit.rlim_max
+        unsafe setrlimit(openFiles, &limit)
+    }
+
+    /// Read once: it does not change.
+    package static let startSeconds: Double? = {
+        guard let text = try? readTextFile("/proc/self/stat"),
+            let uptime = try? readTextFile("/proc/uptime"), let end = text.lastIndex(of: ")"),
+            let up = uptime.split(separator: " ").first.flatMap({ Double($0) })
+        else { return nil }
+        // The first field after the name is the third, and the start, in ticks since the boot, the 22nd.
+        let fields = text[end...].split(separator: " ").dropFirst()
+        guard fields.count > 19, let ticks = Double(fields[fields.startIndex + 19]) else {
+            return nil
+        }
+        return Double(Clock.wallMilliseconds / 1000) - up + ticks
+            / Double(sysconf(Int32(_SC_CLK_TCK)))
+    }()
+}
