@@ -35,7 +35,7 @@ groups:
         labels: {severity: critical}
         annotations:
           finding: no-leader
-          summary: "{{ $labels.instance }} runs, but has found no leader, and serves nobody."
+          summary: "{{ $labels.instance }} runs, but has no quorum, and is not serving clients."
           description: >-
             A majority of the members must reach each other on the election port. Run aviary doctor, and see its
             findings wrong-myid and names.
@@ -56,7 +56,7 @@ groups:
         labels: {severity: critical}
         annotations:
           finding: no-spare
-          summary: "Only {{ $value }} followers are in step with {{ $labels.instance }}: the next failure stops all writes."
+          summary: "Only {{ $value }} followers are in sync with {{ $labels.instance }}: the next failure stops all writes."
           description: >-
             Bring the missing members back before any other work.
 

@@ -70,7 +70,7 @@ extension Host {
             if isQuorum || !self.admitsNoticeOfVoters() { return }
             let need =
                 ensemble.groups.isEmpty
-                ? "a majority needs \(voters.count / 2 + 1)" : "too few of their groups"
+                ? "a quorum needs \(voters.count / 2 + 1)" : "too few groups for a quorum"
             self.logger.warning(
                 "no leader: \(voters.count - missing.count) of \(voters.count) members, \(need)",
                 metadata: ["missing": "\(missing.map(\.description).joined(separator: ","))"])
@@ -81,10 +81,10 @@ extension Host {
 
     func tell(_ role: QuorumPeer.Role) {
         switch role {
-        case .looking: logger.notice("serves nobody and looks for a leader")
-        case .leading: logger.notice("leads")
-        case .following(let leader): logger.notice("follows server \(leader)")
-        case .observing(let leader): logger.notice("observes server \(leader)")
+        case .looking: logger.notice("in leader election; not serving clients")
+        case .leading: logger.notice("elected leader")
+        case .following(let leader): logger.notice("following server \(leader)")
+        case .observing(let leader): logger.notice("observing server \(leader)")
         }
     }
 }

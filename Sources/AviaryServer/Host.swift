@@ -328,22 +328,22 @@ final class Host: Sendable {
         switch notice {
         case .digestMismatch(let zxid):
             logger.error(
-                "the tree is not what its author had here; compare it with the other servers",
+                "digest mismatch: the tree differs from the leader's at this zxid; compare it with the other servers",
                 metadata: ["zxid": "\(zxid)"])
         case .quotaExceeded(let excess):
             logger.warning(
-                "a write passes a quota",
+                "quota exceeded",
                 metadata: [
                     "path": "\(excess.root)", "limit": "\(excess.limit.rawValue)",
                     "allowed": "\(excess.allowed)", "wanted": "\(excess.wanted)",
                 ])
         case .sequenceNumbers(let parent, 0):
             logger.warning(
-                "sequential creates are refused, as their parent has used all numbers; replace it",
+                "sequential creates are refused, as their parent's sequence counter is exhausted; replace it",
                 metadata: ["path": "\(parent)"])
         case .sequenceNumbers(let parent, let left):
             logger.warning(
-                "a parent is running out of numbers for sequential nodes; replace it in time",
+                "a parent is running out of sequence numbers; replace it in time",
                 metadata: ["path": "\(parent)", "left": "\(left)"])
         case .connectionEnded(let ended):
             let now = Clock.now.monotonicMilliseconds
@@ -364,13 +364,13 @@ final class Host: Sendable {
             treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, isPublic: isPublic)
         case .roleChanged(let role): tell(role)
         case .quorum(let report): logger.log(report, dataArguments: disk.dataArguments)
-        case .readOnlyBegun: logger.notice("serves clients that only read, until there is a leader")
+        case .readOnlyBegun: logger.notice("serving in read-only mode until there is a quorum")
         case .unreadableTransaction(let zxid, let error):
             failed(
                 LaunchError(
                     message:
                         "the leader's transaction \(zxid) cannot be read (\(error.words)); it may be of "
-                        + "a later version, so update this server", exitCode: 1))
+                        + "a later version, so upgrade this server", exitCode: 1))
         }
     }
 
@@ -434,7 +434,7 @@ final class Host: Sendable {
         if isLate {
             // The process was stopped, or starved. What clients sent meanwhile is heard first, or
             // their sessions would expire while their pings lie in the sockets.
-            logger.warning("the server was held up; sessions get time to be heard")
+            logger.warning("the server was paused; delaying session expiry")
             return scheduleTimer(now + Self.graceMilliseconds)
         }
         enter { core, effects, now in core.step(.deadlinePassed, at: now, into: &effects) }

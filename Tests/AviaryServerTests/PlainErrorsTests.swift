@@ -42,7 +42,7 @@ struct PlainErrorsTests {
         ),
         (
             .other(Errno(EACCES)),
-            "ports below 1024 need a right that this process lacks: set a port above 1023"
+            "ports below 1024 need a privilege that this process lacks: set a port above 1023"
         ),
         (.absentAddress, "set an address"),
     ])

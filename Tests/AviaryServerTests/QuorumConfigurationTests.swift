@@ -111,7 +111,7 @@ import Zab
     @Test(arguments: [
         ("oraclePath=/oracle", "lets a minority decide when a file says so, which Aviary does not"),
         ("ssl.quorum.ocsp=true", "asks the server to call addresses that certificates name"),
-        ("electionAlg=0", "is an election that is no more; take the line out, or write"),
+        ("electionAlg=0", "is an election algorithm that was removed; take the line out, or write"),
         ("observerMasterPort=x", "is not a whole number; write a port from 0 to 65535"),
         ("snapshotSizeFactor=nan", "is not a number; write one from 0 to 1"),
         ("cnxTimeout=0", "is too low; write milliseconds from 1"),

@@ -164,7 +164,8 @@ struct DamageTests {
         for name in directory.names where !name.hasSuffix(".gz") { directory[name] = nil }
         let error = try #require(refusal(of: directory))
         #expect(
-            error.message.contains("cannot be decompressed") || error.message.contains("not whole"))
+            error.message.contains("cannot be decompressed")
+                || error.message.contains("incomplete or corrupt"))
     }
 
     @Test func `ephemeral nodes without a session are removed`() throws {

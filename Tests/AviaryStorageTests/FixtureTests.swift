@@ -45,7 +45,9 @@ struct FixtureTests {
         let again = try directory.recover()
         #expect(again.tree.snapshot.views == first.views)
         #expect(again.tree.digest == first.digest)
-        #expect(again.recovery.notes.filter { $0.contains("cut") || $0.contains("removed") } == [])
+        #expect(
+            again.recovery.notes.filter { $0.contains("truncated") || $0.contains("removed") } == []
+        )
     }
 
     @Test(
@@ -234,6 +236,9 @@ struct FixtureTests {
         #expect(notes.contains { $0.contains("snapshot.100000052") && $0.contains("checksum") })
         let cut = try StorageFixture("05b-snapshot-truncated").copy()
         let others = try cut.recover().recovery.notes
-        #expect(others.contains { $0.contains("snapshot.100000052") && $0.contains("not whole") })
+        #expect(
+            others.contains {
+                $0.contains("snapshot.100000052") && $0.contains("incomplete or corrupt")
+            })
     }
 }

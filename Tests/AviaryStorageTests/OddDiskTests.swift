@@ -84,7 +84,7 @@ struct OddDiskTests {
         #expect(same(recovered.tree.snapshot, sample.history.tree.snapshot))
         #expect(
             recovered.recovery.notes == [
-                "passed over a snapshot: snapshot.a is on a bad sector"
+                "skipped a snapshot: snapshot.a is on a bad sector"
             ])
         // It does not keep old files from being purged either.
         var store = SnapshotStore(

@@ -17,11 +17,12 @@ extension ConfigurationKey {
         ConfigurationKey(
             "clientPortListenBacklog",
             .number(\.clientPortListenBacklog, in: Setting.naturalOrMinusOne, of: "connections"),
-            "How many connections may wait to be accepted; -1: 8192.",
+            "The listen backlog; -1: 8192.",
             example: "128")
         ConfigurationKey(
             "4lw.commands.whitelist", .whitelist,
-            "The four letter words that are answered, with commas; `*`: all.", default: "`srvr`",
+            "The four letter words that are answered, comma-separated; `*`: all.",
+            default: "`srvr`",
             example: "ruok, mntr", note: "`srvr` is always answered.")
         ConfigurationKey(
             "tickTime",
@@ -50,10 +51,10 @@ extension ConfigurationKey {
                 + "node is refused.")
         ConfigurationKey(
             "readonlymode.enabled", .boolean(\.core.readOnlyMode),
-            "Whether a member without a leader serves clients that only read.")
+            "Whether a member without a quorum serves read-only clients.")
         ConfigurationKey(
             "clientTcpKeepAlive", .none("keep-alive is always on for clients", unless: "true"),
-            "Whether the system looks for clients that are gone.", default: "false")
+            "Whether client connections use TCP keep-alive.", default: "false")
     }
 
     @KeyList static var limits: [ConfigurationKey] {
@@ -88,7 +89,7 @@ extension ConfigurationKey {
             "nio.sessionlessCnxnTimeout",
             .number(
                 \.core.sessionlessTimeoutMilliseconds, in: Setting.positive, of: "milliseconds"),
-            "How long a connection may take to ask for a session.")
+            "The timeout for a new connection's session handshake.")
         ConfigurationKey(
             "connection_throttle_tokens", .number(\.core.connectionThrottle.tokens, of: "tokens"),
             "How many handshakes may come at once; 0: no limit.", example: "200")
@@ -124,14 +125,14 @@ extension ConfigurationKey {
         ConfigurationKey(
             "connection_throttle_global_session_weight",
             .number(\.core.connectionThrottle.globalSessionWeight, of: "tokens"),
-            "How many a new session takes.")
+            "Tokens for a new session.")
         ConfigurationKey(
             "connection_throttle_renew_session_weight",
             .number(\.core.connectionThrottle.renewSessionWeight, of: "tokens"),
-            "How many a client takes that comes back with its session.")
+            "Tokens for a client that reconnects with its session.")
         ConfigurationKey(
             "connection_throttle_local_session_weight",
             .number(\.core.connectionThrottle.localSessionWeight, of: "tokens"),
-            "How many a new local session takes.")
+            "Tokens for a new local session.")
     }
 }

@@ -23,11 +23,11 @@ extension ConfigurationKey {
             example: "1048576")
         ConfigurationKey(
             "preAllocSize", .number(\.preAllocSizeKiB, of: "KiB"),
-            "How much a log file is lengthened ahead of need.")
+            "How much space is preallocated for a log file at a time.")
         ConfigurationKey(
             "fsync.warningthresholdms",
             .number(\.fsyncWarningThresholdMilliseconds, of: "milliseconds"),
-            "A sync of the log that takes longer is logged as a warning.")
+            "An fsync of the log that takes longer is logged as a warning.")
         ConfigurationKey(
             "snapshot.compression.method", .snapshotCompression,
             "How snapshots are compressed: `gz`, `snappy`, or not at all.")
@@ -44,7 +44,7 @@ extension ConfigurationKey {
             note: "Purges after each snapshot, unless it is 0. Apache's default is 0.")
         ConfigurationKey(
             "datadir.autocreate", .boolean(\.dataDirAutocreate),
-            "Whether a data directory that does not exist is made.")
+            "Whether a missing data directory is created.")
         ConfigurationKey(
             "db.autocreate", .boolean(\.databaseAutocreate),
             "Whether a member without data may vote.",
@@ -52,7 +52,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "forceSync",
             .none("Aviary acknowledges nothing before it is on the disk", unless: "yes"),
-            "Whether transactions are synced to the disk before they are acknowledged.",
+            "Whether transactions are fsynced before they are acknowledged.",
             default: "yes")
         ConfigurationKey(
             "syncEnabled", .none("observers always keep a log and snapshots", unless: "true"),
@@ -78,7 +78,7 @@ extension ConfigurationKey {
         )
         ConfigurationKey(
             "extendedTypesEnabled", .boolean(\.core.extendedTypes),
-            "Whether nodes with a time to live can be made. Server numbers then end at 254.")
+            "Whether TTL nodes can be created. Server ids are then limited to 254.")
         ConfigurationKey(
             "enforceQuota", .boolean(\.core.enforceQuota),
             "Whether a write above a hard quota is refused, not only logged.")
@@ -86,7 +86,7 @@ extension ConfigurationKey {
             "znode.container.checkIntervalMs",
             .number(
                 \.core.containerCheckIntervalMilliseconds, in: Setting.positive, of: "milliseconds"),
-            "How often empty containers and nodes past their time to live are looked for.")
+            "How often to check for empty containers and expired TTL nodes.")
         ConfigurationKey(
             "znode.container.maxPerMinute",
             .number(\.core.maximumContainersPerMinute, in: Setting.positive, of: "nodes"),
@@ -98,7 +98,7 @@ extension ConfigurationKey {
             example: "300000")
         ConfigurationKey(
             "emulate353TTLNodes", .none("nodes with a time to live have one format here"),
-            "Whether nodes with a time to live have the format of ZooKeeper 3.5.3.",
+            "Whether TTL nodes have the format of ZooKeeper 3.5.3.",
             default: "false")
         ConfigurationKey(
             "jute.maxbuffer.extrasize", .none("records of the log have a limit of their own"),

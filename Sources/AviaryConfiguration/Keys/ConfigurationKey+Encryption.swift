@@ -9,21 +9,21 @@ extension ConfigurationKey {
         ConfigurationKey(
             "secureClientPort",
             .number(\.encryption.secureClientPort, in: Setting.port, of: "a port"),
-            "The port for clients with TLS. It may stand without `clientPort`.", default: "none",
+            "The port for clients with TLS. It does not need `clientPort`.", default: "none",
             example: "2281")
         ConfigurationKey(
             "secureClientPortAddress", .optionalText(\.encryption.secureClientPortAddress),
-            "The address or name to listen on for them.", default: "all addresses",
+            "The address or name that `secureClientPort` binds.", default: "all addresses",
             example: "10.0.0.5")
         ConfigurationKey(
             "client.portUnification", .boolean(\.encryption.clientPortUnification),
-            "Whether `clientPort` takes clients with TLS too.")
+            "Whether `clientPort` also accepts TLS.")
         ConfigurationKey(
             "sslQuorum", .boolean(\.encryption.sslQuorum),
-            "Whether members call each other with TLS.")
+            "Whether members connect to each other with TLS.")
         ConfigurationKey(
             "portUnification", .boolean(\.encryption.portUnification),
-            "Whether members are let in with TLS and without, on the way from the one to the other."
+            "Whether the quorum and election ports accept both TLS and plaintext, for a rolling migration."
         )
         ConfigurationKey(
             "ssl.quorum.allowUnlistedServers", .boolean(\.encryption.allowsUnlistedServers),
@@ -41,11 +41,11 @@ extension ConfigurationKey {
             "How many clients may be in a TLS handshake; more wait to be accepted. Below 1: no limit.",
             example: "256")
         ConfigurationKey(
-            "client.certReload", .none("changed files are always read again", unless: "true"),
-            "Whether changed certificates are read again.", default: "false")
+            "client.certReload", .none("changed files are always reloaded", unless: "true"),
+            "Whether changed certificates are reloaded.", default: "false")
         ConfigurationKey(
             "sslQuorumReloadCertFiles",
-            .none("changed files are always read again", unless: "true"),
+            .none("changed files are always reloaded", unless: "true"),
             "The same for connections between members.", default: "false")
         ConfigurationKey(
             "fips-mode", .optionalText(\.encryption.fipsMode),
@@ -71,25 +71,25 @@ extension ConfigurationKey {
         ConfigurationKey(
             "\(prefix)keyStore.passwordPath",
             .optionalText(\.encryption[side].keyStorePasswordPath),
-            "A file with the password, which counts before `keyStore.password`.",
+            "A file with the password, which overrides `keyStore.password`.",
             example: "/etc/zookeeper/password")
         ConfigurationKey(
-            "\(prefix)keyStore.type", .silent, "Its format, which the content tells.")
+            "\(prefix)keyStore.type", .silent, "Its format, which is detected from the content.")
         ConfigurationKey(
             "\(prefix)trustStore.location", .optionalText(\.encryption[side].trustStoreLocation),
-            "A file with the authorities, or the certificates themselves, that are trusted: PEM, DER, PKCS #7, "
+            "A file with the CAs, or the certificates themselves, that are trusted: PEM, DER, PKCS #7, "
                 + "JKS or PKCS #12.",
-            default: side == .clients ? "none" : "the system's authorities", example: "ca.pem")
+            default: side == .clients ? "none" : "the system's CAs", example: "ca.pem")
         ConfigurationKey(
             "\(prefix)trustStore.password", .secret(\.encryption[side].trustStorePassword),
             "Its password.", example: "secret")
         ConfigurationKey(
             "\(prefix)trustStore.passwordPath",
             .optionalText(\.encryption[side].trustStorePasswordPath),
-            "A file with the password, which counts before `trustStore.password`.",
+            "A file with the password, which overrides `trustStore.password`.",
             example: "/etc/zookeeper/password")
         ConfigurationKey(
-            "\(prefix)trustStore.type", .silent, "Its format, which the content tells.")
+            "\(prefix)trustStore.type", .silent, "Its format, which is detected from the content.")
     }
 
     @KeyList private static func checks(of side: TLSSide) -> [ConfigurationKey] {
@@ -99,28 +99,29 @@ extension ConfigurationKey {
             .oneOf(
                 \.encryption[side].clientAuth,
                 TLSSettings.ClientCertificate.allCases.map(\.rawValue)),
-            "Whether those who connect `need` a certificate, may show one (`want`), or are not asked "
+            "Whether connecting peers `need` a certificate, may present one (`want`), or are not asked "
                 + "(`none`).")
         ConfigurationKey(
             "\(prefix)enabledProtocols", .optionalText(\.encryption[side].enabledProtocols),
-            "The versions of TLS, with commas.", default: "TLSv1.3,TLSv1.2", example: "TLSv1.3")
+            "The TLS versions, comma-separated.", default: "TLSv1.3,TLSv1.2", example: "TLSv1.3")
         ConfigurationKey(
             "\(prefix)protocol", .optionalText(\.encryption[side].protocolName),
             "One version, where `enabledProtocols` is not set.", example: "TLSv1.3")
         ConfigurationKey(
             "\(prefix)ciphersuites", .optionalText(\.encryption[side].cipherSuites),
-            "Cipher suites by Java's names, with commas.", default: "all that are safe",
+            "Cipher suites by Java's names, comma-separated.", default: "all that are safe",
             example: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256")
         ConfigurationKey(
             "\(prefix)crlFile", .optionalText(\.encryption[side].crlFile),
-            "A file with lists of revoked certificates, in PEM or DER.", example: "ca.crl.pem",
+            "A file with certificate revocation lists (CRLs), in PEM or DER.",
+            example: "ca.crl.pem",
             note: "Aviary's own key.")
         ConfigurationKey(
             "\(prefix)crl", .refused(withoutFetching(side), unless: "false"),
-            "Whether revocation lists are fetched from where certificates say.", default: "false")
+            "Whether CRLs are fetched from a certificate's distribution points.", default: "false")
         ConfigurationKey(
             "\(prefix)ocsp", .refused(withoutFetching(side), unless: "false"),
-            "Whether the issuers of certificates are asked about them.", default: "false")
+            "Whether certificates are checked by OCSP.", default: "false")
         ConfigurationKey(
             "\(prefix)context.supplier.class",
             .refused(
@@ -155,7 +156,7 @@ extension ConfigurationKey {
             "The same for members.", default: "true")
         ConfigurationKey(
             "ssl.allowReverseDnsLookup", .boolean(\.encryption.clients.allowReverseDnsLookup),
-            "Whether the name from a reverse DNS lookup will do for that.")
+            "Whether hostname verification may use a reverse DNS lookup.")
         ConfigurationKey(
             "ssl.quorum.allowReverseDnsLookup",
             .none(
@@ -164,13 +165,13 @@ extension ConfigurationKey {
         ConfigurationKey(
             "ssl.handshakeDetectionTimeoutMillis",
             .none("clients have 10 s for their handshake", unless: "5000"),
-            "How long a client may take to begin.", default: "5000")
+            "The timeout for detecting a client's TLS handshake.", default: "5000")
         ConfigurationKey(
             "ssl.quorum.handshakeDetectionTimeoutMillis",
             .number(
                 \.encryption.members.detectionTimeoutMilliseconds,
                 in: Int(Int32.min)...Int(Int32.max), of: "milliseconds"),
-            "How long a member may take to begin; below 1: 5000.")
+            "The timeout for detecting a member's TLS handshake; below 1: 5000.")
     }
 
     private static func withoutFetching(_ side: TLSSide) -> String {
@@ -181,13 +182,13 @@ extension ConfigurationKey {
     @KeyList private static var memberSASL: [ConfigurationKey] {
         ConfigurationKey(
             "quorum.auth.enableSasl", .boolean(\.encryption.memberSASL.isEnabled),
-            "Whether members may authenticate by SASL when they call this one.")
+            "Whether members may authenticate by SASL when they connect to this one.")
         ConfigurationKey(
             "quorum.auth.learnerRequireSasl", .boolean(\.encryption.memberSASL.learnerRequires),
-            "Whether this server authenticates when it calls the others.")
+            "Whether this server authenticates when it connects to the others.")
         ConfigurationKey(
             "quorum.auth.serverRequireSasl", .boolean(\.encryption.memberSASL.serverRequires),
-            "Whether members that do not authenticate are sent away.")
+            "Whether members that do not authenticate are rejected.")
         ConfigurationKey(
             "quorum.auth.learner.saslLoginContext", .text(\.encryption.memberSASL.learnerSection),
             "The section of the JAAS file with this server's own `username` and `password`.")
@@ -197,6 +198,6 @@ extension ConfigurationKey {
         ConfigurationKey(
             "quorum.auth.kerberos.servicePrincipal",
             .none("there is no Kerberos; members use DIGEST-MD5"),
-            "The name of members in Kerberos.", default: "zkquorum/localhost")
+            "The members' Kerberos principal.", default: "zkquorum/localhost")
     }
 }

@@ -9,7 +9,7 @@ extension ConfigurationKey {
             "A member: `host:quorumPort:electionPort[:observer][;[address:]clientPort]`.",
             example: "zk1.example.com:2888:3888")
         ConfigurationKey(
-            "group.*", .family, "Members that decide as a group, as in `group.1=1:2:3`.",
+            "group.*", .family, "A group of a hierarchical quorum, as in `group.1=1:2:3`.",
             example: "1:2:3")
         ConfigurationKey(
             "weight.*", .family, "How much a member's vote counts in its group.", default: "1",
@@ -37,7 +37,7 @@ extension ConfigurationKey {
             note: "Aviary's own key.")
         ConfigurationKey(
             "discardMembership", .optionalText(\.discardedMembership),
-            "The version of the stored members that this file overrules, after a majority is lost for good.",
+            "The version of the stored members that this file overrules, after the quorum is permanently lost.",
             example: "100000004", note: "Aviary's own key.")
         ConfigurationKey(
             "standaloneEnabled", .boolean(\.standaloneEnabled),
@@ -54,7 +54,7 @@ extension ConfigurationKey {
             "Whether members may have several addresses, with a vertical bar between two.")
         ConfigurationKey(
             "quorumListenOnAllIPs", .boolean(\.links.listensOnAllAddresses),
-            "Whether the quorum and election ports are open on all addresses.")
+            "Whether the quorum and election ports bind all addresses.")
         ConfigurationKey(
             "observerMasterPort",
             .number(\.links.observerMasterPort, in: Setting.port, of: "a port"),
@@ -72,19 +72,19 @@ extension ConfigurationKey {
             .integer(
                 NumberField(milliseconds: \.links.connectTimeout), in: Setting.positive,
                 of: "milliseconds"),
-            "How long a connection to an election port may take.")
+            "The connect timeout for election ports.")
         ConfigurationKey(
             "quorumCnxnTimeoutMs",
             .number(
                 \.quorumCnxnTimeoutMilliseconds, in: Setting.naturalOrMinusOne, of: "milliseconds"),
-            "How long such a connection may stay silent at first; -1: `syncLimit` ticks.",
+            "The handshake timeout of such a connection; -1: `syncLimit` ticks.",
             example: "10000")
         ConfigurationKey(
             "electionPortBindRetry", .number(\.electionPortBindRetry, of: "attempts"),
-            "How often a member tries to open its election port, a second apart; 0: without end.")
+            "How often a member tries to bind its election port, a second apart; 0: forever.")
         ConfigurationKey(
             "tcpKeepAlive", .boolean(\.links.tcpKeepAlive),
-            "Whether the system looks for members that are gone.")
+            "Whether connections between members use TCP keep-alive.")
         ConfigurationKey(
             "fastleader.minNotificationInterval",
             .number(
@@ -113,7 +113,7 @@ extension ConfigurationKey {
                 + "no log is sent.")
         ConfigurationKey(
             "forceSnapshotSync", .boolean(\.quorum.forceSnapshotSync),
-            "Whether a member that lacks something is always sent a snapshot.")
+            "Whether a member that is behind is always sent a snapshot.")
         ConfigurationKey(
             "leader.maxConcurrentSnapSyncs",
             .number(\.quorum.maximumSnapSyncs, in: Setting.positive, of: "observers"),
@@ -125,9 +125,9 @@ extension ConfigurationKey {
         ConfigurationKey(
             "electionAlg",
             .refused(
-                "is an election that is no more; take the line out, or write electionAlg=3",
+                "is an election algorithm that was removed; take the line out, or write electionAlg=3",
                 unless: "3"),
-            "The kind of election.", default: "3")
+            "The election algorithm.", default: "3")
         ConfigurationKey(
             "oraclePath",
             .refused(

@@ -7,7 +7,8 @@ extension ConfigurationKey {
             "admin.enableServer", .boolean(\.admin.isEnabled),
             "Whether metrics, health checks and Apache's admin commands are served by HTTP.")
         ConfigurationKey(
-            "admin.serverAddress", .optionalText(\.admin.address), "Its address.",
+            "admin.serverAddress", .optionalText(\.admin.address),
+            "The address that the admin server binds.",
             default: "127.0.0.1", example: "0.0.0.0", note: "Apache: all addresses.")
         ConfigurationKey(
             "admin.serverPort", .optionalPort(\.admin.port),
@@ -21,27 +22,27 @@ extension ConfigurationKey {
             "How long a connection may take to send a whole request, or to read the response.")
         ConfigurationKey(
             "admin.portUnification", .boolean(\.admin.portUnification),
-            "Whether it also takes TLS, with the keys of `ssl.quorum.` or else `ssl.`.")
+            "Whether it also accepts TLS, with the keys of `ssl.quorum.` or else `ssl.`.")
         ConfigurationKey(
             "admin.forceHttps", .boolean(\.admin.forcesHTTPS),
-            "Whether it takes connections with TLS only.")
+            "Whether it accepts only TLS.")
         ConfigurationKey(
             "admin.needClientAuth", .boolean(\.admin.needsClientCertificate),
-            "Whether those who connect with TLS need a certificate.")
+            "Whether its TLS clients need a certificate.")
         ConfigurationKey(
             "admin.snapshot.enabled", .boolean(\.admin.servesSnapshots),
             "Whether administrators can copy the tree by HTTP.")
         ConfigurationKey(
             "admin.rateLimiterIntervalInMS",
             .number(\.admin.rateLimitMilliseconds, in: Setting.natural, of: "milliseconds"),
-            "The least time between two snapshots by HTTP.",
+            "The minimum time between two snapshots by HTTP.",
             note: "Apache: 300000, which it takes for microseconds.")
         ConfigurationKey(
             "admin.restore.enabled", .boolean(\.admin.takesSnapshots),
             "Whether administrators can replace the tree of a standalone server by HTTP.")
         ConfigurationKey(
             "console.readOnly", .boolean(\.admin.isConsoleReadOnly),
-            "Whether nobody can change anything in the browser.", note: "Aviary's own key.")
+            "Whether the console is read-only.", note: "Aviary's own key.")
         ConfigurationKey(
             "admin.exposePaths", .boolean(\.admin.exposesPaths),
             "Whether metrics and the lists of watches and ephemeral nodes show everybody the paths that ACLs hide.",
@@ -63,10 +64,10 @@ extension ConfigurationKey {
             "All else about it.")
         ConfigurationKey(
             "audit.enable", .boolean(\.core.audits),
-            "Whether changes are logged with the user who made them.")
+            "Whether changes are written to the audit log, with the user who made them.")
         ConfigurationKey(
             "audit.file", .optionalText(\.auditFile),
-            "The file for that, of which ten old ones are kept.", default: "the server's log",
+            "The audit log's file; ten rotated files are kept.", default: "the server's log",
             example: "/var/log/aviary/audit.log", note: "Aviary's own key.")
         ConfigurationKey(
             "audit.impl.class",

@@ -4,7 +4,7 @@ import AviaryCore
 extension ConfigurationKey {
     @KeyList static var security: [ConfigurationKey] {
         ConfigurationKey(
-            "skipACL", .yesOrNo(\.core.skipACL), "Whether every client may do everything.")
+            "skipACL", .yesOrNo(\.core.skipACL), "Whether ACL checks are skipped.")
         ConfigurationKey(
             "DigestAuthenticationProvider.enabled", .boolean(\.security.digestEnabled),
             "Whether clients can log in with the scheme `digest`.")
@@ -36,7 +36,7 @@ extension ConfigurationKey {
             example: "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
             note: "Classes of others are ignored with a warning.")
         ConfigurationKey(
-            "superUser", .family, "A SASL user whom no ACL stops.", example: "super")
+            "superUser", .family, "A SASL superuser, who bypasses all ACLs.", example: "super")
         ConfigurationKey(
             "superUser.*", .family, "More of them, as in `superUser.2=admin`.", example: "admin")
         ConfigurationKey(
@@ -53,10 +53,11 @@ extension ConfigurationKey {
             "Whether a client has to log in by one of `enforce.auth.schemes`.")
         ConfigurationKey(
             "enforce.auth.schemes", .optionalText(\.security.enforceAuthSchemes),
-            "These schemes, with commas.", example: "sasl")
+            "These schemes, comma-separated.", example: "sasl")
         ConfigurationKey(
             "ensembleAuthName", .optionalText(\.security.ensembleAuthName),
-            "Names of this ensemble, with commas, for the scheme `ensemble`.", example: "cluster-a")
+            "Names of this ensemble, comma-separated, for the scheme `ensemble`.",
+            example: "cluster-a")
         ConfigurationKey(
             "kerberos.*", .none("Aviary does not have Kerberos"),
             "How Kerberos names become users.")
@@ -71,10 +72,10 @@ extension ConfigurationKey {
         ConfigurationKey(
             "IPAuthenticationProvider.usexforwardedfor",
             .none("clients do not speak HTTP to Aviary", unless: "false"),
-            "Whether the scheme `ip` believes a proxy's header.", default: "false")
+            "Whether the scheme `ip` trusts a proxy's header.", default: "false")
         ConfigurationKey(
             "X509AuthenticationProvider.superUser", .optionalText(\.security.x509SuperUser),
-            "The client whom no ACL stops, by the name in its certificate.",
+            "The superuser, by the name in its certificate.",
             example: "CN=admin,O=orders")
         ConfigurationKey(
             "enableEagerACLCheck", .none("the leader checks every write", unless: "false"),

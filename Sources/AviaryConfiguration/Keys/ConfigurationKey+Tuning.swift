@@ -29,19 +29,20 @@ extension ConfigurationKey {
             "request_stale_connection_check", .none("requests wait in their sockets"),
             "Whether requests of clients that are gone are dropped.")
         ConfigurationKey(
-            "flushDelay", .none("Aviary syncs whatever waits at once"),
-            "How long the log waits for more before a sync.")
+            "flushDelay", .none("Aviary fsyncs all pending transactions at once"),
+            "How long the log waits for more before an fsync.")
         ConfigurationKey(
-            "maxWriteQueuePollTime", .none("Aviary syncs whatever waits at once"),
+            "maxWriteQueuePollTime", .none("Aviary fsyncs all pending transactions at once"),
             "How long it waits for the next.")
         ConfigurationKey(
-            "maxBatchSize", .none("Aviary syncs whatever waits at once"),
-            "How many transactions one sync takes.")
+            "maxBatchSize", .none("Aviary fsyncs all pending transactions at once"),
+            "The maximum number of transactions per fsync.")
         ConfigurationKey(
-            "maxResponseCacheSize", .none("answers are not kept"), "How many answers are kept.")
+            "maxResponseCacheSize", .none("responses are not cached"),
+            "How many responses are cached.")
         ConfigurationKey(
-            "maxGetChildrenResponseCacheSize", .none("answers are not kept"),
-            "How many lists of children are kept.")
+            "maxGetChildrenResponseCacheSize", .none("responses are not cached"),
+            "How many lists of children are cached.")
         ConfigurationKey(
             "intBufferStartingSizeBytes", .none("Aviary chooses its buffers itself"),
             "The size of a first buffer.")
@@ -74,7 +75,7 @@ extension ConfigurationKey {
             "How long that may take.")
         ConfigurationKey(
             "leader.nodelay", .none("small packets never wait", unless: "true"),
-            "Whether a leader sends small packets at once.", default: "true")
+            "Whether a leader sets TCP_NODELAY.", default: "true")
         ConfigurationKey(
             "follower.nodelay", .none("small packets never wait", unless: "true"),
             "Whether a follower does.", default: "true")
@@ -104,9 +105,9 @@ extension ConfigurationKey {
             "pathStats.*", .none("requests are not counted by path"),
             "Statistics of paths that are used often.")
         ConfigurationKey(
-            "jvm.pause.*", .none("there is no Java machine that could pause"),
-            "Warnings about pauses of the Java machine.")
+            "jvm.pause.*", .none("there is no JVM that could pause"),
+            "Warnings about JVM pauses.")
         ConfigurationKey(
-            "jmx.*", .none("there is no Java machine"), "What JMX shows.")
+            "jmx.*", .none("there is no JVM"), "What JMX shows.")
     }
 }

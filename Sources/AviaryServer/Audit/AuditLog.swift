@@ -63,7 +63,7 @@ final class AuditLog: Sendable {
             state.queue.append((entry, time))
             return state.queue.count
         }
-        if count == nil { drop(1, "the disk does not keep up") }
+        if count == nil { drop(1, "the disk is too slow") }
         if count == 1 { thread.submit { [self] _ in drain(for: host) } }
     }
 

@@ -38,7 +38,7 @@ final class ClientPort: Sendable {
         }
         for absence in sockets.absences {
             logger.warning(
-                "the client port is not open on an address that clients may try",
+                "the client port is not bound to an address that clients may try",
                 metadata: ["address": "\(absence.endpoint)", "error": "\(absence)"])
         }
         install(sockets, at: endpoint)
@@ -75,10 +75,10 @@ final class ClientPort: Sendable {
             switch result {
             case .success(let sockets):
                 self.install(sockets, at: endpoint)
-                self.logger.notice("clients connect at \(endpoint) now")
+                self.logger.notice("the client port is now bound to \(endpoint)")
             case .failure(let error):
                 self.logger.error(
-                    "cannot listen where the new configuration has this server for its clients",
+                    "cannot bind the new client address",
                     metadata: ["address": "\(endpoint)", "error": "\(plainText(of: error))"])
                 if let fallback { self.open(at: fallback, fallback: nil) }
             }

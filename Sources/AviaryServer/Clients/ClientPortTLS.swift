@@ -55,7 +55,7 @@ struct ClientPortTLS: Sendable {
         case .ownCertificate:
             guard let own = context.certificate, let file = settings.keyStore?.path else { break }
             return TLSFailure(
-                "\(failure); \(file) is for \(own.hosts.hostList), issued by \(own.issuer), and ends "
+                "\(failure); \(file) is for \(own.hosts.hostList), issued by \(own.issuer), and expires "
                     + "\(own.lastDay)", cause: failure.cause)
         case .nothingInCommon:
             let versions = settings.versions.sorted().map(\.rawValue).joined(separator: ",")

@@ -57,7 +57,7 @@ struct ClientPorts: Sendable {
                 socket = try await ClientSocket(path, with: listener.bootstrap)
             } catch {
                 throw LaunchError(
-                    message: "cannot listen on \(path): \(plainText(of: error)); create its "
+                    message: "cannot bind \(path): \(plainText(of: error)); create its "
                         + "directory, or set another clientSocket", exitCode: 1)
             }
         }
@@ -79,7 +79,7 @@ struct ClientPorts: Sendable {
                 port: "set another \(key)",
                 address: "set \(key)Address to an address of this machine, or leave it out")
             throw LaunchError(
-                message: "cannot listen on \(place): \(plainText(of: error))"
+                message: "cannot bind \(place): \(plainText(of: error))"
                     + (advice.map { "; \($0)" } ?? ""), exitCode: 1)
         }
     }

@@ -95,8 +95,8 @@ extension ConnectionEnd {
     /// In a few words, without what differs from one client to the next.
     var kind: String {
         switch self {
-        case .sessionOver: "session over"
-        case .movedOn: "session moved on"
+        case .sessionOver: "session closed"
+        case .movedOn: "session moved"
         case .roleChanged: "server's role changed"
         case .barred: "barred"
         case .tooManyOfAddress: "too many connections from an address"
@@ -105,14 +105,14 @@ extension ConnectionEnd {
         case .readOnly: "read-only"
         case .throttled: "throttled"
         case .clientAhead(_, _, let isLost): isLost ? "client ahead" : "server behind"
-        case .noSessionInTime: "no session asked for"
+        case .noSessionInTime: "handshake timeout"
         case .unknownSession: "unknown session"
-        case .wrongPassword: "wrong password of a session"
+        case .wrongPassword: "wrong session password"
         case .http: "HTTP"
         case .tls: "TLS"
         case .lengthOutOfBounds: "len error"
-        case .malformed: "unreadable request"
-        case .unknownRequest: "unknown type of request"
+        case .malformed: "malformed request"
+        case .unknownRequest: "unknown request type"
         case .largeRequests: "too many large requests"
         case .authenticationFailed: "authentication failed"
         case .notAuthenticated: "not authenticated"
@@ -142,7 +142,7 @@ extension ConnectionEnd {
         case .clientAhead, .noSessionInTime, .unknownSession, .wrongPassword: sessionMessage
         case .http, .tls, .lengthOutOfBounds, .malformed, .unknownRequest: protocolMessage
         case .largeRequests(let limit):
-            "closed a client's connection: large requests on their way would take more than "
+            "closed a client's connection: large requests in flight would exceed "
                 + "largeRequestMaxBytes=\(limit)"
         case .authenticationFailed(let scheme): "Authentication failed for scheme: \(scheme)"
         case .notAuthenticated:
@@ -162,10 +162,10 @@ extension ConnectionEnd {
         case .clientAhead(let seen, let last, isLost: false):
             "refused a client for now: it has seen zxid \(seen), and our last zxid is \(last)"
         case .noSessionInTime(let milliseconds):
-            "closed a connection on which no client asked for a session within \(milliseconds) ms "
+            "closed a connection: no session handshake within \(milliseconds) ms "
                 + "(nio.sessionlessCnxnTimeout)"
-        case .unknownSession(let id): "Invalid session \(id), probably expired; its client is told"
-        case .wrongPassword(let id): "Incorrect password for session \(id); its client is told"
+        case .unknownSession(let id): "Invalid session \(id), probably expired"
+        case .wrongPassword(let id): "Incorrect password for session \(id)"
         default: kind
         }
     }
@@ -175,16 +175,16 @@ extension ConnectionEnd {
         case .http:
             "closed a connection: this looks like HTTP, and the client port takes ZooKeeper's protocol only"
         case .tls:
-            "closed a connection: this looks like TLS, and the client port takes connections without it only"
+            "closed a connection: this looks like TLS, and the client port accepts only plaintext"
         case .lengthOutOfBounds(let length, let limit) where length > limit:
             "Len error \(length): the request is longer than jute.maxbuffer=\(limit); raise it on all "
                 + "servers and clients, or write less at once"
         case .lengthOutOfBounds(let length, _):
             "Len error \(length): this is not ZooKeeper's protocol"
         case .malformed(let error):
-            "closed a client's connection: its request cannot be read (\(error.words))"
+            "closed a client's connection: malformed request (\(error.words))"
         case .unknownRequest(let type):
-            "closed a client's connection: no request has the type \(type)"
+            "closed a client's connection: unknown request type \(type)"
         default: kind
         }
     }

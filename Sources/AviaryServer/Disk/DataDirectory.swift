@@ -131,7 +131,7 @@ struct DataDirectory: ~Copyable {
     ) throws(StorageError) {
         if try files.canSyncDirectory() { return }
         notes.append(
-            "the file system of \(files.directory) cannot sync directories: a log or snapshot that was "
-                + "begun shortly before a power failure may be missing after it")
+            "the file system of \(files.directory) cannot fsync directories: a log or snapshot that was "
+                + "created shortly before a power failure may be missing after it")
     }
 }

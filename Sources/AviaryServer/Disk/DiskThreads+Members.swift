@@ -74,7 +74,8 @@ extension DiskThreads {
                     }
                 }
             } catch {
-                self.logger.debug("cannot note what is committed", metadata: ["error": "\(error)"])
+                self.logger.debug(
+                    "cannot record the last committed zxid", metadata: ["error": "\(error)"])
             }
         }
     }
@@ -94,7 +95,7 @@ extension DiskThreads {
             try snapshots.withLock { store throws(StorageError) in
                 let last = log.lastZxid
                 let replaced = try log.truncate(after: zxid, in: &store)
-                report(replaced, from: last, to: zxid, "the leader has cut off the end of the log")
+                report(replaced, from: last, to: zxid, "truncated the log to match the leader")
                 return try member.withLock { member throws(StorageError) in
                     guard let tree = try member?.recoverTree(from: &store) else {
                         preconditionFailure("a standalone server has no leader")
@@ -116,8 +117,8 @@ extension DiskThreads {
                 report(
                     replaced, from: last, to: snapshot.zxid,
                     isMember
-                        ? "a snapshot of the leader has taken the place of all data"
-                        : "a restored snapshot has taken the place of all data")
+                        ? "replaced all data with the leader's snapshot"
+                        : "replaced all data with a restored snapshot")
             }
         }
     }
@@ -146,7 +147,7 @@ extension DiskThreads {
                 answer(try files?.read(from: first, through: last, snapshotPart: snapshotPart))
             } catch {
                 self.logger.error(
-                    "the log cannot be read for a learner; it gets a snapshot",
+                    "cannot read the log for a learner; sending a snapshot instead",
                     metadata: ["error": "\(error)"])
                 answer(nil)
             }

@@ -206,12 +206,12 @@ final class DiskThreads: Sendable {
             do throws(StorageError) {
                 return try store.makeRoom()
             } catch {
-                logger.error("no room could be made", metadata: ["error": "\(error)"])
+                logger.error("could not free disk space", metadata: ["error": "\(error)"])
                 return false
             }
         }
         guard hasRoom == true else { return false }
-        logger.warning("the disk was full; what a leader's history had replaced was removed")
+        logger.warning("the disk was full; deleted the replaced.* files")
         return true
     }
 
@@ -222,7 +222,7 @@ final class DiskThreads: Sendable {
         if isFirst { host.storage(isStalled: true) }
         if isTold {
             logger.error(
-                "the log cannot be written; writes wait, reads go on, and it is tried again",
+                "the log cannot be written; writes wait, reads continue, retrying",
                 metadata: ["error": "\(error)"])
         }
     }
@@ -242,7 +242,7 @@ final class DiskThreads: Sendable {
         }
         if milliseconds > slowSyncMilliseconds {
             logger.warning(
-                "the sync of the log was slow", metadata: ["milliseconds": "\(milliseconds)"])
+                "slow fsync of the transaction log", metadata: ["milliseconds": "\(milliseconds)"])
         }
     }
 
@@ -252,7 +252,7 @@ final class DiskThreads: Sendable {
         guard let stalledFor else { return }
         host.storage(isStalled: true)
         logger.error(
-            "the disk does not answer; writes wait for it, and reads go on",
+            "the disk is stalled in a write or fsync; writes wait, reads continue",
             metadata: ["milliseconds": "\(stalledFor)"])
     }
 

@@ -36,7 +36,7 @@ struct MemberStart {
         let tree = try result.recover(snapshots: &files, logs: &logFiles)
         if let repair {
             notes.append(
-                "the data is damaged: \(repair.cause.finding). This member will repair itself "
+                "the data is corrupt: \(repair.cause.finding). This member will repair itself "
                     + "from a leader that has everything up to \(repair.known.committed), and keeps its files. If "
                     + "dataDir or dataLogDir is wrong or not mounted, correct that and restart")
         }

@@ -19,7 +19,7 @@ enum MetricHelp {
     ]
 
     static func text(of name: String) -> String {
-        texts[name] ?? "Aviary has no such part, so nothing is counted."
+        texts[name] ?? "Does not apply to Aviary; kept for compatibility."
     }
 
     private static let texts: [String: String] = [
@@ -37,23 +37,23 @@ enum MetricHelp {
             "Connections that clients have ended without closing their session.",
         "connection_drop_probability": "Probability that the connection throttle refuses a client.",
         "connection_rejected": "Connections refused because of maxClientCnxns or maxCnxns.",
-        "connection_request_count": "Handshakes of clients.",
-        "connection_revalidate_count": "Handshakes of clients that came back with their session.",
+        "connection_request_count": "Client handshakes.",
+        "connection_revalidate_count": "Handshakes of clients that reconnected with their session.",
         "connection_token_deficit": "Tokens missing from the connection throttle at a handshake.",
         "dbinittime": "Time to load the data at the start, in ms.",
-        "diff_count": "Learners brought up to date by a part of the history.",
+        "diff_count": "Learners synchronized with a diff.",
         "digest_mismatches_count":
-            "Transactions after which this server's tree differed from its author's.",
-        "election_time": "Time from looking for a leader to having one, in ms.",
+            "Digest mismatches: transactions after which this server's tree differed from the leader's.",
+        "election_time": "Duration of a leader election, in ms.",
         "ensemble_auth_fail": "Clients that named another ensemble.",
         "ensemble_auth_skip": "Clients that named no ensemble.",
         "ensemble_auth_success": "Clients that named this ensemble.",
         "ephemerals_count": "Ephemeral nodes.",
         "follower_sync_time": "Time from an election to a follower that serves, in ms.",
-        "fsynctime": "Time of a sync of the transaction log, in ms.",
+        "fsynctime": "Duration of an fsync of the transaction log, in ms.",
         "global_sessions": "Sessions that the whole ensemble knows.",
         "insecure_admin_count": "Connections without TLS to an admin port that takes both.",
-        "jvm_pause_time_ms": "How long this process was held up, from a second on, in ms.",
+        "jvm_pause_time_ms": "Process pauses of a second or more, in ms.",
         "large_requests_rejected":
             "Writes refused because large ones already took largeRequestMaxBytes.",
         "last_client_response_size": "Bytes of the last reply.",
@@ -67,9 +67,9 @@ enum MetricHelp {
         "learners": "Members connected to this leader.",
         "local_sessions": "Sessions that only this server knows.",
         "log_writable": "1 if transactions can be written, 0 if the disk refuses.",
-        "looking_count": "How often this server went looking for a leader.",
+        "looking_count": "Leader elections that this server entered.",
         "max_client_response_size": "Bytes of the longest reply.",
-        "max_file_descriptor_count": "The most file descriptors that may be open.",
+        "max_file_descriptor_count": "Limit on open file descriptors.",
         "max_latency": "Longest time from a request to its reply, in ms.",
         "max_proposal_size": "Bytes of the longest proposal.",
         "min_client_response_size": "Bytes of the shortest reply.",
@@ -113,13 +113,13 @@ enum MetricHelp {
         "response_bytes": "Bytes of all replies.",
         "restore_error_count": "Uploaded snapshots that could not be restored.",
         "restore_rate_limited_count": "Snapshots refused while another was uploaded.",
-        "restore_time": "Time to go on from an uploaded snapshot, in ms.",
+        "restore_time": "Time to restore an uploaded snapshot, in ms.",
         "revalidate_count": "Sessions that learners have asked this leader about.",
         "sequence_numbers_used_percent":
-            "The fullest parent's share of numbers for sequential nodes, in percent.",
+            "The fullest parent's share of its sequence numbers, in percent.",
         "sessionless_connections_expired":
-            "Connections closed because no session was asked for in time.",
-        "snap_count": "Learners brought up to date by a snapshot.",
+            "Connections closed because the session handshake timed out.",
+        "snap_count": "Learners synchronized with a snapshot.",
         "snapshot_error_count": "Snapshots that could not be written.",
         "snapshot_rate_limited_count":
             "Snapshots refused because of admin.rateLimiterIntervalInMS.",
@@ -130,17 +130,17 @@ enum MetricHelp {
         "startup_txns_loaded": "Transactions applied at the start.",
         "sync_process_time":
             "Time from taking transactions for the log to their being durable, in ms.",
-        "sync_processor_batch_size": "Transactions of one sync.",
+        "sync_processor_batch_size": "Transactions per fsync.",
         "sync_processor_queue_and_flush_time_ms":
-            "Time that transactions waited for the log, and for its sync, in ms.",
+            "Time that transactions waited for the log, and for its fsync, in ms.",
         "sync_processor_queue_flush_time_ms":
-            "Time of the sync that made transactions durable, in ms.",
+            "Duration of the fsync that made transactions durable, in ms.",
         "sync_processor_queue_size": "Transactions that waited for the log thread.",
         "sync_processor_queue_time_ms": "Time that transactions waited for the log thread, in ms.",
         "sync_processor_request_queued": "Transactions given to the log thread.",
-        "synced_followers": "Followers in step with this leader.",
-        "synced_non_voting_followers": "Those of them that do not vote.",
-        "synced_observers": "Observers in step with this server.",
+        "synced_followers": "Followers in sync with this leader.",
+        "synced_non_voting_followers": "Non-voting followers in sync with this leader.",
+        "synced_observers": "Observers in sync with this server.",
         "throttled_ops": "Requests refused because they had waited too long.",
         "tls_certificate_days_left":
             "Days until the first of the server's certificates or their CAs expires.",

@@ -14,7 +14,7 @@ enum ProcessFigures {
                 Double(OwnProcess.openFileCount)
             ),
             (
-                "process_max_fds", .gauge, "The most file descriptors that may be open.",
+                "process_max_fds", .gauge, "Limit on open file descriptors.",
                 Double(OwnProcess.fileLimit)
             ),
             (

@@ -14,7 +14,7 @@ func awaitingOwnName<Result: Sendable>(
             return try await open()
         } catch let failure as ListeningSockets.Failure where failure.reason == .unknownName {
             logger.log(
-                level: sparse.level(), "waiting for this server's own name to be known",
+                level: sparse.level(), "waiting for this server's own host name to resolve",
                 metadata: ["address": "\(failure.endpoint)", "error": "\(failure)"])
         }
         try await Task.sleep(for: .seconds(1))

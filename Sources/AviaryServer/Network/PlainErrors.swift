@@ -38,8 +38,8 @@ private func plainText(of error: NIOConnectionError) -> String {
 extension WireError {
     var words: String {
         switch self {
-        case .truncated: "it ends too early"
-        case .lengthOutOfBounds(let length): "a length in it is \(length)"
+        case .truncated: "it is truncated"
+        case .lengthOutOfBounds(let length): "invalid length \(length)"
         case .unexpectedNull: "a part of it is missing"
         case .unknownType(let type): "it has an unknown type, \(type)"
         }
@@ -57,7 +57,7 @@ extension ListeningSockets.Failure {
         case .unknownName, .absentAddress: address
         case .other(.addressInUse): "stop what listens there, or \(port)"
         case .other(.permissionDenied):
-            "ports below 1024 need a right that this process lacks: \(port) above 1023, or grant it "
+            "ports below 1024 need a privilege that this process lacks: \(port) above 1023, or grant it "
                 + "CAP_NET_BIND_SERVICE"
         case .other: port
         }

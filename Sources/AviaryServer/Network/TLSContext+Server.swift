@@ -27,11 +27,11 @@ extension TLSContext {
                         try trial?.checkReload(from: self, to: next)
                     }
                     guard isNew else { return }
-                    logger.notice("changed certificates are in use", metadata: self.metadata)
+                    logger.notice("reloaded the certificates", metadata: self.metadata)
                     for notice in self.notices { logger.warning("\(notice)") }
                 } catch {
                     logger.error(
-                        "changed certificates cannot be used, so the old ones stay",
+                        "certificate reload failed; keeping the old certificates",
                         metadata: ["error": "\(error)"])
                 }
             }

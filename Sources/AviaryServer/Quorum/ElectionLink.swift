@@ -39,7 +39,7 @@ final class ElectionLink: ChannelInboundHandler {
         try channel.pipeline.syncOperations.addHandler(self)
         if let timeout {
             deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
-                self?.fail("it did not say in time which server it is")
+                self?.fail("timed out waiting for its server id")
             }
         }
         do {
@@ -90,7 +90,7 @@ final class ElectionLink: ChannelInboundHandler {
         fail(
             isSASL
                 ? MemberSecurity.unexpectedSASL
-                : "what it sent cannot be read (\(failure.words))")
+                : "malformed message (\(failure.words))")
     }
 
     func channelInactive(context: ChannelHandlerContext) {
@@ -122,7 +122,7 @@ final class ElectionLink: ChannelInboundHandler {
             case .vote(let vote): votes.append(.quorum(.vote(vote, from: server)))
             case .unreadable(let error):
                 links.logger.debug(
-                    "a vote cannot be read",
+                    "malformed vote",
                     metadata: ["peer": "\(server)", "error": "\(error.words)"])
             }
         }

@@ -78,7 +78,8 @@ final class ElectionLinks {
     func queue(_ vote: Notification, to server: ServerID) {
         if server == own { return events.report(.quorum(.vote(vote, from: own))) }
         guard members[server] != nil || peers[server] != nil else {
-            logger.debug("no way to a server that is not a member", metadata: ["peer": "\(server)"])
+            logger.debug(
+                "no address for a server that is not a member", metadata: ["peer": "\(server)"])
             return
         }
         peers[server, default: Peer()].newest = vote
@@ -228,11 +229,12 @@ final class ElectionLinks {
             server = lastAnonymous
         }
         if server == own {
-            warn("a server with this server's own id calls; give each its own myid", about: link)
+            warn(
+                "a server connected with this server's own id; give each its own myid", about: link)
             return link.discard()
         }
         guard isWelcome(server) else {
-            warn("too many servers call that are not members", about: link)
+            warn("too many connections from servers that are not members", about: link)
             return link.discard()
         }
         if server < own {
@@ -264,7 +266,7 @@ final class ElectionLinks {
         .filter { !$0.isWildcard }
         if endpoints.isEmpty { endpoints = members[server]?.election ?? [] }
         if endpoints.isEmpty {
-            logger.debug("a server that calls gives no address", metadata: ["peer": "\(server)"])
+            logger.debug("a connecting server sent no address", metadata: ["peer": "\(server)"])
             settle(server)
         } else if peers[server]?.attempt != nil {
             peers[server]?.askedBack = endpoints

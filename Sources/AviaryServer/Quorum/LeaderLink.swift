@@ -51,7 +51,7 @@ final class LeaderLink: ChannelInboundHandler {
     func queue(_ write: (inout ByteBuffer) -> Void) {
         writer.append(write)
         if writer.queuedByteCount > settings.maximumQueuedBytes {
-            fail("it does not read what it is sent")
+            fail("it is not reading; the send queue is full")
         }
     }
 
@@ -81,7 +81,7 @@ final class LeaderLink: ChannelInboundHandler {
         packets.tidy()
         self.packets = packets
         links.events.deliver(events)
-        if let failure { fail("what it sent cannot be read (\(plainText(of: failure)))") }
+        if let failure { fail("malformed packet (\(plainText(of: failure)))") }
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
@@ -90,7 +90,7 @@ final class LeaderLink: ChannelInboundHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        end("it is gone")
+        end("connection closed")
         context.fireChannelInactive()
     }
 

@@ -76,12 +76,12 @@ final class LearnerLink: ChannelInboundHandler {
     }
 
     func park(for limit: TimeAmount) {
-        setDeadline(limit, "this server does not lead")
+        setDeadline(limit, "this server is not the leader")
     }
 
     /// The learner may speak now.
     func welcome(for limit: TimeAmount) {
-        setDeadline(limit, "it did not introduce itself in time")
+        setDeadline(limit, "handshake timed out")
         do {
             try channel.syncOptions?.setOption(.autoRead, value: true)
         } catch {
@@ -109,7 +109,9 @@ final class LearnerLink: ChannelInboundHandler {
     }
 
     private func checkQueue() {
-        if writer.queuedByteCount > maximumQueuedBytes { fail("it does not read what it is sent") }
+        if writer.queuedByteCount > maximumQueuedBytes {
+            fail("it is not reading; the send queue is full")
+        }
     }
 
     func queue(_ snapshot: TreeSnapshot) {
@@ -124,7 +126,7 @@ final class LearnerLink: ChannelInboundHandler {
     /// Ends the link; nobody is told.
     func discard() {
         if isOver { return }
-        if isIntroduced { log(.info, "learner disconnected", reason: "it was told to go") }
+        if isIntroduced { log(.info, "learner disconnected", reason: "disconnected by the leader") }
         isOver = true
         deadline?.cancel()
         writer.flush()
@@ -145,7 +147,7 @@ final class LearnerLink: ChannelInboundHandler {
         // its handshake.
         packets.append(unwrapInboundIn(data))
         if packets.bytes.readableBytes > Self.maximumEarlyBytes {
-            fail("it sends more than its introduction before it is welcome")
+            fail("it sent too much before completing the handshake")
         }
     }
 
@@ -173,7 +175,7 @@ final class LearnerLink: ChannelInboundHandler {
         if case .request = lists.last?.last { links.asked(self) }
         for message in lists.joined() { count(message) }
         links.events.deliver(lists.map { .quorum(.receivedFromLearner($0, id)) })
-        if let failure { fail("what it sent cannot be read (\(failure.words))") }
+        if let failure { fail("malformed packet (\(failure.words))") }
     }
 
     private func count(_ message: LearnerMessage) {
@@ -193,7 +195,9 @@ final class LearnerLink: ChannelInboundHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        if !isOver && isIntroduced { log(.info, "learner disconnected", reason: "it is gone") }
+        if !isOver && isIntroduced {
+            log(.info, "learner disconnected", reason: "connection closed")
+        }
         end()
         context.fireChannelInactive()
     }

@@ -12,7 +12,7 @@ extension Logger {
             var metadata: Metadata = ["link": "\(link)", "reason": "\(reason.words)"]
             if let server { metadata["peer"] = "\(server)" }
             log(
-                level: reason == .replaced ? .info : .warning, "disconnects a learner",
+                level: reason == .replaced ? .info : .warning, "disconnecting a learner",
                 metadata: metadata)
         case .stranger(let disagreement):
             warning(
@@ -27,21 +27,21 @@ extension Logger {
                 metadata: ["peer": "\(learner)", "seconds": "\(seconds)"])
         case .awaits(let servers):
             notice(
-                "has no data, and waits for the other voters before it votes: one may have it",
+                "no data here; waiting for the other voters before voting, as one may have data",
                 metadata: ["servers": "\(servers.text)"])
         case .torn(let some, let others):
             error(
                 """
-                has no data, and does not vote: the others have two histories, and as many have one as \
-                the other. Decide which to keep, and run `aviary data set-aside` with the data directory \
+                no data here, and not voting: the other voters are evenly split between two \
+                histories. Decide which to keep, and run `aviary data set-aside` with the data directory \
                 of each server that has the other, while it is stopped
                 """,
                 metadata: ["servers": "\(some.text)", "others": "\(others.text)"])
         case .awaitedInVain(let servers):
             warning(
                 """
-                votes without having heard of all voters; if one of them has data that a majority \
-                lacks, it will stay out and say so
+                voting without having heard from all voters; if one of them has data that a majority \
+                lacks, it will refuse to join and log an error
                 """,
                 metadata: ["servers": "\(servers.text)"])
         }
@@ -52,10 +52,10 @@ extension Logger {
         case .committedMissing(let disagreement):
             logStayingOut(disagreement, dataArguments: dataArguments)
         case .replaced(let leader), .reconfigured(let leader):
-            notice("takes another part after a reconfiguration", metadata: ["leader": "\(leader)"])
+            notice("changing role after a reconfiguration", metadata: ["leader": "\(leader)"])
         default:
             warning(
-                "gives up its part in the ensemble, and looks for a leader",
+                "starting a leader election",
                 metadata: ["reason": "\(reason.words)"])
         }
     }
@@ -86,20 +86,21 @@ extension [ServerID] {
 extension QuorumPeer.Resignation {
     fileprivate var words: String {
         switch self {
-        case .noQuorum: "too few voters follow"
-        case .notWanted: "too few voters are left that could follow"
-        case .zxidsUsedUp: "the epoch's zxids are used up; the next leader begins a new one"
-        case .diskStalled: "its own disk does not write, or is too slow; check the disk"
-        case .digestMismatch: "its tree differs from that of a quorum, and will be replaced"
+        case .noQuorum: "no quorum of followers"
+        case .notWanted: "too few voters are left to form a quorum"
+        case .zxidsUsedUp: "zxid rollover; the next leader begins a new epoch"
+        case .diskStalled: "this server's disk is stalled or too slow; check the disk"
+        case .digestMismatch:
+            "digest mismatch: this server's tree differs from the quorum's, and will be replaced"
         case .voterAhead(let server, let epoch):
             "server \(server) has accepted epoch \(epoch), and can only follow in a later one"
         case .epochPassed(let epoch):
-            "the leader is of the past: this server has accepted epoch \(epoch); if that goes on, the "
+            "the leader's epoch is stale: this server has accepted epoch \(epoch); if this persists, the "
                 + "others were restored, and `aviary data set-aside` lets this server take their data"
-        case .leaderLost: "the connection to the leader is lost"
-        case .leaderSilent: "the leader is silent"
-        case .unexpected(let what): "the leader sent what makes no sense here: \(what)"
-        case .historyRefused: "the leader's history does not fit, and it sends no snapshot"
+        case .leaderLost: "lost the connection to the leader"
+        case .leaderSilent: "the leader timed out"
+        case .unexpected(let what): "protocol error from the leader: \(what)"
+        case .historyRefused: "the leader's history diverges, and it sent no snapshot"
         case .committedMissing: "the leader lacks committed transactions"
         case .replaced(let leader), .reconfigured(let leader):
             "after a reconfiguration server \(leader) leads"
@@ -110,20 +111,20 @@ extension QuorumPeer.Resignation {
 extension QuorumPeer.Dismissal {
     fileprivate var words: String {
         switch self {
-        case .unexpected(let what): "it sent what makes no sense here: \(what)"
+        case .unexpected(let what): "protocol error: \(what)"
         case .newerConfiguration(let version):
             "its configuration of the ensemble has the later version \(version.hexadecimal)"
         case .sessionMoved(let session):
             "it forwarded a stale request of session \(session), and will reconnect"
-        case .sameNumber: "it has this server's number; give each server its own myid"
-        case .replaced: "it has connected again"
+        case .sameNumber: "it has this server's id; give each server its own myid"
+        case .replaced: "it reconnected"
         case .epochAhead(let epoch): "it has accepted the later epoch \(epoch)"
         case .shouldLead(let zxid): "its log goes up to \(zxid), further than this server's"
         case .otherHistory:
             "its data has committed transactions that this server lacks; see its own log for what to do"
-        case .silent: "it is silent"
+        case .silent: "it timed out"
         case .slow(let zxid): "it has not acknowledged \(zxid) within syncLimit"
-        case .tooMany: "as many observers as allowed are being brought up to date; it comes again"
+        case .tooMany: "too many observers are synchronizing; it will retry"
         }
     }
 }

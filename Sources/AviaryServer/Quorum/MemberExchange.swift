@@ -136,7 +136,7 @@ struct CallingMember: MemberExchange {
         guard let packet = try bytes.takeAuthenticationPacket() else {
             if !isEnd { return MemberExchangeStep() }
             throw MemberRefusal(
-                "it leaves instead of authenticating this server; set quorum.auth.enableSasl=true there "
+                "it disconnected instead of authenticating this server; set quorum.auth.enableSasl=true there "
                     + "before quorum.auth.learnerRequireSasl=true here")
         }
         let step = packet.status == .failed ? .refused : exchange.step(packet.token)
@@ -161,7 +161,7 @@ extension ByteBuffer {
         do throws(WireError) {
             return try InitialMessage.first(in: readableBytesSpan)?.end
         } catch {
-            throw MemberRefusal("what it sent cannot be read (\(error.words))")
+            throw MemberRefusal("malformed message (\(error.words))")
         }
     }
 

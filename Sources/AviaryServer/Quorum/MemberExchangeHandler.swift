@@ -44,7 +44,7 @@ final class MemberExchangeHandler<Exchange: MemberExchange>: ChannelInboundHandl
         if deadline != nil { return }
         let channel = context.channel
         deadline = context.eventLoop.assumeIsolated().scheduleTask(in: limit) { [weak self] in
-            self?.fail(MemberRefusal("it does not say in time who it is"), channel)
+            self?.fail(MemberRefusal("authentication timed out"), channel)
         }
         if let opening = exchange.opening { send(opening, on: channel) }
         context.read()
@@ -55,7 +55,7 @@ final class MemberExchangeHandler<Exchange: MemberExchange>: ChannelInboundHandl
         var more = unwrapInboundIn(data)
         bytes.writeBuffer(&more)
         guard bytes.readableBytes <= Self.maximumBytes else {
-            return fail(MemberRefusal("it sends more than belongs there"), context.channel)
+            return fail(MemberRefusal("it sent too much during authentication"), context.channel)
         }
         advance(context, isEnd: false)
     }
@@ -67,7 +67,7 @@ final class MemberExchangeHandler<Exchange: MemberExchange>: ChannelInboundHandl
 
     func channelInactive(context: ChannelHandlerContext) {
         advance(context, isEnd: true)
-        fail(MemberRefusal("it leaves before it has authenticated"), context.channel)
+        fail(MemberRefusal("it disconnected before authenticating"), context.channel)
         context.fireChannelInactive()
     }
 

@@ -78,7 +78,7 @@ final class MemberListener {
 
     private func warn(_ absence: ListeningSockets.Failure) {
         logger.warning(
-            "the \(name) port is not open on an address that others may try",
+            "the \(name) port is not bound to an address that others may try",
             metadata: ["address": "\(absence.endpoint)", "error": "\(absence)"])
     }
 
@@ -228,6 +228,6 @@ final class MemberListener {
                 + "set quorumListenOnAllIPs=true if the address is not one of this machine")
         let place = "\(failure.endpoint), the \(name) port"
         return LaunchError(
-            message: "cannot listen on \(place): \(failure); \(advice)", exitCode: exitCode)
+            message: "cannot bind \(place): \(failure); \(advice)", exitCode: exitCode)
     }
 }

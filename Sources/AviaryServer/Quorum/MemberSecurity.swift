@@ -85,7 +85,7 @@ final class MemberSecurity {
     // MARK: What is logged
 
     static let rolesAdvice =
-        "members call each other, so they need a certificate for clients and servers both, or a key store with one "
+        "members connect to each other, so they need a certificate for both clientAuth and serverAuth, or a key store with one "
         + "for each"
     static let hostsAdvice =
         "give it a certificate for that host, or set ssl.quorum.hostnameVerification=false here"
@@ -101,7 +101,8 @@ final class MemberSecurity {
             switch failure.cause {
             case .hosts: Self.hostsAdvice
             case .roles: Self.rolesAdvice
-            case .issuer: "add the issuer to \(trustStore), or give it a certificate of a known one"
+            case .issuer:
+                "give it a certificate from the members' CA; add its CA to \(trustStore) only if that CA issues to members alone"
             case .certificate: "replace the file that its ssl.quorum.keyStore.location names"
             case .ownCertificate:
                 "its log says why; the certificate is in \(keyStore) (ssl.quorum.keyStore.location)"
@@ -149,7 +150,7 @@ final class MemberSecurity {
             metadata["peer"] = "\(peer)"
         }
         logger.log(
-            level: notices[key, default: Notices()].level(reason), "a member is not let in",
+            level: notices[key, default: Notices()].level(reason), "rejected a member's connection",
             metadata: metadata)
     }
 

@@ -195,7 +195,7 @@ final class PeerLinks {
         masterPort.open(endpoints, onAllAddresses: settings.listensOnAllAddresses)
             .whenFailure { [logger] error in
                 logger.error(
-                    "observers cannot come to this server",
+                    "cannot accept observers on this server",
                     metadata: ["error": "\(plainText(of: error))"])
             }
     }
@@ -210,7 +210,7 @@ final class PeerLinks {
         if membership.proposed == nil {
             let voters = membership.committed.voters.map(\.description).joined(separator: ",")
             logger.notice(
-                "the members are decided",
+                "configuration committed",
                 metadata: [
                     "voters": "\(voters)", "members": "\(membership.committed.members.count)",
                     "version": "\(membership.committed.version.hexadecimal)",
@@ -225,7 +225,7 @@ final class PeerLinks {
         quorumPort.close()
         start().whenFailure { [logger] error in
             logger.error(
-                "cannot listen where the new configuration has this server; correct its line",
+                "cannot bind this server's new address; correct its server line",
                 metadata: ["error": "\(plainText(of: error))"])
         }
     }

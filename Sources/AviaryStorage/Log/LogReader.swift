@@ -108,7 +108,7 @@ struct LogReader: Sendable {
         {
             return false
         }
-        throw damage(files, "does not begin as a transaction log does", at: 0)
+        throw damage(files, "has no valid transaction log header", at: 0)
     }
 
     mutating func next<Files: FileSystem & ~Copyable>(
@@ -156,7 +156,7 @@ struct LogReader: Sendable {
             payloadOffsets = frame.payload
             return entry
         } catch {
-            throw damage(files, "has an entry that is no transaction", cause: "\(error)")
+            throw damage(files, "has a corrupt transaction", cause: "\(error)")
         }
     }
 
@@ -168,8 +168,8 @@ struct LogReader: Sendable {
         return StorageError(
             .corrupt,
             "\(files.directory)/\(window.name) \(what)\(reason), at offset \(place); restore the "
-                + "file from a backup or let another server's data take its place; to go on "
-                + "without what it held from there on, cut the file at \(place) and move all later "
+                + "file from a backup or let another server's data take its place; to discard "
+                + "the transactions from there on, truncate the file at \(place) and move all later "
                 + "logs away",
             file: window.name, offset: place, cause: cause)
     }
@@ -190,15 +190,15 @@ extension LogReader {
             isIntact(frame)
         {
             if contentEnd <= frame.payload.upperBound { return .unmarked(try take(frame, files)) }
-            throw damage(files, "has an entry whose end mark was damaged")
+            throw damage(files, "has an entry with a corrupt end mark")
         }
         let claimedEnd = frame?.end ?? offset + LogFormat.prefixByteCount
         if contentEnd > claimedEnd, let intact = try findEntry(files, before: contentEnd) {
             throw damage(
-                files, "has an entry that cannot be read, and an intact one behind it at \(intact)")
+                files, "has a corrupt entry, followed by an intact one at \(intact)")
         }
         if try isOfAnotherLength(files, before: contentEnd) {
-            throw damage(files, "has an entry whose length was damaged")
+            throw damage(files, "has an entry with a corrupt length")
         }
         return .torn
     }

@@ -93,7 +93,7 @@ package struct Backup: Sendable {
         for snapshot in SnapshotFile.sorted(try files.list()).reversed() {
             if newest != nil && !settings.includesAll { break }
             guard try isWhole(snapshot, files) else {
-                notes.append("left out \(snapshot.name), which is not whole")
+                notes.append("left out \(snapshot.name), which is incomplete or corrupt")
                 continue
             }
             try FileCopy.copy(snapshot.name, byteCount: snapshot.size, from: files, to: &target)
@@ -103,7 +103,7 @@ package struct Backup: Sendable {
         guard let newest else {
             throw StorageError(
                 .missing,
-                "there is no whole snapshot in \(files.directory), so there is nothing that a server "
+                "there is no intact snapshot in \(files.directory), so there is nothing that a server "
                     + "could start from")
         }
         return newest

@@ -15,7 +15,7 @@ enum FileCopy {
             let piece = try source.read(file, at: offset, count: wanted)
             guard piece.count == wanted else {
                 throw StorageError(
-                    .failed, "\(source.directory)/\(file) became shorter while it was copied",
+                    .failed, "\(source.directory)/\(file) was truncated while it was copied",
                     file: file, offset: offset)
             }
             try target.write(piece.raw, to: file, at: offset)

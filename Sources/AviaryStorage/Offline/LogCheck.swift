@@ -122,12 +122,12 @@ package struct LogCheck: Hashable, Sendable {
         let expected = header.zxid.successor(of: previous)
         if header.zxid <= previous {
             add(
-                .order, at: offset, "\(header.zxid) stands behind \(previous)",
-                "a start passes over it")
+                .order, at: offset, "\(header.zxid) is out of order after \(previous)",
+                "a start skips it")
         } else if header.zxid != expected {
             add(
                 .gap, at: offset,
-                "\(header.zxid) stands where \(expected) should follow \(previous)",
+                "found \(header.zxid) where \(expected) should follow \(previous)",
                 "a start that needs what is missing is refused")
         }
     }
@@ -136,12 +136,12 @@ package struct LogCheck: Hashable, Sendable {
         let refusal = isLast ? nil : repair.refusal(in: directory)
         let consequence =
             refusal.map { _ in "a start that needs this log is refused, because others follow it" }
-            ?? (isLast ? repair.order : "a start goes on with the next log")
+            ?? (isLast ? repair.order : "a start continues with the next log")
         switch repair.action {
         case .shorten: return
-        case .cut: add(.torn, at: repair.offset, "an entry was not written to its end", consequence)
+        case .cut: add(.torn, at: repair.offset, "the last entry is torn", consequence)
         case .mark: add(.unmarked, at: repair.offset, "the last end mark is missing", consequence)
-        case .remove: add(.empty, at: repair.offset, "the file was never begun", consequence)
+        case .remove: add(.empty, at: repair.offset, "the file has no header", consequence)
         }
     }
 
@@ -159,7 +159,7 @@ extension LogRepair {
         switch action {
         case .remove: "a start removes \(log.name), which holds no transaction"
         case .cut:
-            "a start cuts an entry that was not written to its end off \(log.name) at offset "
+            "a start truncates a torn entry from \(log.name) at offset "
                 + "\(offset), and keeps it as \(FileNames.torn(log.name, at: offset))"
         case .mark: "a start writes the end mark of the last entry of \(log.name)"
         case .shorten:

@@ -31,7 +31,7 @@ struct DigestCheck: Sendable {
         let mismatches = suspect == nil ? mismatches : mismatches + 1
         guard let first = suspect ?? first else { return [] }
         return [
-            "the tree differs from what other servers had after \(mismatches) transactions, first "
+            "digest mismatch: the tree differs from what other servers had after \(mismatches) transactions, first "
                 + "after \(first)"
         ]
     }

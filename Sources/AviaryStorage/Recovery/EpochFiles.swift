@@ -108,7 +108,7 @@ package enum EpochFiles {
             throw StorageError(
                 .corrupt,
                 "\(files.directory)/\(Self.current) says \(current), \(known), and there are "
-                    + "transactions up to \(last), which is epoch \(epoch): they are not of one time; "
+                    + "transactions up to \(last), which is epoch \(epoch): these files are inconsistent; "
                     + StorageError.remedy(joiningWithout: files.directory), file: Self.current)
         }
         // Apache writes here what it is about to save, and may have been interrupted.

@@ -32,7 +32,7 @@ extension Recovery {
                 let tree = try load(candidate, files)
                 try checkReach(candidate, of: tree, files)
                 notes.append(
-                    contentsOf: refusals.map { "passed over a snapshot: \($0.message)" })
+                    contentsOf: refusals.map { "skipped a snapshot: \($0.message)" })
                 return tree
             } catch {
                 if refusals.isEmpty { missed = (candidate.zxid, error) }
@@ -76,8 +76,8 @@ extension Recovery {
         if reach <= limit { return }
         throw StorageError(
             .missing,
-            "\(files.directory)/\(candidate.name) was written while transactions went on and holds "
-                + "some up to \(reach)", file: candidate.name)
+            "\(files.directory)/\(candidate.name) is a fuzzy snapshot and holds "
+                + "transactions up to \(reach)", file: candidate.name)
     }
 
     mutating func load<Files: FileSystem & ~Copyable>(
@@ -85,7 +85,8 @@ extension Recovery {
     ) throws(StorageError) -> DataTree {
         guard try SnapshotCheck.looksWhole(candidate, files) else {
             throw StorageError(
-                .corrupt, "\(files.directory)/\(candidate.name) is not whole", file: candidate.name)
+                .corrupt, "\(files.directory)/\(candidate.name) is incomplete or corrupt",
+                file: candidate.name)
         }
         var tree = DataTree(
             emptyWithHashSeed: settings.hashSeed, extendedTypes: settings.extendedTypes)

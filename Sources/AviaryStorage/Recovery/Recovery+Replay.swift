@@ -34,7 +34,7 @@ package struct LogRepair: Hashable, Sendable {
         return StorageError(
             .corrupt,
             "\(directory)/\(log.name) \(what) at offset \(offset) but other logs follow it; restore "
-                + "it, or move all later logs away to go on without them",
+                + "it, or move all later logs away to discard them",
             file: log.name, offset: offset)
     }
 }
@@ -128,7 +128,7 @@ extension Recovery {
             let snapshot = missed.map { " (\($0.reason.message))" } ?? ""
             throw StorageError(
                 .missing,
-                "\(files.directory)/\(log.name) goes on with \(zxid) at offset \(offset) where "
+                "\(files.directory)/\(log.name) continues with \(zxid) at offset \(offset) where "
                     + "\(expected) should follow \(last): the transactions between are missing; "
                     + "restore the logs or the snapshot that held them\(snapshot)", file: log.name,
                 offset: offset)
@@ -202,7 +202,7 @@ extension Recovery {
         try files.syncDirectory()
         guard try shorten(repair, &files) else { return }
         notes.append(
-            "cut an entry that was not written to its end, and so not acknowledged, off \(name) at "
+            "truncated a torn entry, which was never acknowledged, from \(name) at "
                 + "offset \(repair.offset); kept it as \(copy)")
     }
 
@@ -218,7 +218,7 @@ extension Recovery {
             return true
         } catch {
             if error.code != .failed { throw error }
-            notes.append("left \(repair.log.name) as long as it is: \(error.message)")
+            notes.append("could not truncate \(repair.log.name): \(error.message)")
             return false
         }
     }

@@ -113,7 +113,7 @@ extension StorageError {
         guard isDamage, (try? LineageFile.load(last: .zero, in: files)) != nil else { return self }
         return StorageError(
             code,
-            "\(finding); check that the log directory is right. If so, do not cut or restore this member's files "
+            "\(finding); check that the log directory is right. If so, do not truncate or restore this member's files "
                 + "while other members have the data: it repairs itself at its next start",
             file: file, offset: offset)
     }

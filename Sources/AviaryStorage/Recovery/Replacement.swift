@@ -97,7 +97,7 @@ struct Replacement {
         } else if !entries.contains(where: { $0.name == snapshot.name }) {
             throw StorageError(
                 .missing,
-                "\(files.directory)/\(name) says that \(snapshot.name) takes the place of all data, but "
+                "\(files.directory)/\(name) says that \(snapshot.name) replaces all data, but "
                     + "it is not there; \(StorageError.remedy(joiningWithout: files.directory))",
                 file: name)
         }
@@ -131,8 +131,8 @@ struct Replacement {
         }
         throw StorageError(
             .corrupt,
-            "\(files.directory)/\(entry.name) is to take the place of all data, as "
-                + "\(files.directory)/\(name) says, but it is damaged; check the disk, and "
+            "\(files.directory)/\(entry.name) is to replace all data, as "
+                + "\(files.directory)/\(name) says, but it is corrupt; check the disk, and "
                 + StorageError.remedy(joiningWithout: files.directory), file: entry.name)
     }
 }

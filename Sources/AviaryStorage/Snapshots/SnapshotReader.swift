@@ -67,7 +67,7 @@ struct SnapshotReader: Sendable {
             return magic
         }
         guard magic == SnapshotFormat.magic else {
-            throw damage(files, "does not begin as a snapshot does")
+            throw damage(files, "has no valid snapshot header")
         }
         var trailer = Trailer()
         try walkTable(files, SnapshotRecord.session(from:), body)
@@ -159,12 +159,12 @@ struct SnapshotReader: Sendable {
             case .unexpectedNull, .unknownType: true
             }
         guard !isHopeless, inWindow < rest else {
-            throw damage(files, "cannot be read", cause: "\(error)")
+            throw damage(files, "is corrupt", cause: "\(error)")
         }
         sum()
         let wanted = min(max(Self.windowByteCount, 2 * inWindow), rest)
         guard try window.fill(files, from: offset, count: wanted) else {
-            throw damage(files, "became shorter while it was read")
+            throw damage(files, "was truncated while it was read")
         }
     }
 

@@ -23,8 +23,8 @@ extension SnapshotStore where Files: ~Copyable {
         guard let start, try LogHistory.leads(from: start, to: zxid, in: logFiles) else {
             throw StorageError(
                 .missing,
-                "\(files.directory) holds no way back to \(zxid), where the leader's history and "
-                    + "this one part; \(StorageError.remedy(joiningWithout: files.directory))")
+                "\(files.directory) cannot be truncated to \(zxid), where the leader's history and "
+                    + "this one diverge; \(StorageError.remedy(joiningWithout: files.directory))")
         }
         for snapshot in later.reversed() {
             try ReplacedFiles.replace(snapshot.name, number, in: &files)

@@ -155,7 +155,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
             case .lengthOutOfBounds(let length): length >= 0 && Int(length) <= limit
             case .unexpectedNull, .unknownType: false
             }
-        if !isHopeful { throw refusal("cannot be read", cause: "\(error)") }
+        if !isHopeful { throw refusal("is corrupt", cause: "\(error)") }
         if readableByteCount >= recordLimit {
             throw refusal("has a record of more than \(recordLimit) bytes")
         }

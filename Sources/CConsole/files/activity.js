@@ -84,7 +84,7 @@ export function activity(page, parameters, go) {
 
     function hold() {
         isHeld = !isHeld;
-        button.textContent = isHeld ? 'Go on' : 'Pause';
+        button.textContent = isHeld ? 'Resume' : 'Pause';
         button.setAttribute('aria-pressed', String(isHeld));
         draw();
     }
@@ -111,7 +111,7 @@ export function activity(page, parameters, go) {
             return fill(stream, h('p', {class: 'empty'}, 'Once a client creates, writes or deletes a node, it is '
                 + 'listed here, with how often that happens.'));
         }
-        fill(traffic, h('h2', {}, 'Writes a second'),
+        fill(traffic, h('h2', {}, 'Writes per second'),
             chart(all, `${all.at(-1)} writes in the last second, ${Math.max(...all)} at most`),
             h('p', {class: 'dim ends'}, h('span', {}, 'a minute ago'),
                 h('span', {}, `now ${all.at(-1).toLocaleString('en')}, at most `

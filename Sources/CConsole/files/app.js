@@ -78,7 +78,7 @@ const hearAnew = listen({
     state(state) {
         latest = state;
         live.className = 'live';
-        live.firstChild.textContent = state.serves ? state.mode : `${state.mode}, serves nobody`;
+        live.firstChild.textContent = state.serves ? state.mode : `${state.mode}, not serving`;
         current.state?.(state);
     },
     changes(news) {
@@ -129,8 +129,8 @@ function help() {
         ...Object.values(pages).map(({title, key}) => [`g ${key}`, title.toLowerCase()]),
         ['/', 'go to a path, or filter'], ['j k', 'down and up in the tree'],
         ['l h', 'open and close a node'], ['e', 'edit the data'],
-        ['a', 'add a node below'], ['y', 'copy the path'], ['.', 'read again'],
-        ['p', 'hold the activity still'], ['?', 'these keys'],
+        ['a', 'add a node below'], ['y', 'copy the path'], ['.', 'reload'],
+        ['p', 'pause the activity'], ['?', 'these keys'],
     ];
     const dialog = h('dialog', {onclose: () => dialog.remove()},
         h('h1', {}, 'Keys'),

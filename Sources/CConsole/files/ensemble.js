@@ -7,19 +7,19 @@ let before = null;
 
 /** One sentence on how things are. */
 function sentence(state, members) {
-    if (!state.serves) return 'This server has no leader, and serves nobody.';
-    if (!state.logWritable) return 'The disk refuses writes: reads go on, and writes wait.';
+    if (!state.serves) return 'No quorum: this server has no leader and is not serving clients.';
+    if (!state.logWritable) return 'The disk refuses writes: reads continue, and writes wait.';
     if (members.length < 2) return 'A standalone server, and all is well.';
     const voters = members.filter((member) => !member.observer);
     const known = voters.filter((member) => member.inStep !== undefined);
     if (known.length < voters.length) {
         const leader = members.find((member) => member.leads);
-        return `One of ${members.length} members. Server ${leader?.id ?? '?'} leads, and knows of the others.`;
+        return `One of ${members.length} members. The leader, server ${leader?.id ?? '?'}, has the others' status.`;
     }
     const good = known.filter((member) => member.inStep).length;
     const spare = good - (Math.floor(voters.length / 2) + 1);
-    const rest = spare > 0 ? `${spare} may fail` : 'the next failure stops all writes';
-    return `${good} of ${voters.length} voters in step; ${rest}.`;
+    const rest = spare > 0 ? `${spare} may fail` : 'one more failure loses quorum';
+    return `${good} of ${voters.length} voters in sync; ${rest}.`;
 }
 
 function measure(state) {
@@ -55,7 +55,7 @@ export function ensemble(page) {
     function drawMembers() {
         if (members.length === 0) return list.replaceChildren();
         list.replaceChildren(h('h2', {}, 'Members'), h('div', {class: 'scroll'}, h('table', {},
-            h('thead', {}, h('tr', {}, ['Server', 'Address', 'Role', 'Last transaction', 'Behind'].map(
+            h('thead', {}, h('tr', {}, ['Server', 'Address', 'Role', 'Last zxid', 'Lag'].map(
                 (name) => h('th', {}, name)))),
             h('tbody', {}, members.map((member) => h('tr', {},
                 h('td', {}, member.id, member.own && h('span', {class: 'dim'}, ' this one')),
@@ -64,14 +64,14 @@ export function ensemble(page) {
                     member.leads ? 'leader' : member.observer ? 'observer' : 'follower'),
                 h('td', {}, member.zxid ?? h('span', {class: 'dim'}, 'ask the leader')),
                 h('td', {}, member.inStep === false ? 'not connected'
-                    : member.lag === undefined ? '' : member.lag === 0 ? 'in step'
+                    : member.lag === undefined ? '' : member.lag === 0 ? 'in sync'
                         : count(member.lag, 'transaction'))))))));
     }
 
     async function examine() {
         try {
             const {findings, silent, notMade} = await ask('findings');
-            const rest = notMade ? `; aviary doctor makes ${notMade} more` : '';
+            const rest = notMade ? `; aviary doctor runs ${notMade} more` : '';
             fill(found, h('h2', {}, 'What the doctor says'),
                 findings.map(({urgency, problem, advice}) => h('div', {class: `finding ${urgency}`},
                     h('strong', {}, urgency), h('div', {}, problem, h('div', {class: 'dim'}, advice)))),
@@ -92,16 +92,16 @@ export function ensemble(page) {
             lead.textContent = `Aviary ${state.version}, running for ${duration(state.uptime)}, at `
                 + `transaction ${state.zxid}`;
             const facts = [
-                ['Requests a second', Math.round(rates.at(-1) ?? 0).toLocaleString('en')],
+                ['Requests per second', Math.round(rates.at(-1) ?? 0).toLocaleString('en')],
                 ['Connections', state.connections.toLocaleString('en')],
                 ['Nodes', state.nodes.toLocaleString('en')], ['Data', bytes(state.bytes)],
                 ['Watches', state.watches.toLocaleString('en')],
-                ['Sync, 99 of 100', state.syncs ? `${state.syncMilliseconds} ms` : '–'],
+                ['fsync p99', state.syncs ? `${state.syncMilliseconds} ms` : '–'],
             ];
             figures.replaceChildren(...facts.map(([name, value]) =>
                 h('div', {}, h('dt', {}, name), h('dd', {}, value))));
-            if (rates.length > 1) traffic.replaceChildren(h('h2', {}, 'Requests a second, for two minutes'),
-                chart(rates, `Now ${Math.round(rates.at(-1) ?? 0)} requests a second`));
+            if (rates.length > 1) traffic.replaceChildren(h('h2', {}, 'Requests per second, last two minutes'),
+                chart(rates, `Now ${Math.round(rates.at(-1) ?? 0)} requests per second`));
         },
         key(key) {
             if (key === '.') {

@@ -77,7 +77,7 @@ export async function allow() {
 
 function open() {
     if (!account.user) return logIn();
-    const known = account.superuser ? 'The superuser: no ACL stands in the way.'
+    const known = account.superuser ? 'The superuser bypasses all ACLs.'
         : account.nodes ? `The ACLs of ${count(account.nodes, 'node')} name this user.`
             : account.verified ? 'No ACL names this user yet.'
                 : 'No node knows this user with this password.';

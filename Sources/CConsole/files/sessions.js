@@ -32,10 +32,10 @@ export function sessions(page) {
             text: (row) => row.identities.filter((name) => !name.startsWith('ip:')).map(visible).join(', ')
                 || h('span', {class: 'dim'}, 'anybody')},
         {title: 'Connected', value: (row) => -row.since, text: (row) => ago(row.since)},
-        {title: 'Timeout', value: (row) => row.timeout, text: (row) => duration(row.timeout)},
+        {title: 'Session timeout', value: (row) => row.timeout, text: (row) => duration(row.timeout)},
         {title: 'Requests', number: true, value: (row) => row.requests,
             text: (row) => row.requests.toLocaleString('en')},
-        {title: 'Mean', number: true, value: (row) => row.latency, text: (row) => `${row.latency.toFixed(1)} ms`},
+        {title: 'Mean latency', number: true, value: (row) => row.latency, text: (row) => `${row.latency.toFixed(1)} ms`},
         {title: 'Ephemeral nodes', value: (row) => row.ephemerals, text: (row) => row.ephemerals === 0 ? ''
             : h('details', {}, h('summary', {}, count(row.ephemerals, 'node')), row.paths.map((path) =>
                 h('div', {}, h('a', {href: `/?${new URLSearchParams({page: 'tree', path})}`}, visible(path)))))},

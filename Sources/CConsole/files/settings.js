@@ -5,7 +5,7 @@ import {count, visible} from '/console/format.js';
 /** Where an entry was written. */
 function place({line, source, isDefault}) {
     if (line) return `line ${line}`;
-    return source || (isDefault ? 'default' : 'follows from others');
+    return source || (isDefault ? 'default' : 'derived');
 }
 
 export function settings(page, parameters, go) {

@@ -18,8 +18,8 @@ function purge({purges, kept, purgedCount, purgedBytes}) {
         return 'Old files stay, as autopurge.purgeInterval is 0.'
             + (purgedCount ? ` A purge would remove ${what}.` : '');
     }
-    return purgedCount ? `With it, ${what} will go; ${count(kept, 'snapshot')} stay.`
-        : `With it, nothing will go: ${count(kept, 'snapshot')} stay.`;
+    return purgedCount ? `The next purge removes ${what} (keeping ${count(kept, 'snapshot')}).`
+        : `Nothing to purge (keeping ${count(kept, 'snapshot')}).`;
 }
 
 /** One bar for each length of time; those without a sync are left out at both ends. */
@@ -50,15 +50,15 @@ export function storage(page) {
             ...disks.map(({directory, free, size}) => [disks.length > 1 ? `Free for ${directory}` : 'Disk free',
                 `${bytes(free)} of ${bytes(size)}`]),
             ['Logs and snapshots', bytes(answer.bytes)],
-            ['Longest sync', all ? `${slowest.toLocaleString('en')} ms` : '–'],
-            [`Syncs above ${warningMilliseconds.toLocaleString('en')} ms`, warnings.toLocaleString('en')],
+            ['Slowest fsync', all ? `${slowest.toLocaleString('en')} ms` : '–'],
+            [`fsyncs above ${warningMilliseconds.toLocaleString('en')} ms`, warnings.toLocaleString('en')],
         ];
         fill(column, h('h1', {}, next(answer)), h('p', {class: 'lead'}, purge(answer)),
             h('dl', {class: 'figures'}, facts.map(([name, value]) => h('div', {}, h('dt', {}, name),
                 h('dd', {}, value)))),
-            h('h2', {}, 'How long a sync takes'),
+            h('h2', {}, 'fsync latency'),
             all ? histogram(answer) : h('p', {class: 'dim'},
-                'Nothing was written yet. Every write waits for a sync of the log, whose times are shown here.'),
+                'Nothing was written yet. Every write waits for an fsync of the log, whose times are shown here.'),
             h('h2', {}, count(fileCount, 'file')),
             h('div', {class: 'scroll'}, h('table', {}, h('thead', {}, h('tr', {}, h('th', {}, 'File'),
                 h('th', {}, 'Kind'), h('th', {class: 'number'}, 'Size'), h('th', {}, 'Written'), h('th'))),

@@ -11,7 +11,7 @@ struct ConfigCommand: ParsableCommand {
         discussion: """
             Examples:
               aviary config check /etc/zookeeper/conf/zoo.cfg
-                  What a start would make of the file, without a start.
+                  Validate the file without starting a server.
               aviary config --keys | less
                   Every key of ZooKeeper 3.9.5 and of Aviary: meaning, unit, default, and what \
             Aviary does with it. docs/configuration.md has the same tables.
@@ -30,11 +30,11 @@ struct ConfigCommand: ParsableCommand {
 struct CheckConfigCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check",
-        abstract: "Say what a start would make of a zoo.cfg.",
+        abstract: "Validate a zoo.cfg without starting a server.",
         discussion: """
-            Prints what is worth a look, then the settings that count. Nothing is started and \
+            Prints warnings, then the effective settings. Nothing is started and \
             nothing is written. Exit status: 0 if a server would start with the file, 1 if it \
-            would start and something is worth a look, 2 if it would not.
+            would start with warnings, 2 if it would not.
             """)
 
     @OptionGroup var source: ConfigurationSource

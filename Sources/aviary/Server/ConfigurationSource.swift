@@ -8,10 +8,10 @@ struct ConfigurationSource: ParsableArguments {
     @Argument(help: "The configuration to run with.", completion: .file(extensions: ["cfg"]))
     var zooCfg: String?
 
-    @Option(help: "The port for clients, whatever the file says.")
+    @Option(help: "The client port; overrides the file.")
     var port: Int?
 
-    @Option(help: "The directory of the data, whatever the file says.", completion: .directory)
+    @Option(help: "The data directory; overrides the file.", completion: .directory)
     var dataDir: String?
 
     func read() throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {

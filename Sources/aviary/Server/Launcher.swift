@@ -54,11 +54,11 @@ private final class RunningServer: Sendable {
     func answer(_ signals: UnixSignalsSequence, _ logger: Logger) async {
         for await signal in signals {
             guard signal == .sigquit else {
-                logger.info("a signal is ignored", metadata: ["signal": "\(signal)"])
+                logger.info("ignoring a signal", metadata: ["signal": "\(signal)"])
                 continue
             }
             let report = server.withLock { $0 }?.report
-            logger.notice("asked for the server's state by SIGQUIT; it goes on")
+            logger.notice("SIGQUIT: dumping the server's state and continuing")
             writeToStandardError(report ?? "the server is not running yet\n")
         }
     }

@@ -7,7 +7,7 @@ public import Logging
 struct ServerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "server",
-        abstract: "Run a server until it is told to stop (SIGTERM or Ctrl-C).",
+        abstract: "Run a server until SIGTERM or Ctrl-C.",
         discussion: """
             Without a file, the server listens on 127.0.0.1:2181 and keeps its data in \
             ./aviary-data. A file is a zoo.cfg as ZooKeeper's; two lines are enough:
@@ -19,7 +19,7 @@ struct ServerCommand: AsyncParsableCommand {
             initLimit, syncLimit and a file myid in dataDir: see docs/ensemble.md.
 
             Settings that ZooKeeper takes from JVMFLAGS or SERVER_JVMFLAGS, as \
-            -Dzookeeper.KEY=VALUE, count where the file has none.
+            -Dzookeeper.KEY=VALUE, apply unless the file sets them.
 
             Keys that have no effect in Aviary are warned about by name. A value that cannot be \
             used ends the program with status 2 before anything is touched; to see what a file \
@@ -28,10 +28,10 @@ struct ServerCommand: AsyncParsableCommand {
 
     @OptionGroup var source: ConfigurationSource
 
-    @Option(help: "The least severe records to print.")
+    @Option(help: "The lowest log level to print.")
     var logLevel = Logger.Level.info
 
-    @Flag(help: "Print the keys that have an effect in a zoo.cfg, with examples, and end.")
+    @Flag(help: "Print the keys that have an effect in a zoo.cfg, with examples, and exit.")
     var keys = false
 
     func run() async throws {

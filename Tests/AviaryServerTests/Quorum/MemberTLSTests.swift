@@ -82,7 +82,7 @@ struct MemberTLSTests {
             } else {
                 // It calls back with TLS, which the other does not take yet, and both say so.
                 try await eventually("both log it") {
-                    one.logs.count(.warning, "a member is not let in") > 0
+                    one.logs.count(.warning, "rejected a member's connection") > 0
                         && two.logs.count(.warning, "cannot reach a server's election port") > 0
                 }
             }
@@ -95,7 +95,7 @@ struct MemberTLSTests {
             let link = try RawLink(connectingTo: one.electionPort)
             link.introduce(2)
             #expect(link.isClosed)
-            #expect(one.logs.count(.warning, "a member is not let in") == 1)
+            #expect(one.logs.count(.warning, "rejected a member's connection") == 1)
             #expect(one.heard.isEmpty)
         }
     }
@@ -118,7 +118,7 @@ struct MemberTLSTests {
             try await caller.order(.vote(.round(7), to: called.id))
             if isLetIn { return try await called.wait(for: "vote 7 from 1") }
             try await eventually("the refusal is logged") {
-                called.logs.count(.warning, "a member is not let in") == 1
+                called.logs.count(.warning, "rejected a member's connection") == 1
             }
             #expect(called.heard.isEmpty)
         }

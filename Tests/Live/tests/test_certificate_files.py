@@ -177,7 +177,7 @@ class Members(certificates.CertificateCase):
         ensemble[3].kill()
         ensemble.wait_for_leader()
         folder.issue("1", "ca", HOST)
-        harness.wait_until(lambda: "changed certificates are in use" in ensemble[1].log_text(), 60)
+        harness.wait_until(lambda: "reloaded the certificates" in ensemble[1].log_text(), 60)
         self.assertEqual(0, ensemble[1].monitored("tls_reload_failed"))
 
     def test_a_certificate_of_a_new_ca_is_used_once_the_others_trust_it(self):
@@ -191,7 +191,7 @@ class Members(certificates.CertificateCase):
         folder.issue("1", "next", HOST)
         harness.wait_until(lambda: "would break the next election: server 3" in ensemble[1].log_text(), 60)
         folder.join("3.trust", "ca.crt", "next.crt")
-        harness.wait_until(lambda: "changed certificates are in use" in ensemble[1].log_text(), 60)
+        harness.wait_until(lambda: "reloaded the certificates" in ensemble[1].log_text(), 60)
         folder.join("1.trust", "next.crt")
         harness.wait_until(lambda: "would break the next election: server 2" in ensemble[1].log_text(), 60)
 

@@ -110,7 +110,7 @@ class Console(browser.Browser):
         self.admin = admins[ensemble.leader().identity]
         self.admin.ask('/livez')
         self.open('ensemble')
-        self.wait_for('3 of 3 voters in step; 1 may fail.', 'h1')
+        self.wait_for('3 of 3 voters in sync; 1 may fail.', 'h1')
         self.assertEqual(3, len(self.texts('tbody tr')))
 
 

@@ -50,7 +50,7 @@ class ConsolePages(browser.Browser):
         self.assertNotIn('/closed', self.texts('main a'))
         self.click('main button')
         client.create('/later')
-        self.assertEqual(['Go on'], self.texts('main button'))
+        self.assertEqual(['Resume'], self.texts('main button'))
         self.click('main button')
         self.wait_for('/later', 'main a')
         self.open('activity', match='late')

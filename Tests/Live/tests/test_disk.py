@@ -169,13 +169,13 @@ class RefusedCalls(OwnDirectory):
         server = self.serve(template=self.traced(
             '-P', newest, '-e', 'trace=pread64', '-e', 'inject=pread64:error=EIO'))
         self.assertEqual(b'kept', value(server.client(), '/1-4'))
-        self.assertIn(f'passed over a snapshot: cannot read {newest}', server.log_text())
+        self.assertIn(f'skipped a snapshot: cannot read {newest}', server.log_text())
 
     def test_directories_that_cannot_be_synced_are_warned_about_once(self):
         self.leave()
         server = self.serve(template=self.traced('-e', 'trace=fsync', '-e', 'inject=fsync:error=EINVAL'))
         self.assertEqual(0, server.client().create('/a', b'1').error)
-        self.assertEqual(1, server.log_text().count('cannot sync directories'))
+        self.assertEqual(1, server.log_text().count('cannot fsync directories'))
 
     def test_what_a_killed_server_wrote_is_synced_before_it_counts(self):
         self.leave('preAllocSize=0')

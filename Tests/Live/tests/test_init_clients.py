@@ -167,7 +167,7 @@ class Mistakes(ServerCase):
         self.start()
         self.wait_for_log(r'warning .*server\.pem expired on ')
         self.refused(self.context())
-        self.wait_for_log(r'127.0.0.1 refuses our certificate; .* and ends \d')
+        self.wait_for_log(r'127.0.0.1 refuses our certificate; .* and expires \d')
 
     def test_7_no_version_in_common(self):
         self.start(ssl_enabledProtocols='TLSv1.3')

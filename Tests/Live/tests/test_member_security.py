@@ -190,14 +190,14 @@ class LetIn(unittest.TestCase):
         server = self.leader()
         for certificate, words in (
                 ('server-wronghost.pem', ('elsewhere.test', 'ssl.quorum.hostnameVerification=false')),
-                ('client.pem', ('a member is not let in',)),
-                ('server-otherca.pem', ('add the issuer to ',))):
+                ('client.pem', ("rejected a member's connection",)),
+                ('server-otherca.pem', ('add its CA to ',))):
             before = len(server.log_text())
             self.assertIsNone(self.answer(server, certificate))
             harness.wait_until(lambda: server.log_text()[before:], 5, 'a line in the log')
             for word in words:
                 self.assertIn(word, server.log_text()[before:])
-            self.assertEqual(1, server.log_text()[before:].count('not let in'))
+            self.assertEqual(1, server.log_text()[before:].count('rejected a member'))
 
 
 @needs_kazoo

@@ -96,7 +96,7 @@ class Membership(DeploymentCase):
     def test_the_client_address_moves_on_the_same_port(self):
         leader, moved, _ = self.deploy(*SETTINGS)
         self.assertEqual(rawclient.OK, reconfigure(leader, moved.line.replace(";", ";127.0.0.1:")))
-        moved.wait_for_log("clients connect at 127.0.0.1:2181 now")
+        moved.wait_for_log("the client port is now bound to 127.0.0.1:2181")
         self.assertIsNone(moved.mode())
         self.assertEqual(rawclient.OK, reconfigure(leader, moved.line))
         self.serving()
@@ -117,7 +117,7 @@ class Membership(DeploymentCase):
             host.configure(self.hosts, "joinOnly=true", "initLimit=1")
             host.spawn()
         for host in others:
-            host.wait_for_log("without having heard of all voters")
+            host.wait_for_log("without having heard from all voters")
         with self.assertRaises(harness.TooLong):
             harness.wait_until(others[0].mode, 2)
         first.kill()

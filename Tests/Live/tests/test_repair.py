@@ -76,7 +76,7 @@ class Repair(DeploymentCase):
         damaged.log.unlink()
         damaged.spawn()
         behind.spawn()
-        damaged.wait_for_log("without having heard of all voters")
+        damaged.wait_for_log("without having heard from all voters")
         with self.assertRaises(harness.TooLong):
             harness.wait_until(behind.mode, 2)
         self.assertEqual(files, sorted(damaged.data.rglob("*")))

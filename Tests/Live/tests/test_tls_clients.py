@@ -332,7 +332,7 @@ class Replacement(TLSCase):
         self.assertIn('x509:CN=mallory,O=Aviary Test', changing.identities('client-otherca.pem'))
         self.assert_refused(changing, 'client.pem')
         left = max(1.0, began + LONGEST_RELOAD_SECONDS - time.monotonic())
-        self.wait_for_log(breaking, r' error .*the old ones stay.*server\.pem', left)
+        self.wait_for_log(breaking, r' error .*keeping the old certificates.*server\.pem', left)
         self.assertEqual(self.certificate(breaking), self.expected('server.pem'))
         self.assertIn(ALICE, breaking.identities())
 

@@ -65,7 +65,7 @@ class Restored(Uploads):
         self.assertEqual(1, len(lines))
         self.assertIn('result=success', lines[0])
         # What was there can be looked at.
-        self.assertIn('a restored snapshot has taken the place of all data', server.log_text())
+        self.assertIn('replaced all data with a restored snapshot', server.log_text())
         self.assertEqual([], list(server.data.glob('upload*')))
 
     @needs_kazoo
