@@ -138,6 +138,9 @@ class CommandLine(unittest.TestCase):
     def test_quick_figures_stay_out_of_docs(self):
         self.assertNotEqual(DOCS, parse(['--quick']).out)
 
+    def test_a_single_fault_stays_out_of_docs(self):
+        self.assertNotEqual(DOCS, parse(['--fault', 'kill']).out)
+
     def test_other_servers_and_settings_stay_out_of_docs(self):
         chosen = parse(['--server', 'old=old server {cfg}', '--server', 'apache'])
         self.assertEqual({'old': 'old server {cfg}', 'apache': chosen.peer}, chosen.servers)

@@ -1,8 +1,8 @@
 """What every section is given: the servers, the options, and a place for their files."""
 import tempfile
 
-from .load import SIZES, Tools, by_turns
-from .sections.storage import HEAP, fill
+from .load import SIZES, Tools, by_turns, zkload
+from .sections.storage import HEAP, fill, zkload_counting_snapshots
 from .servers import Ensemble
 
 # At most so many for what repeats itself closely and takes long.
@@ -64,7 +64,8 @@ class Bench:
                     up.append(self.ensemble(name, command, size, folder, **more))
                     if self.options.nodes and name != 'floor':
                         fill(self, up[-1], self.options.nodes)
-                return by_turns(self.tools, up, cases, self.rounds, self.seconds, self.progress, label)
+                load = zkload_counting_snapshots if self.options.nodes else zkload
+                return by_turns(self.tools, up, cases, self.rounds, self.seconds, self.progress, label, load)
             finally:
                 for ensemble in up:
                     ensemble.kill()

@@ -68,7 +68,7 @@ def in_turn(ensembles, round_number):
     return ensembles if round_number % 2 else ensembles[::-1]
 
 
-def by_turns(tools, ensembles, cases, rounds, seconds, progress, label):
+def by_turns(tools, ensembles, cases, rounds, seconds, progress, label, load=zkload):
     """Every case on every ensemble in every round: a drift of the machine hits all of them alike.
 
     `cases` has the words for zkload by name. Round 0 warms up. The rows of each round by case and ensemble.
@@ -81,7 +81,7 @@ def by_turns(tools, ensembles, cases, rounds, seconds, progress, label):
                 if ensemble.name not in rows[case]:
                     continue
                 progress.passing(f'  {label}: {case}, {ensemble.name}')
-                row = checked(zkload(tools, ensemble, words, length), length)
+                row = checked(load(tools, ensemble, words, length), length)
                 if number:
                     rows[case][ensemble.name].append(row)
         progress.line(f'{label}: ' + (f'round {number} of {rounds} done' if number else 'warmed up'))

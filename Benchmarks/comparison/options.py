@@ -7,6 +7,7 @@ import harness
 from harness.tls import KEYS
 
 from .sections import SECTIONS, UNITS
+from .sections.failover import FAULTS
 from .sections.workloads import WORKLOADS
 from .servers import APACHE
 
@@ -36,7 +37,7 @@ examples:
   Scripts/bench --only set,failover --server 'new=new/aviary server {{cfg}}' --server 'old=old/aviary server {{cfg}}'
                                             two builds
   Scripts/bench --only mixed-90 --nodes 1000000 --set snapSizeLimitInKb=64 --json rows.json
-                                            latency and peak memory while a large tree is snapshotted
+                                            latency, peak memory and number of snapshots with a large tree
   Scripts/bench --render                    the page and the plots again, from the numbers that are there
 
 Wants cc, python3, java and Debian's package zookeeper, and Swift unless --aviary names a program.
@@ -54,7 +55,7 @@ def parser():
     p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5)')
     p.add_argument('--quick', action='store_true', help='few points, small trees, one round')
     p.add_argument('--out', metavar='DIRECTORY', help='where benchmarks.md and benchmarks/ go (default: docs, '
-                   'with --quick, --server, --set or --nodes .build/bench); '
+                   'with --quick, --server, --set, --nodes or --fault .build/bench); '
                    'the first page there is made from that of docs')
     p.add_argument('--render', action='store_true', help='measure nothing')
     p.add_argument('--aviary', metavar='PATH', help='a program (default: the release build, which is made first)')
@@ -64,7 +65,9 @@ def parser():
                    'Aviary and the peer; ratios are of the first to the second. `apache` alone is the peer')
     p.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a further line of zoo.cfg, '
                    'unless a section sets that key')
-    p.add_argument('--nodes', type=int, default=0, help='fill the tree with so many before it is loaded')
+    p.add_argument('--nodes', type=int, default=0, help='fill the tree with this many nodes before the load, and count '
+                   'the snapshots written during it')
+    p.add_argument('--fault', choices=(*FAULTS, 'both'), default='both', help='for failover: what happens to the leader')
     p.add_argument('--json', metavar='FILE', help='where the raw numbers of the named workloads go')
     p.add_argument('--apache', type=pathlib.Path, default=harness.OTHER_JARS, metavar='DIRECTORY',
                    help='for tls: the jars of Apache ZooKeeper 3.9 (default: ZOOKEEPER_JARS, or those of the tests)')
@@ -79,7 +82,7 @@ def parser():
 def parse(arguments=None):
     p = parser()
     options = p.parse_args(arguments)
-    if options.server or options.set or options.nodes:
+    if options.server or options.set or options.nodes or options.fault != 'both':
         options.out = options.out or QUICK
     for name, full, quick in (('rounds', 5, 1), ('seconds', 3.0, 0.5), ('out', DOCS, QUICK)):
         if getattr(options, name) is None:

@@ -13,7 +13,7 @@ def gaps(rows):
 
 def part(document, plots):
     found = document['results']
-    count = len(next(iter(found['kill'].values())))
+    count = max(len(rows) for by_server in found.values() for rows in by_server.values())
     return [f'Milliseconds without an acknowledged write, {rounds(count)}.', picture(found, plots), listing(found)]
 
 

@@ -4,13 +4,15 @@ from ..load import median
 from .tables import name, ratio, rounds, significant, table
 
 KINDS = {'snapshot': 'from a snapshot', 'logs': 'from logs alone'}
+DETAILS = {'peak_mb': 'peak MiB', 'snapshot_seconds': 's until its snapshot', 'fill_per_s': 'creates/s to fill'}
 
 
 def part(document, plots):
     found = document['results']
     count = len(next(iter(found['0']['snapshot'].values())))
     return [f'Seconds from the start of the process to the first answer to a getData, page cache warm; medians of '
-            f'{rounds(count)}. Apache with `-Xmx4g`.', picture(document, plots), listing(found)]
+            f'{rounds(count)}. Apache with `-Xmx4g`.', picture(document, plots), listing(found),
+            details(found)]
 
 
 def picture(document, plots):
@@ -38,3 +40,13 @@ def listing(found):
                          *map(significant, seconds), ratio(*seconds[:2]) if len(there) > 1 else '',
                          *map(significant, memory)])
     return table(head, rows)
+
+
+def details(found):
+    """Nothing for results that were recorded without them."""
+    there = list(found['0']['snapshot'])
+    rows = [[f'{int(size):,}', kind, *(significant(median(by_server[s], key)) for key in DETAILS for s in there)]
+            for size, by_kind in found.items() for kind, by_server in by_kind.items()
+            if DETAILS.keys() <= by_server[there[0]][0].keys()]
+    head = ['nodes', 'from', *(f'{name(s)} {title}' for title in DETAILS.values() for s in there)]
+    return table(head, rows) if rows else None

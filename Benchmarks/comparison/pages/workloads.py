@@ -26,13 +26,15 @@ def listing(found, there):
     compared = [s for s in there if s != 'floor'][:2]
     if len(compared) == 2:
         head += ['× throughput', '× p99', '× CPU']
+    counted = compared if any('snapshots' in row for rows in found.values() for row in rows[there[0]]) else []
+    head += [f'{name(s)} snapshots' for s in counted]
     lines = []
     for workload, rows in found.items():
         values = {key: medians(rows, key) for key in KEYS}
         line = [workload, *(significant(values[key].get(s)) for s, key in columns(there))]
         if len(compared) == 2:
             line += [ratio(values[key].get(compared[0]), values[key].get(compared[1])) for key in KEYS]
-        lines.append(line)
+        lines.append(line + [significant(medians(rows, 'snapshots').get(s)) for s in counted])
     return table(head, lines)
 
 

@@ -103,7 +103,7 @@ def one_round(ensemble, fault):
 def measure(bench, _topology):
     """Rows of every round by fault and server."""
     rounds = bench.pick(bench.rounds, 1)
-    found = {fault: {name: [] for name in bench.servers} for fault in FAULTS}
+    found = {fault: {name: [] for name in bench.servers} for fault in FAULTS if bench.options.fault in (fault, 'both')}
     for number in range(1, rounds + 1):
         for fault, rows in found.items():
             for name in list(rows)[::1 if number % 2 else -1]:

@@ -1,9 +1,10 @@
 """A server whose files outlive it, and when it writes snapshots."""
+import concurrent.futures
 import glob
 import os
 import time
 
-from ..load import complaint, run
+from ..load import complaint, run, zkload
 from ..servers import Failed
 
 # No snapshot is due while the server runs, and none has to be there when it starts.
@@ -17,10 +18,27 @@ HEAP = '4g'
 
 
 def fill(bench, ensemble, nodes):
+    """Creates per second."""
     words = ['-w', 'fill', '-n', nodes, '-s', 100]
-    said = complaint(run(bench.tools.path('zkload'), ensemble, words, LONGEST_LOAD_SECONDS))
+    row = run(bench.tools.path('zkload'), ensemble, words, LONGEST_LOAD_SECONDS)
+    said = complaint(row)
     if said:
         raise Failed(f'{ensemble.name} could not be filled with {nodes} nodes: {said}')
+    return row['ops_per_s']
+
+
+def snapshots(member):
+    return set(glob.glob(os.path.join(member.data, 'version-2', 'snapshot.*')))
+
+
+def zkload_counting_snapshots(tools, ensemble, words, seconds):
+    """A row of zkload, with the snapshots that the first member wrote meanwhile. Polls, as purges delete them."""
+    before, seen = snapshots(ensemble.members[0]), set()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        load = pool.submit(zkload, tools, ensemble, words, seconds)
+        while concurrent.futures.wait([load], 0.05).not_done:
+            seen |= snapshots(ensemble.members[0])
+    return load.result() | {'snapshots': len(seen - before)}
 
 
 class Stored:
@@ -44,11 +62,12 @@ class Stored:
     def fill(self, bench, nodes):
         self.start()
         bench.note_version(self.ensemble)
-        fill(bench, self.ensemble, nodes)
+        rate = fill(bench, self.ensemble, nodes)
         self.stop()
+        return rate
 
     def snapshots(self):
-        return set(glob.glob(os.path.join(self.member.data, 'version-2', 'snapshot.*')))
+        return snapshots(self.member)
 
     def unfinished(self):
         """Aviary's have another name until they are whole."""
