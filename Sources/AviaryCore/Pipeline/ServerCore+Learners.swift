@@ -39,13 +39,13 @@ extension ServerCore {
     }
 
     /// Every request but a sync becomes a transaction, if only an error: the learner waits for one
-    /// (spec H.29).
+    /// (docs/conformance/pitfalls.md, H.29).
     private mutating func take(_ request: ForwardedRequest, over link: LinkID) {
         let code = OpCode(rawValue: request.type)
         let origin = Origin(
             session: request.session, identities: request.identities ?? [], xid: request.cxid,
             connection: nil, link: link)
-        // An Apache leader takes any, and an opcode 13 ends the ensemble (spec H.9).
+        // An Apache leader takes any, and an opcode 13 ends the ensemble (pitfall H.9).
         guard let code, code.kind == .write || code.kind == .ofServers else {
             proposeError(.unimplemented, code ?? .error, for: origin)
             return

@@ -192,7 +192,7 @@ extension Simulator {
     }
 
     /// Some learners hand on what no client may ask for: Apache's do with `check`, and an ensemble of
-    /// theirs never recovers from it (H.9 in the specification).
+    /// theirs never recovers from it (H.9 in docs/conformance/pitfalls.md).
     private func addForeign(_ message: LearnerMessage, to bytes: inout ByteBuffer) {
         guard knobs.hasForeignRequests, case .request(var request) = message, oneIn(10) else {
             return

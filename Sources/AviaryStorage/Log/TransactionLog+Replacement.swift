@@ -22,7 +22,7 @@ extension TransactionLog where Files: ~Copyable {
     /// is what was before, or a beginning of it that ends no earlier than it should. The tree is to
     /// be recovered anew.
     /// Source: FileTxnLog.truncate, ZooKeeper 3.9.5, which keeps the snapshots and so what it was to
-    /// drop (H.1), and does not see whether the transaction is there at all.
+    /// drop (pitfall H.1), and does not see whether the transaction is there at all.
     ///
     /// - Returns: where a copy of what was dropped is; nil if that was nothing.
     /// - Throws: `missing`, with nothing changed, if log and snapshots do not lead to exactly this

@@ -5,7 +5,7 @@ import AviaryWire
 /// The snapshot is written and synced under its unfinished name, and then a marker that names it: from
 /// there on it counts, and everything else is taken out of use. No entry of an old log may ever be read
 /// on top of it, and an older snapshot and what follows it in other logs must not look like one history
-/// (ZOOKEEPER-3642, H.3).
+/// (ZOOKEEPER-3642; docs/conformance/pitfalls.md, H.3).
 ///
 /// Apache's server knows no marker, and may be given the directory at any point. Where the snapshot is
 /// later than everything else it gets its name first, and that server takes it. Where it is not, the

@@ -6,7 +6,7 @@ extension SnapshotStore where Files: ~Copyable {
     /// name, its digest, its last zxid or the stat of any node.
     ///
     /// A snapshot of a later tree that is still to be written must not be written any more.
-    /// Source: none; ZooKeeper 3.9.5 keeps them (H.1).
+    /// Source: none; ZooKeeper 3.9.5 keeps them (docs/conformance/pitfalls.md, H.1).
     ///
     /// - Parameter number: of `ReplacedFiles`.
     /// - Throws: `missing`, with nothing changed, if what is left does not lead to the transaction.

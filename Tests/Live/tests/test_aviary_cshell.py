@@ -12,7 +12,7 @@ STAT = (rf'\tctime = {DATE}', r'\tczxid={created}', rf'\tmtime={DATE}', r'\tmzxi
         r'\tversion={version}\taversion=0', r'\tephemeralOwner = 0')
 
 
-class Slides(harness.ServerCase):
+class IntroductorySession(harness.ServerCase):
     def setUp(self):
         # Each on a server that has nothing yet.
         self.own = harness.Server().start()

@@ -181,7 +181,7 @@ class OpenNetVMManager(unittest.TestCase):
             found |= shell.expect(rf'\A{pattern}\n').groupdict()
         return found
 
-    def test_the_shell_of_the_slides_sees_a_manager_come(self):
+    def test_the_c_shell_sees_a_manager_come(self):
         server = self.start()
         shell = Shell(self, [*CSHELL, server.hosts])
         shell.expect(r'Got a new session id: 0x\w+\n')

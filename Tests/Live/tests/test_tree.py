@@ -88,7 +88,7 @@ class Printed(TreeCase):
         self.assertEqual(bool(run.stderr), code != 0)
         return run.stdout if code == 0 else run.stderr
 
-    def test_the_picture_of_the_lecture(self):
+    def test_a_helix_cluster_is_drawn_with_some_subtrees_expanded(self):
         self.create(*CLUSTER)
         opened = ('CONFIGS', 'STATEMODELDEFS', f'INSTANCES/localhost_8901/CURRENTSTATES/{SESSION}')
         expand = [word for name in opened for word in ('--expand', f'{self.path}/{name}')]
