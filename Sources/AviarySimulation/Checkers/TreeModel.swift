@@ -64,8 +64,8 @@ struct TreeModel {
         for change in children[path] ?? [] where change.zxid <= zxid {
             if change.isThere {
                 names.append(change.name)
-            } else {
-                names.removeAll { $0 == change.name }
+            } else if let index = names.lastIndex(of: change.name) {
+                names.remove(at: index)
             }
         }
         return names.sorted { $0.lexicographicallyPrecedes($1) }

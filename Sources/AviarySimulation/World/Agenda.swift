@@ -43,7 +43,7 @@ package struct Agenda<Item> {
         var parent = 0
         while true {
             var least = parent
-            for child in [2 * parent + 1, 2 * parent + 2] where child < heap.count {
+            for child in 2 * parent + 1...2 * parent + 2 where child < heap.count {
                 if heap[child].isBefore(heap[least]) { least = child }
             }
             if least == parent { return }

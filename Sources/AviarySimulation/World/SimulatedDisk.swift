@@ -197,12 +197,10 @@ extension SimulatedDisk {
         if isFaulty {
             // The system takes the pages for written: no later sync will write them.
             inodes[inode].hasLost = true
-        } else if inodes[inode].hasLost {
+        } else {
             for change in inodes[inode].changes {
                 Self.apply(change, to: &inodes[inode].durable)
             }
-        } else {
-            inodes[inode].durable = inodes[inode].bytes
         }
         inodes[inode].changes = []
         if isFaulty { throw Self.fault }
