@@ -140,8 +140,9 @@ extension Simulator {
     /// The others went on without the end of this voter's log, with the help of a voter that had lost its data.
     /// Nobody can tell whether that end was committed, so the voter must stay out until an operator decides.
     private func holdsTailInDoubt(_ index: Int) -> Bool {
-        (checker.hasLosses || checker.hadBlankVoter)
-            && members[index].server?.strangers.isEmpty == false
+        guard let server = members[index].server, server.core.role == .looking else { return false }
+        return (checker.hasLosses || checker.hadBlankVoter)
+            && (server.staysOut || !server.strangers.isEmpty)
             && !checker.ledger.holds(checker.history.end, checker.replicas[index].log)
     }
 

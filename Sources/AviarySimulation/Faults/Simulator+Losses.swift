@@ -120,7 +120,7 @@ extension Simulator {
             fail(violation.invariant, "in another ensemble: \(violation.detail)")
             return nil
         }
-        let end = checker.ledger.adopt(other.checker.history.end, of: other.checker.ledger)
+        let end = checker.ledger.adopt(other.checker.replicas[0].durable, of: other.checker.ledger)
         return (other.members[0].image, end)
     }
 
