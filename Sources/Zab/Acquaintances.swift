@@ -96,7 +96,12 @@ struct Acquaintances: Hashable, Sendable {
         let others = pasts.filter { $0.key != server && !$0.value.isEmpty }
             .sorted { $0.key < $1.key }
         let groups = others.map { other in
-            others.filter { $0.value.isCompatible(with: other.value) }.map(\.key)
+            let group = others.filter { $0.value.isCompatible(with: other.value) }
+            // A voter that knows little of its past fits several histories, and does not make them one.
+            let isOneHistory = group.allSatisfy { one in
+                group.allSatisfy { $0.value.isCompatible(with: one.value) }
+            }
+            return isOneHistory ? group.map(\.key) : []
         }
         let largest = groups.max { $0.count < $1.count } ?? []
         outsiders = others.map(\.key).filter { !largest.contains($0) }

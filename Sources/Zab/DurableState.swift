@@ -78,8 +78,7 @@ struct DurableState: Sendable {
         // The log can have a part of an epoch whose leader was lost before this member had entered it.
         known.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
         // An entry proves that its epoch was established, even if the synchronization that brought it failed.
-        let isUnentered = appended.counter > 0 && Self.epoch(of: appended) > currentEpoch
-        let established = isUnentered ? Zxid(epoch: Self.epoch(of: appended)) : .zero
+        let established = appended.counter > 0 ? Zxid(epoch: Self.epoch(of: appended)) : .zero
         var past = Past(lineage: known, last: appended, committed: max(committed, established))
         past.leaderTimeout = leaderTimeout
         return past
@@ -153,9 +152,10 @@ struct DurableState: Sendable {
         join(lineage, into: &effects)
     }
 
-    /// A quorum has entered this epoch.
+    /// A quorum has entered this epoch. All that the tree holds is committed too, even if it came from a
+    /// snapshot or from the log at a start, and so without a commit.
     mutating func hasEstablished(_ epoch: Int64) {
-        committed = max(committed, Zxid(epoch: epoch))
+        committed = max(committed, Zxid(epoch: epoch), applied)
     }
 
     /// The log is a part of its leader's history, of which this is committed.

@@ -180,8 +180,7 @@ package struct FastLeaderElection: Hashable, Sendable {
             } else if let end = candidacy.yieldsUntil, end <= now, vote == .nobody {
                 candidacy.yieldsUntil = nil
                 initialVote = ownVote
-                giveUpVote(into: &effects)
-                judge(at: now, into: &effects)
+                giveUpVote(at: now, into: &effects)
             } else if let resendAt, resendAt <= now {
                 broadcast(into: &effects)
                 interval = min(interval * 2, settings.voteInterval)
@@ -200,7 +199,9 @@ package struct FastLeaderElection: Hashable, Sendable {
         }
         acquaintances.hear(
             heard, from: sender, isLooking: state == .looking, into: &effects)
-        if state == .looking, isForEarlierLife(heard, of: sender) { giveUpVote(into: &effects) }
+        if state == .looking, isForEarlierLife(heard, of: sender) {
+            giveUpVote(at: now, into: &effects)
+        }
         guard state == .looking else {
             if heard.state == .looking { effects.append(.send(notification, to: sender)) }
             return
@@ -259,11 +260,12 @@ package struct FastLeaderElection: Hashable, Sendable {
     }
 
     /// Nobody can follow who is voted for, and who knows it never comes to this round.
-    private mutating func giveUpVote(into effects: inout [Effect]) {
+    private mutating func giveUpVote(at now: Instant, into effects: inout [Effect]) {
         round &+= 1
         tally.clear()
         finalizeAt = nil
         propose(initialVote, into: &effects)
+        judge(at: now, into: &effects)
     }
 
     /// The vote counts from here on, as do those that were heard in the meantime.

@@ -216,6 +216,34 @@ struct LearnerTests {
         #expect(bench.fromLeader(.proposal(next)) == [.append(next)])
     }
 
+    /// Otherwise it would follow a leader that lacks what its clients have read.
+    @Test func `a learner that serves knows that its snapshot is committed`() {
+        var bench = accepted()
+        _ = bench.fromLeader(.snap(zxid(2, 5)))
+        bench.step(.snapshotReceived(zxid(2, 5), link))
+        _ = bench.fromLeader(.newLeader(zxid(2, 0), configuration: nil))
+        bench.step(.snapshotInstalled(zxid(2, 5)))
+        bench.step(.epochsSaved)
+        _ = bench.fromLeader(.upToDate)
+        _ = bench.fromLeader(.ping(zxid(2, 5)))
+        #expect(bench.ordered.contains(.noteCommitted(zxid(2, 5))))
+    }
+
+    @Test func `a learner that never served reports the epoch of its last entry as committed`() {
+        var bench = accepted()
+        let entry = proposal(zxid(2, 1))
+        _ = bench.fromLeader(.diff(entry.zxid))
+        _ = bench.fromLeader(.proposal(entry))
+        _ = bench.fromLeader(.newLeader(zxid(2, 0), configuration: nil))
+        bench.step(.persisted(entry.zxid))
+        bench.step(.epochsSaved)
+        bench.step(.leaderLost(link))
+        let committed = bench.ordered.compactMap {
+            if case .vote(let vote, _) = $0 { vote.past?.committed } else { nil }
+        }
+        #expect(committed == [zxid(2, 0), zxid(2, 0)])
+    }
+
     /// Guards ZOOKEEPER-5094: what the disk is at must end before this server votes.
     @Test func `H.2: a server whose leader is lost votes when its disk has done what it was told`()
     {

@@ -63,6 +63,17 @@ struct SidesTests {
         #expect(votes(bench).isDisjoint(with: [2, 3, 4, 5]))
     }
 
+    /// Server 2 has lost its lineage, so it fits both histories.
+    @Test func `a voter that fits two histories does not make them one`() {
+        var bench = empty()
+        let unmarked = Past(logEndingWith: zxid(5, 4), in: 5)
+        let other = Self.past(epoch: 5, mark: 56)
+        for (server, past) in [(2, unmarked), (3, old), (4, other), (5, new)] as [(Int64, Past)] {
+            bench.step(.vote(vote(for: server, past), from: ServerID(server)))
+        }
+        #expect(votes(bench) == [])
+    }
+
     /// An operator has set the data of 5 aside, so now it belongs to the others.
     @Test func `it hears one again that gave its own history up`() {
         var bench = empty()
@@ -88,6 +99,24 @@ struct SidesTests {
         #expect(votes(bench) == [5])
         bench.step(.vote(vote(for: 5, new), from: ServerID(5)))
         #expect(votes(bench).contains(1))
+    }
+
+    @Test func `one whose vote is enough leads once its favourite turns out to be a stranger`() {
+        var recovered = QuorumPeer.Recovered(lastZxid: old.last)
+        recovered.currentEpoch = 5
+        recovered.past = old
+        let voters = (1...3).map { ServerID($0) }
+        var bench = PeerBench(1, recovered: recovered) {
+            $0.ensemble = EnsembleConfiguration(
+                voters: voters, groups: [.init(id: 1, servers: voters)],
+                weights: [ServerID(1): 3])
+        }
+        bench.step(.started)
+        var relayed = vote(for: 2, new)
+        relayed.past = Past(last: .zero, committed: .zero)
+        bench.step(.vote(relayed, from: ServerID(3)))
+        bench.step(.vote(vote(for: 2, new), from: ServerID(2)))
+        #expect(bench.pass(200).contains(.listen))
     }
 
     @Test func `one whose vote is enough waits for the others all the same`() {
