@@ -18,7 +18,6 @@ extension Leader {
         if isBroadcasting {
             guard hasQuorum(durable, at: now) else { return resign(.noQuorum) }
             commit(&durable, into: &effects)
-            if isHoldingUpCommits(durable, at: now) { return resign(.diskStalled) }
             repeatConfirmation(durable, into: &effects)
             resolveMismatches(&durable, at: now, into: &effects)
         }
@@ -80,21 +79,6 @@ extension Leader {
 
     private func othersAreQuorum(_ servers: [ServerID], _ durable: borrowing DurableState) -> Bool {
         durable.membership.verifier.isQuorum(servers.filter { $0 != settings.server })
-    }
-
-    /// Whether a proposal lacks only this server's disk. Its followers are then no quorum by themselves, but may
-    /// form one with voters that cannot reach this server.
-    private mutating func isHoldingUpCommits(_ durable: borrowing DurableState, at now: Instant)
-        -> Bool
-    {
-        let verifier = durable.membership.verifier
-        let due = timeline.position(settings.silenceLimit, before: now)
-        let ready = servers { $0.phase == .active && $0.acknowledged >= due }
-        if othersAreQuorum(ready, durable) { isIndispensable = false }
-        guard othersAreQuorum(verifier.voters, durable) else { return false }
-        return !isIndispensable && max(lastCommitted, durable.persisted) < due
-            && verifier.isQuorum(ready)
-            && !settings.disabled.contains(.diskBypass)
     }
 
     // MARK: Trees that differ

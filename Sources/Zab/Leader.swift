@@ -53,8 +53,6 @@ struct Leader: LearnerMaster, Sendable {
     var startupLimit: Int64 = 0
     /// Since when a quorum of others has finished a stage that the own disk has not.
     var holdsUpSince: Instant?
-    /// This server has handed over for its disk and was elected again: the others have no quorum without it.
-    var isIndispensable = false
     /// This server's own tree does not match the digests that it has predicted.
     var hasMismatch = false
     /// When the stage must be over.

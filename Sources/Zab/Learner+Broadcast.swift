@@ -53,7 +53,7 @@ extension Learner {
 
     /// More of the log would outlive a crash.
     mutating func persistedMore(
-        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         switch stage {
         case .persisting(let end):
@@ -62,8 +62,7 @@ extension Learner {
             if durable.currentEpoch < epoch {
                 durable.enter(epoch, with: end, into: &effects)
             } else {
-                stage = .synchronized
-                send(.ack(Zxid(epoch: epoch)), into: &effects)
+                acknowledgeHistory(at: now, into: &effects)
             }
         case .active:
             acknowledge(durable, into: &effects)

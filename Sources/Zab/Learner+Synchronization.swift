@@ -23,29 +23,16 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         defer { heard(at: now) }
-        if stage == .synchronized, awaitsLeaderSince == nil {
-            // An Apache leader may propose just before it lets its learners serve.
-            if synchronizedAt == nil || leaderTimeout == nil { synchronizedAt = now }
-            let proposed = if case .ping(let zxid) = message { zxid } else { durable.appended }
-            if proposed > Zxid(epoch: epoch) { awaitsLeaderSince = synchronizedAt }
-        }
         if !isActive, case .ping = message { return }
         switch stage {
         case .introduced: receiveEpoch(message, at: now, &durable, into: &effects)
         case .accepted: receivePlan(message, &durable, into: &effects)
         case .truncating, .receivingSnapshot, .installingSnapshot: held.append(message)
-        case .synchronized where isBacklogged(at: now): resign(.leaderSilent)
         case .synchronizing, .persisting, .savingCurrent, .synchronized:
-            receiveHistory(message, &durable, into: &effects)
+            receiveHistory(message, at: now, &durable, into: &effects)
         case .active: hear(message, at: now, &durable, into: &effects)
         case .connecting, .savingAccepted: refuse(message)
         }
-    }
-
-    /// A leader that already proposes lets a synchronized learner serve at once. If that word takes longer than
-    /// `syncLimit` to arrive, the data in front of it is as old.
-    private func isBacklogged(at now: Instant) -> Bool {
-        awaitsLeaderSince.map { $0.adding(milliseconds: settings.syncTime) < now } ?? false
     }
 
     private mutating func receiveEpoch(
@@ -86,7 +73,7 @@ extension Learner {
             stage = .savingAccepted
             durable.accept(epoch, into: &effects)
         } else if epoch >= oldest {
-            acknowledgeEpoch(-1, durable, into: &effects)
+            acknowledgeEpoch(-1, at: now, durable, into: &effects)
         } else {
             // Only the learner guards against a leader of the past.
             resign(.epochPassed(durable.acceptedEpoch))
@@ -106,10 +93,11 @@ extension Learner {
     }
 
     private mutating func acknowledgeEpoch(
-        _ currentEpoch: Int64, _ durable: borrowing DurableState,
+        _ currentEpoch: Int64, at now: Instant, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         stage = .accepted
+        acknowledgedAt = now
         // The leader cannot see that a learner without a position is ahead of it, so that one must not count.
         if wantsSnapshot, (durable.currentEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid) {
             needsSnapshot = true
@@ -127,13 +115,18 @@ extension Learner {
     ) {
         switch stage {
         case .savingAccepted:
-            acknowledgeEpoch(durable.currentEpoch, durable, into: &effects)
+            acknowledgeEpoch(durable.currentEpoch, at: now, durable, into: &effects)
         case .savingCurrent:
-            stage = .synchronized
-            send(.ack(Zxid(epoch: epoch)), into: &effects)
+            acknowledgeHistory(at: now, into: &effects)
             heard(at: now)
         default: preconditionFailure("epochs are saved where they are waited for")
         }
+    }
+
+    mutating func acknowledgeHistory(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+        stage = .synchronized
+        acknowledgedAt = now
+        send(.ack(Zxid(epoch: epoch)), into: &effects)
     }
 
     private mutating func receivePlan(
@@ -205,7 +198,7 @@ extension Learner {
     // MARK: History
 
     private mutating func receiveHistory(
-        _ message: LeaderMessage, _ durable: inout DurableState,
+        _ message: LeaderMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         switch message {
@@ -230,11 +223,15 @@ extension Learner {
             see(configuration, &durable, into: &effects)
             if lineage == nil { durable.join(epoch, into: &effects) }
             stage = .persisting(durable.appended)
-            persistedMore(&durable, into: &effects)
+            persistedMore(at: now, &durable, into: &effects)
         case .upToDate:
             guard stage == .synchronized else {
                 refuse(message)
                 return
+            }
+            // It may have spent all that time in a backlog, and then the data in front of it is as old.
+            if acknowledgedAt.adding(milliseconds: settings.syncTime) < now {
+                return resign(.leaderSilent)
             }
             serve(&durable, into: &effects)
         case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .unknown: break

@@ -89,9 +89,8 @@ struct Learner: Sendable {
     var timeline = ZxidTimeline()
     /// The times in the last echo that was sent, and in the last that came back.
     var echoes: (sent: Instant, returned: Instant)?
-    var synchronizedAt: Instant?
-    /// Since when this learner is synchronized with a leader that proposes, and may not serve yet.
-    var awaitsLeaderSince: Instant?
+    /// When this learner acknowledged the leader's epoch, and later its history.
+    var acknowledgedAt = Instant(milliseconds: .min)
     private var hasMismatch = false
     /// What the leader was elected with.
     let vote: Vote
@@ -193,17 +192,43 @@ struct Learner: Sendable {
         retryAt = now.adding(milliseconds: settings.leaderConnectDelay)
     }
 
-    /// A leader that looks for another, or for none any more, will not listen.
-    mutating func heard(_ vote: Notification, from server: ServerID) {
-        guard stage == .connecting, vote.state == .looking else { return }
-        guard server == leader else {
-            // Another voter is ready for a new election, so waiting longer may hold up a quorum.
-            if leaderTimeout != nil, vote.leader == server {
-                silenceDeadline = min(silenceDeadline, promptDeadline)
+    mutating func heard(
+        _ vote: Notification, from server: ServerID, at now: Instant,
+        _ durable: borrowing DurableState
+    ) {
+        guard vote.state == .looking else { return }
+        if stage != .connecting {
+            if isLeaderStalled(at: now, durable), canElect(with: server, vote, durable) {
+                resign(.leaderStalled)
             }
-            return
+        } else if server == leader {
+            // A leader that looks for another, or for none any more, will not listen.
+            if vote.leader != leader || vote.electionEpoch > round { resign(.leaderLost) }
+        } else if leaderTimeout != nil, vote.leader == server {
+            // Another voter is ready for a new election, so waiting longer may hold up a quorum.
+            silenceDeadline = min(silenceDeadline, promptDeadline)
         }
-        if vote.leader != leader || vote.electionEpoch > round { resign(.leaderLost) }
+    }
+
+    /// Whether this follower has done its part, and the leader has found no quorum for it in time: its own
+    /// disk or another follower's may be sick. An election only helps if it brings in a voter that cannot
+    /// reach this leader. The leader cannot tell such a voter from a dead one, but a follower hears its votes.
+    private func isLeaderStalled(at now: Instant, _ durable: borrowing DurableState) -> Bool {
+        guard let leaderTimeout, !isObserver else { return false }
+        if stage == .accepted || stage == .synchronized {
+            return acknowledgedAt.adding(milliseconds: startupLimit) <= now
+        }
+        guard isActive, let oldest = pending.first else { return false }
+        return oldest <= min(durable.persisted, timeline.position(leaderTimeout, before: now))
+    }
+
+    private func canElect(
+        with server: ServerID, _ vote: Notification, _ durable: borrowing DurableState
+    ) -> Bool {
+        guard durable.membership.verifier.voters.contains(server),
+            let past = Past(of: server, in: vote)
+        else { return false }
+        return !past.isBlank && durable.past.covers(past)
     }
 
     /// Introduces itself anew to the same leader, as one without a log.
@@ -242,10 +267,8 @@ struct Learner: Sendable {
     /// A backlog on a slow link keeps delivering the pings of a leader that has long stopped.
     mutating func requestEcho(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         guard let leaderTimeout, !settings.disabled.contains(.lagLimit) else { return }
-        guard let last = echoes else {
-            echoes = (now, awaitsLeaderSince ?? now)
-            return
-        }
+        let last = echoes ?? (sent: now, returned: acknowledgedAt)
+        echoes = last
         guard last.sent.adding(milliseconds: leaderTimeout / 2) <= now else { return }
         echoes?.sent = now
         send(.echo(now.milliseconds), into: &effects)

@@ -23,6 +23,8 @@ extension QuorumPeer {
         case epochPassed(Int64)
         case leaderLost
         case leaderSilent
+        /// The leader answers but makes no progress, and another voter is ready for an election.
+        case leaderStalled
         /// The leader sent what makes no sense at this point.
         case unexpected(String)
         /// The leader asks for a truncation that cannot be done, and sends no snapshot instead.

@@ -234,7 +234,6 @@ package struct QuorumPeer: ~Copyable, Sendable {
             var leader = Leader(
                 elected: settings, by: election, durable, after: epochToPass, failures: failures,
                 at: now)
-            leader.isIndispensable = lastResignation == .diskStalled
             leader.advance(&durable, at: now, into: &effects)
             phase = Phase(leading: leader)
             effects.append(.listen)
@@ -295,7 +294,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             if let leader = phase.learner?.leader { election.refuse(leader, in: phase.epoch) }
         case .reconfigured(let leader), .replaced(let leader): appointed = leader
         case .voterAhead(_, let epoch): epochToPass = max(epochToPass, epoch)
-        case .leaderLost, .leaderSilent:
+        case .leaderLost, .leaderSilent, .leaderStalled:
             // A leader that gives up at once has merely lost a race.
             let hasWaited = electedAt.adding(milliseconds: settings.silenceLimit / 3) <= now
             if let leader = phase.learner?.leader, hasWaited {
@@ -414,7 +413,7 @@ extension Learner {
         switch event {
         case .persisted:
             progressed(at: now, into: &effects)
-            persistedMore(&durable, into: &effects)
+            persistedMore(at: now, &durable, into: &effects)
         case .installProgressed: progressed(at: now, into: &effects)
         case .digestMismatch: reportMismatch(into: &effects)
         case .epochsSaved: epochsSaved(at: now, &durable, into: &effects)
@@ -445,7 +444,7 @@ extension Learner {
             observerMaster?.answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, into: &effects)
         case .propose: preconditionFailure("only a leader proposes")
-        case .vote(let vote, let sender): heard(vote, from: sender)
+        case .vote(let vote, let sender): heard(vote, from: sender, at: now, durable)
         case .voterLost(let server): if server == leader { isLeaderHeard = false }
         case .voterFound(let server): if server == leader { isLeaderHeard = true }
         case .started, .answerSync, .confirmLeadership: break

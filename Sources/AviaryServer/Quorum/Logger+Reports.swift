@@ -99,6 +99,7 @@ extension QuorumPeer.Resignation {
                 + "others were restored, and `aviary data set-aside` lets this server take their data"
         case .leaderLost: "lost the connection to the leader"
         case .leaderSilent: "the leader timed out"
+        case .leaderStalled: "the leader makes no progress, and another voter is looking for one"
         case .unexpected(let what): "protocol error from the leader: \(what)"
         case .historyRefused: "the leader's history diverges, and it sent no snapshot"
         case .committedMissing: "the leader lacks committed transactions"
