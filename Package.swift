@@ -237,18 +237,17 @@ let package = Package(
             dependencies: [
                 "AviaryAdmin", "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore",
                 "AviaryWire", "AviaryDigests", "AviaryRecipes", "Zab", nioCore, nioHTTP1, logging,
-            ],
-            swiftSettings: relaxed),
+            ], path: "Tests/Fuzzing/AviaryFuzzing", swiftSettings: relaxed),
         // Clocks, random numbers and threads that one seed decides; linked into RecipeSimulation only.
-        .target(name: "CSeededProcess"),
+        .target(name: "CSeededProcess", path: "Tests/Support/CSeededProcess"),
         // Counts allocations; linked into tests only.
-        .target(name: "CAllocationCounter"),
-        // What servers of Apache said to each other, and how it is read; linked into tests only.
+        .target(name: "CAllocationCounter", path: "Tests/Support/CAllocationCounter"),
+        // What the tests of several targets share: fixtures, recordings, servers and proxies.
         .target(
-            name: "Recordings", dependencies: ["AviaryWire", nioCore], path: "Tests/Recordings",
-            swiftSettings: relaxed),
+            name: "TestSupport", dependencies: ["AviaryServer", "AviaryClient"],
+            path: "Tests/Support/TestSupport", swiftSettings: relaxed),
         .testTarget(
-            name: "AviaryWireTests", dependencies: ["AviaryWire", "Recordings", nioCore],
+            name: "AviaryWireTests", dependencies: ["AviaryWire", nioCore],
             swiftSettings: relaxed),
         .testTarget(
             name: "AviaryRecipesTests",
@@ -264,12 +263,12 @@ let package = Package(
             name: "AviaryTLSTests", dependencies: ["AviaryTLS"], swiftSettings: relaxed),
         .testTarget(
             name: "ZabTests",
-            dependencies: ["Zab", "AviarySimulation", "AviaryWire", "Recordings", nioCore],
+            dependencies: ["Zab", "AviarySimulation", "AviaryWire", nioCore],
             swiftSettings: relaxed),
         .testTarget(
             name: "AviaryCoreTests",
             dependencies: [
-                "AviaryCore", "Zab", "AviaryWire", "Recordings", "CAllocationCounter", "CGlibc",
+                "AviaryCore", "Zab", "AviaryWire", "CAllocationCounter", "CGlibc",
                 nioCore,
             ], swiftSettings: relaxed),
         .testTarget(
@@ -281,7 +280,7 @@ let package = Package(
             name: "AviaryServerTests",
             dependencies: [
                 "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "Zab", "AviaryWire",
-                "AviaryDigests", "AviaryAdmin", "AviaryTesting", "CAllocationCounter", nioCore,
+                "AviaryDigests", "CAllocationCounter", nioCore,
                 nioEmbedded,
                 nioPosix, logging,
             ], swiftSettings: relaxed),
@@ -291,6 +290,18 @@ let package = Package(
                 "AviaryClient", "AviaryServer", "AviarySimulation", "AviaryCore", "AviaryWire",
                 "CAllocationCounter", nioCore, nioPosix, logging,
             ], swiftSettings: relaxed),
+        .testTarget(
+            name: "AviaryConfigurationTests", dependencies: ["AviaryConfiguration"],
+            swiftSettings: relaxed),
+        .testTarget(
+            name: "AviaryDoctorTests", dependencies: ["AviaryDoctor"], swiftSettings: relaxed),
+        .testTarget(
+            name: "AviaryAdminTests", dependencies: ["AviaryAdmin", nioEmbedded],
+            swiftSettings: relaxed),
+        .testTarget(
+            name: "AviaryShellTests", dependencies: ["AviaryShell"], swiftSettings: relaxed),
+        .testTarget(
+            name: "AviaryToolsTests", dependencies: ["AviaryTools"], swiftSettings: relaxed),
         .testTarget(
             name: "AviaryTestingTests", dependencies: ["AviaryTesting", "AviaryClient"],
             swiftSettings: relaxed),
@@ -317,6 +328,7 @@ for target in package.targets where testable.contains(target.name) {
 
 // Optimizing a test takes longer than running it. Tests that count allocations need it, though.
 for target in package.targets where target.isTest {
+    target.dependencies.append("TestSupport")
     let countsAllocations = target.dependencies.contains {
         if case .byNameItem("CAllocationCounter", _) = $0 { true } else { false }
     }
@@ -339,9 +351,10 @@ if Context.environment["AVIARY_FUZZING"] != nil {
         target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-sanitize=fuzzer"])]
     }
     package.targets += [
-        .target(name: "CFuzzer"),
+        .target(name: "CFuzzer", path: "Tests/Fuzzing/CFuzzer"),
         .executableTarget(
             name: "aviary-fuzz", dependencies: ["AviaryFuzzing", "CFuzzer"],
+            path: "Tests/Fuzzing/aviary-fuzz",
             swiftSettings: relaxed),
     ]
 }

@@ -1,19 +1,6 @@
 import AviaryClient
 import Testing
 
-/// Waits until the condition holds; records an issue if it does not in so many seconds.
-func eventually(
-    within seconds: Int = 15, _ what: Comment,
-    _ condition: () async throws -> Bool, sourceLocation: SourceLocation = #_sourceLocation
-) async rethrows {
-    let limit = ContinuousClock.now + .seconds(seconds)
-    while ContinuousClock.now < limit {
-        if try await condition() { return }
-        try? await Task.sleep(for: .milliseconds(10))
-    }
-    Issue.record(what, sourceLocation: sourceLocation)
-}
-
 /// The next event, or nil and an issue if none comes in so many seconds.
 func next(
     of watch: Watch, within seconds: Int = 15, sourceLocation: SourceLocation = #_sourceLocation

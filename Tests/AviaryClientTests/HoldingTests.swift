@@ -1,4 +1,5 @@
 import AviaryClient
+import TestSupport
 import Testing
 
 /// What locks and the like stand on, against Aviary or the servers of AVIARY_CLIENT_SERVERS.
@@ -88,7 +89,7 @@ struct ProtectedTests {
         /// As another session sees it.
         func waitUntilCreated() async throws {
             try await ZooKeeper.withSession(server.connectString) { observer in
-                await eventually("the create is done") {
+                try await eventually("the create is done") {
                     (try? await observer.getChildren("/lock").count) == 1
                 }
             }
@@ -205,7 +206,7 @@ struct ProtectedTests {
                 try await zk.create("/a", mode: .ephemeral)
                 proxy.close()
                 let task = Task { try await zk.deleteGuaranteed("/a") }
-                await eventually("suspended") { zk.state == .suspended }
+                try await eventually("suspended") { zk.state == .suspended }
                 proxy.open()
                 try await task.value
                 #expect(try await zk.exists("/a") == nil)

@@ -1,4 +1,5 @@
 import AviaryClient
+import TestSupport
 import Testing
 
 /// Tasks of one actor hear things in the order in which the session tells them. That holds because

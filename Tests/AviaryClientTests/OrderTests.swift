@@ -1,4 +1,5 @@
 import AviaryClient
+import TestSupport
 import Testing
 
 /// The order of requests, and what becomes of those whose reply is lost.
@@ -112,7 +113,7 @@ struct OrderTests {
                 proxy.cut()
                 proxy.isMute.store(false, ordering: .relaxed)
                 var read: NodeData?
-                await eventually("the session goes on") {
+                try await eventually("the session goes on") {
                     read = try? await zk.getData("/a")
                     return read != nil
                 }

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryServer
+import TestSupport
 import Testing
 
 /// Sessions over connections that break, against Aviary or the servers of AVIARY_CLIENT_SERVERS.
@@ -56,7 +57,7 @@ struct SessionTests {
                 let id = zk.sessionID
                 for _ in 0..<5 {
                     proxy.cut()
-                    await eventually("the session goes on") {
+                    try await eventually("the session goes on") {
                         (try? await zk.exists("/e")) != nil
                     }
                 }
@@ -82,7 +83,7 @@ struct SessionTests {
             let watch = try await zk.addWatch("/a")
             let event = Task { try await next(of: watch) }
             proxy.close()
-            await eventually("suspended") { zk.state == .suspended }
+            try await eventually("suspended") { zk.state == .suspended }
             var resuming = ClientConfiguration()
             resuming.resuming = zk.credentials
             try await ZooKeeper.withSession(server.servers, configuration: resuming) { other in
@@ -113,7 +114,7 @@ struct SessionTests {
                 try await zk.create("/mine", acl: ACL.creatorOnly)
                 try await zk.addAuth(scheme: "digest", Array("bob:y".utf8))
                 proxy.cut()
-                await eventually("reconnected") { zk.state == .reconnected(sameSession: true) }
+                try await eventually("reconnected") { zk.state == .reconnected(sameSession: true) }
                 let who = try await zk.whoAmI().map(\.id)
                 #expect(who.contains("ann") && who.contains("bob"))
                 #expect(try await zk.getData("/mine").data == [])
@@ -178,7 +179,7 @@ struct OwnServerTests {
             try await zk.create("/e", mode: .ephemeral)
             let watched = try await zk.getDataAndWatch("/e")
             await server.stop()
-            await eventually("suspended") { zk.state == .suspended }
+            try await eventually("suspended") { zk.state == .suspended }
             let waiting = zk.submit(.setData("/e", [1]))
             try await withServer(testConfiguration(directory.path, port: port)) { _ in
                 let stat = try await waiting.value
@@ -219,7 +220,7 @@ struct OwnServerTests {
             try await ZooKeeper.withSession(proxy.address, configuration: configuration) { zk in
                 try await zk.create("/mine", acl: [ACL(.all, "sasl", "bob")])
                 proxy.cut()
-                await eventually("reconnected") { zk.state == .reconnected(sameSession: true) }
+                try await eventually("reconnected") { zk.state == .reconnected(sameSession: true) }
                 #expect(try await zk.getData("/mine").data == [])
             }
             for password in ["wrong", nil] {

@@ -1,4 +1,5 @@
 import AviaryClient
+import TestSupport
 import Testing
 
 @Suite(.serialized)
@@ -220,7 +221,7 @@ struct WatchTests {
                 let children = try await zk.getChildrenAndWatch("/")
                 let tree = try await zk.addWatch("/", mode: .persistentRecursive)
                 proxy.close()
-                await eventually("suspended") { zk.state == .suspended }
+                try await eventually("suspended") { zk.state == .suspended }
                 try await ZooKeeper.withSession(server.connectString) { other in
                     try await other.setData("/a", [9])
                     try await other.create("/b")
@@ -257,7 +258,7 @@ struct WatchTests {
                     watches.append(try await pending.value.watch)
                 }
                 proxy.cut()
-                await eventually("reconnected") { zk.state == .reconnected(sameSession: true) }
+                try await eventually("reconnected") { zk.state == .reconnected(sameSession: true) }
                 for pending in paths.map({ zk.submit(.setData($0, [1])) }) {
                     _ = try await pending.value
                 }

@@ -1,5 +1,6 @@
 import AviaryWire
 import FoundationEssentials
+import TestSupport
 import Testing
 
 @testable import AviaryCore
@@ -54,8 +55,7 @@ import Testing
     }
 
     @Test func `names are valid in access control lists as in Java`() throws {
-        let file = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .appending(path: "Fixtures/security/names/valid.tsv")
+        let file = fixture("security/names/valid.tsv")
         let rows = try String(decoding: Data(contentsOf: file), as: UTF8.self).split(
             separator: "\n")
         #expect(rows.count == 400)

@@ -1,5 +1,6 @@
 import AviaryFuzzing
 import Foundation
+import TestSupport
 import Testing
 
 /// What the fuzzer has found worth keeping, and inputs near it. `Scripts/fuzz` looks further.
@@ -46,8 +47,7 @@ private struct Corpus {
 
     init(_ target: FuzzTarget) throws {
         self.target = target
-        let tests = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        let folder = tests.appending(path: "Fixtures/fuzz/\(target.rawValue)")
+        let folder = fixture("fuzz/\(target.rawValue)")
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.path).filter {
             $0 != "found"
         }

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import TestSupport
 import Testing
 
 /// What the documentation says that each recipe costs.

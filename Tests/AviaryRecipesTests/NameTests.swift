@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2)))

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryTesting
+import TestSupport
 import Testing
 
 /// A server of the test's own, and a session with it.

@@ -2,6 +2,7 @@ import AviaryClient
 import AviaryRecipes
 import AviaryTesting
 import Foundation
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2)))

@@ -1,6 +1,7 @@
 import AviaryStorage
 import AviaryWire
 import Foundation
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration

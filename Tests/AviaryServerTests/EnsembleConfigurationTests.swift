@@ -1,5 +1,6 @@
 import AviaryWire
 import Foundation
+import TestSupport
 import Testing
 import Zab
 
@@ -280,9 +281,7 @@ private func refusal(
     /// What servers of ZooKeeper 3.9.5 sent each other, in votes and in NEWLEADER.
     private static var captured: Set<String> {
         get throws {
-            let tests = URL(filePath: #filePath).deletingLastPathComponent()
-                .deletingLastPathComponent()
-            let folder = tests.appending(path: "Fixtures/quorum-wire")
+            let folder = fixture("quorum-wire")
             var texts: Set<String> = []
             for file in try FileManager.default.contentsOfDirectory(
                 at: folder, includingPropertiesForKeys: nil) where file.pathExtension == "jsonl"

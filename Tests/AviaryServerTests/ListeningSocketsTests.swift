@@ -1,4 +1,3 @@
-import AviaryTesting
 import Glibc
 import NIOCore
 import NIOPosix

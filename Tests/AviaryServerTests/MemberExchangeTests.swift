@@ -2,6 +2,7 @@ import AviaryDigests
 import AviaryWire
 import Foundation
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryServer
@@ -12,8 +13,7 @@ struct MemberExchangeTests {
 
     /// The packets in turn, the caller's first.
     private static func recording() throws -> [ByteBuffer] {
-        let file = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .appending(path: "Fixtures/security/quorum-sasl.txt")
+        let file = fixture("security/quorum-sasl.txt")
         let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
         return lines.filter { !$0.hasPrefix("#") }.map { line in
             var bytes = ByteBuffer()

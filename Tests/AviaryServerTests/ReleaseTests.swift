@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryWire
 import Foundation
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration
@@ -8,9 +9,7 @@ import Testing
 
 /// Directories that earlier releases left behind, in `Tests/Fixtures/releases`.
 struct ReleaseTests {
-    private static let folder = URL(filePath: #filePath)
-        .deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "Fixtures/releases")
+    private static let folder = fixture("releases")
 
     private static var releases: [String] {
         get throws {

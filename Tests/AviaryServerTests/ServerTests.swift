@@ -2,6 +2,7 @@ import AviaryConfiguration
 import AviaryServer
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 
 struct ServerTests {

@@ -2,6 +2,7 @@ import AviaryServer
 import AviaryWire
 import CAllocationCounter
 import NIOCore
+import TestSupport
 import Testing
 
 #if DEBUG

@@ -1,5 +1,6 @@
 import AviaryWire
 import Foundation
+import TestSupport
 import Testing
 
 @testable import AviaryServer

@@ -1,6 +1,7 @@
 import AviaryWire
 import Foundation
 import Glibc
+import TestSupport
 import Testing
 
 @testable import AviaryStorage

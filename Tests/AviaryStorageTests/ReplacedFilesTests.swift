@@ -1,4 +1,5 @@
 import AviaryWire
+import TestSupport
 import Testing
 
 @testable import AviaryCore

@@ -1,6 +1,7 @@
 import AviaryWire
 import Foundation
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import AviaryCore
@@ -16,9 +17,7 @@ struct SnapshotStreamTests {
         let lists: Int
 
         static func all() throws -> [Recording] {
-            let tests = URL(filePath: #filePath).deletingLastPathComponent()
-                .deletingLastPathComponent()
-            let folder = tests.appending(path: "Fixtures/quorum-wire")
+            let folder = fixture("quorum-wire")
             let files = try FileManager.default.contentsOfDirectory(
                 at: folder, includingPropertiesForKeys: nil)
             return try files.filter { $0.pathExtension == "jsonl" }.flatMap { file in

@@ -1,5 +1,6 @@
 import AviaryWire
 import Foundation
+import TestSupport
 
 @testable import AviaryCore
 @testable import AviaryStorage
@@ -12,8 +13,7 @@ struct StorageFixture {
 
     init(_ name: String) {
         self.name = name
-        let tests = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        folder = tests.appending(path: "Fixtures/storage/\(name)")
+        folder = fixture("storage/\(name)")
     }
 
     var expected: Expected {
@@ -146,21 +146,7 @@ extension TreeSnapshot {
     }
 }
 
-/// Removed with all its files when it is no longer used.
-final class TemporaryDirectory {
-    let path: String
-
-    init() throws {
-        let folder = FileManager.default.temporaryDirectory
-            .appending(path: "aviary-storage-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        path = folder.path
-    }
-
-    deinit {
-        try? FileManager.default.removeItem(atPath: path)
-    }
-
+extension TemporaryDirectory {
     var names: [String] {
         ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted()
     }

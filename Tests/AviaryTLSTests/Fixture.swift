@@ -1,5 +1,6 @@
 import FoundationEssentials
 import NIOSSL
+import TestSupport
 import Testing
 import X509
 
@@ -9,8 +10,7 @@ import X509
 enum Fixture {
     static let password = "aviary-test"
     static let directory =
-        #filePath.split(separator: "/").dropLast(2).reduce("") { "\($0)/\($1)" }
-        + "/Fixtures/security"
+        fixture("security").path
 
     static func path(_ name: String) -> String { "\(directory)/\(name)" }
 

@@ -1,5 +1,6 @@
 import AviaryTesting
 import Glibc
+import TestSupport
 import Testing
 
 struct ReservedPortTests {

@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryTesting
 import Foundation
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2)))

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// The exchanges recorded from Apache ZooKeeper 3.9.5, in `Tests/Fixtures/client-wire`.
 struct WireFixture {
@@ -13,8 +14,7 @@ struct WireFixture {
     }
 
     static let all: [WireFixture] = {
-        let tests = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        let folder = tests.appending(path: "Fixtures/client-wire")
+        let folder = fixture("client-wire")
         let files = try? FileManager.default.contentsOfDirectory(
             at: folder, includingPropertiesForKeys: nil)
         return (files ?? []).filter { $0.pathExtension == "json" }

@@ -1,7 +1,7 @@
 import AviaryWire
 import Foundation
 import NIOCore
-import Recordings
+import TestSupport
 import Testing
 
 /// Bytes that servers of Apache ZooKeeper 3.9.5 sent each other, in `Tests/Fixtures/quorum-wire`.
@@ -170,8 +170,7 @@ struct QuorumRecording {
     static var messages: [Message] { all.flatMap(\.messages) }
 
     static var all: [QuorumRecording] {
-        let tests = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        let folder = tests.appending(path: "Fixtures/quorum-wire")
+        let folder = fixture("quorum-wire")
         let files = try? FileManager.default.contentsOfDirectory(
             at: folder, includingPropertiesForKeys: nil)
         return (files ?? []).filter { $0.pathExtension == "jsonl" }.sorted { $0.path < $1.path }

@@ -17,39 +17,6 @@ struct EnsembleView: Sendable {
     /// Those that answer.
     let states: [ServerID: State]
 
-    /// - Parameter servers: with which the session was opened.
-    init(_ zk: ZooKeeper, _ servers: ServerOptions) async throws {
-        let text = try await zk.getConfig().data
-        guard !text.isEmpty else {
-            throw EnsembleRefusal(
-                reason:
-                    "\(servers.server) is a standalone server; to grow it, add a server line for itself and "
-                    + "standaloneEnabled=false to its zoo.cfg, and restart it")
-        }
-        do throws(MemberLine.Mistake) {
-            configuration = try EnsembleConfiguration(received: ByteString(text))
-        } catch {
-            throw EnsembleRefusal(reason: "the ensemble's configuration \(error.reason)")
-        }
-        let members = configuration.members
-        let named = try ConnectString(servers.server).hosts
-        let transport = try servers.encryption.tls().map { try Transport.tls($0) }
-        states = await withTaskGroup(of: (ServerID, State?).self) { group in
-            for member in members {
-                group.addTask {
-                    if let state = await Self.state(of: member) { return (member.id, state) }
-                    guard let transport, let host = member.host(among: named) else {
-                        return (member.id, nil)
-                    }
-                    let question = FourLetterQuestion(
-                        host: host.name, port: host.port, over: transport)
-                    return (member.id, await Self.state(by: question))
-                }
-            }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
-        }
-    }
-
     /// What a member says at the port without TLS that its line names.
     static func state(of member: EnsembleConfiguration.Member) async -> State? {
         guard let client = member.clientAddress, let host = member.addresses.first?.host else {
@@ -183,5 +150,40 @@ extension EnsembleConfiguration.Member {
 
     fileprivate var clientsText: String {
         clientAddress.map { HostText.text($0.host, ports: $0.port) } ?? "-"
+    }
+}
+
+extension EnsembleView {
+    /// - Parameter servers: with which the session was opened.
+    init(_ zk: ZooKeeper, _ servers: ServerOptions) async throws {
+        let text = try await zk.getConfig().data
+        guard !text.isEmpty else {
+            throw EnsembleRefusal(
+                reason:
+                    "\(servers.server) is a standalone server; to grow it, add a server line for itself and "
+                    + "standaloneEnabled=false to its zoo.cfg, and restart it")
+        }
+        do throws(MemberLine.Mistake) {
+            configuration = try EnsembleConfiguration(received: ByteString(text))
+        } catch {
+            throw EnsembleRefusal(reason: "the ensemble's configuration \(error.reason)")
+        }
+        let members = configuration.members
+        let named = try ConnectString(servers.server).hosts
+        let transport = try servers.encryption.tls().map { try Transport.tls($0) }
+        states = await withTaskGroup(of: (ServerID, State?).self) { group in
+            for member in members {
+                group.addTask {
+                    if let state = await Self.state(of: member) { return (member.id, state) }
+                    guard let transport, let host = member.host(among: named) else {
+                        return (member.id, nil)
+                    }
+                    let question = FourLetterQuestion(
+                        host: host.name, port: host.port, over: transport)
+                    return (member.id, await Self.state(by: question))
+                }
+            }
+            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        }
     }
 }

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import TestSupport
 import Testing
 
 /// Recipes that threads share much in, on real threads and connections that break. `SimulationTests` are

@@ -3,6 +3,7 @@ import AviaryCore
 import AviaryRecipes
 import AviaryTesting
 import Foundation
+import TestSupport
 import Testing
 
 /// Three members that work below one node, while their connections break and their sessions end. What they

@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import TestSupport
 import Testing
 
 /// How a lock goes from its holder to the next in line.

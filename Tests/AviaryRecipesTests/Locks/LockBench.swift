@@ -2,6 +2,7 @@ import AviaryClient
 import AviaryTesting
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 
 /// A server for a test of locks, or those that AVIARY_CLIENT_SERVERS names, and a path of its own there.
@@ -46,19 +47,6 @@ struct LockBench {
             await zk.close()
             return try result.get()
         }
-    }
-}
-
-/// Waits for something that another task or server brings about.
-func eventually(
-    _ claim: String, _ limit: Duration = .seconds(20),
-    sourceLocation: SourceLocation = #_sourceLocation,
-    _ condition: () async throws -> Bool
-) async throws {
-    let end = ContinuousClock.now + limit
-    while try await !condition() {
-        try #require(ContinuousClock.now < end, "\(claim)", sourceLocation: sourceLocation)
-        try await Task.sleep(for: .milliseconds(2))
     }
 }
 

@@ -1,6 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 import AviaryTesting
+import TestSupport
 import Testing
 
 /// Locks while connections, sessions and servers fail.

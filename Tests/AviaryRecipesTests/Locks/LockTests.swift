@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import TestSupport
 import Testing
 
 /// Whom a lock lets in, and when.

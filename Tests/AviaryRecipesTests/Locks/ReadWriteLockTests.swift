@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import TestSupport
 import Testing
 
 /// Who reads and who writes at the same time.

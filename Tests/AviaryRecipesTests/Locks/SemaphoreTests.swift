@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import TestSupport
 import Testing
 
 /// How many a semaphore and a set of locks let in.

@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryWire
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 

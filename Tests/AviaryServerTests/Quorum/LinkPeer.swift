@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Synchronization
+import TestSupport
 import Testing
 import Zab
 
@@ -129,8 +130,8 @@ final class LinkPeer: Sendable {
         until isMet: ([String]) -> Bool
     ) async throws {
         try await eventually(
-            "\(id) hears \(what)", { isMet(self.heard) }, location,
-            otherwise: "\(self.heard.suffix(20))")
+            "\(id) hears \(what): \(self.heard.suffix(20))", sourceLocation: location
+        ) { isMet(self.heard) }
     }
 
     func wait(
@@ -139,21 +140,6 @@ final class LinkPeer: Sendable {
         for word in words {
             try await wait(word, location) { $0.contains(word) }
         }
-    }
-}
-
-/// Waits for a condition; a test that has waited for 30 seconds fails.
-func eventually(
-    _ what: String, _ isMet: () -> Bool, _ location: SourceLocation = #_sourceLocation,
-    otherwise: @autoclosure () -> String = ""
-) async throws {
-    let deadline = ContinuousClock.now + .seconds(30)
-    while !isMet() {
-        guard ContinuousClock.now < deadline else {
-            Issue.record("not seen in time: \(what). \(otherwise())", sourceLocation: location)
-            throw CancellationError()
-        }
-        try await Task.sleep(for: .milliseconds(2))
     }
 }
 

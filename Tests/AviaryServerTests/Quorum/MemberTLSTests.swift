@@ -2,6 +2,7 @@ import AviaryTLS
 import AviaryWire
 import Foundation
 import NIOCore
+import TestSupport
 import Testing
 import Zab
 
@@ -11,9 +12,7 @@ import Zab
 /// Who is let in between members with TLS. `Tests/Live/tests/test_member_security.py` asks whole servers.
 struct MemberTLSTests {
     /// Certificates that anybody may know; their README says what each is.
-    private static let keys = URL(filePath: #filePath).deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "Fixtures/security").path
+    private static let keys = fixture("security").path
 
     private static func tls(
         _ certificate: String?, _ lines: String...

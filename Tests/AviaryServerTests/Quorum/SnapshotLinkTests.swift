@@ -2,6 +2,7 @@ import AviaryStorage
 import AviaryWire
 import NIOCore
 import NIOPosix
+import TestSupport
 import Testing
 import Zab
 

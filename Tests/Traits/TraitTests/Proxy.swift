@@ -1,1 +1,1 @@
-../../AviaryClientTests/Proxy.swift
+../../Support/TestSupport/Proxy.swift

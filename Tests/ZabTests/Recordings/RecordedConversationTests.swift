@@ -1,6 +1,6 @@
 import AviaryWire
 import NIOCore
-import Recordings
+import TestSupport
 import Testing
 
 @testable import Zab

@@ -2,6 +2,7 @@ import AviaryWire
 import NIOCore
 import NIOEmbedded
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import AviaryAdmin

@@ -2,6 +2,7 @@ import AviaryCore
 import FoundationEssentials
 import Logging
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import AviaryAdmin
@@ -30,8 +31,7 @@ import Testing
 
     /// What a live Apache server's page has, by role: s standalone, l leader, f follower, o observer.
     private static func families(on role: Character) throws -> [String: String] {
-        let file = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .appending(path: "Fixtures/operations/families.tsv")
+        let file = fixture("operations/families.tsv")
         let rows = try String(decoding: Data(contentsOf: file), as: UTF8.self).split(
             separator: "\n")
         var families: [String: String] = [:]
@@ -92,8 +92,7 @@ import Testing
         "watches_by_path", "zabstate", "monitor",
     ])
     func `commands answer with Apache's keys`(name: String) async throws {
-        let file = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .appending(path: "Fixtures/operations/standalone/\(name).json")
+        let file = fixture("operations/standalone/\(name).json")
         let recorded = try Self.keys(in: String(decoding: Data(contentsOf: file), as: UTF8.self))
         try await withRoutes { routes in
             let response = routes.response(to: Self.request("/commands/\(name)"))

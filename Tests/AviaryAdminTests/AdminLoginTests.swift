@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryWire
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import AviaryAdmin

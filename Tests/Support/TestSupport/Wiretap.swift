@@ -3,11 +3,16 @@ import NIOCore
 import Synchronization
 
 /// Counts what a session says and hears, and can keep replies from it.
-final class Wiretap: Sendable {
-    struct Counts: Hashable {
+package final class Wiretap: Sendable {
+    package struct Counts: Hashable {
         /// Without pings.
-        var requests: [OpCode] = []
-        var events = 0
+        package var requests: [OpCode] = []
+        package var events = 0
+
+        package init(requests: [OpCode] = [], events: Int = 0) {
+            self.requests = requests
+            self.events = events
+        }
     }
 
     private struct State {
@@ -20,23 +25,25 @@ final class Wiretap: Sendable {
 
     private let state = Mutex(State())
 
-    var counts: Counts { state.withLock { $0.counts } }
+    package init() {}
+
+    package var counts: Counts { state.withLock { $0.counts } }
 
     /// Forgets what was counted.
-    func reset() {
+    package func reset() {
         state.withLock { $0.counts = Counts() }
     }
 
     /// Lets so many more replies through, and keeps those that follow.
-    func allow(_ count: Int) {
+    package func allow(_ count: Int) {
         state.withLock { $0.allowance = count }
     }
 
     /// Whether a reply is being kept.
-    var isKeeping: Bool { state.withLock { $0.isKeeping } }
+    package var isKeeping: Bool { state.withLock { $0.isKeeping } }
 
     /// Hands on what was kept, and lets everything through.
-    func letGo() {
+    package func letGo() {
         let channel = state.withLock { state in
             state.allowance = nil
             state.isKeeping = false
@@ -45,7 +52,7 @@ final class Wiretap: Sendable {
         channel?.triggerUserOutboundEvent(Handler.Release(), promise: nil)
     }
 
-    var transport: Transport {
+    package var transport: Transport {
         Transport { host, loop, limit in
             Transport.tcp.connect(host, loop, limit).flatMapThrowing { channel in
                 try channel.pipeline.syncOperations.addHandler(Handler(self))

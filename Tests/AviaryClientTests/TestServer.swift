@@ -5,22 +5,8 @@ import Foundation
 import Logging
 import NIOCore
 import Synchronization
+import TestSupport
 import Testing
-
-/// A directory that is gone when the test is over.
-final class TemporaryDirectory: Sendable {
-    let path: String
-
-    init() throws {
-        let url = FileManager.default.temporaryDirectory.appending(path: "aviary-\(UUID())")
-        try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
-        path = url.path
-    }
-
-    deinit {
-        try? FileManager.default.removeItem(atPath: path)
-    }
-}
 
 /// Where a test finds its server: one of this process, or those that the environment names.
 struct TestServer {
@@ -61,35 +47,4 @@ private func onOwnPath(
 private func deleteTree(_ zk: ZooKeeper, _ path: Path) async throws {
     for name in try await zk.getChildren(path) { try await deleteTree(zk, path / name) }
     try await zk.delete(path)
-}
-
-/// For a server of this process on a port, 0 for a free one.
-func testConfiguration(_ directory: String, port: Int = 0) -> ServerConfiguration {
-    var configuration = ServerConfiguration(
-        dataDir: directory, clientPort: port, clientPortAddress: "127.0.0.1")
-    configuration.fourLetterWords = .all
-    configuration.preAllocSizeKiB = 64
-    configuration.admin.isEnabled = false
-    return configuration
-}
-
-func startServer(_ configuration: ServerConfiguration) async throws -> Server {
-    var logger = Logger(label: "test")
-    logger.logLevel = .critical
-    return try await Server.start(configuration, logger: logger) { error in
-        fatalError("the disk failed: \(error)")
-    }
-}
-
-func withServer(
-    _ configuration: ServerConfiguration, _ body: (Server) async throws -> Void
-) async throws {
-    let server = try await startServer(configuration)
-    do {
-        try await body(server)
-    } catch {
-        await server.stop()
-        throw error
-    }
-    await server.stop()
 }

@@ -4,7 +4,6 @@ import Testing
 import Zab
 
 @testable import AviaryDoctor
-@testable import AviaryServer
 
 @Suite struct DoctorTests {
     /// A healthy ensemble of three.

@@ -44,8 +44,7 @@ package struct Recording {
     package let messages: [Message]
 
     package init(_ name: String) throws {
-        let tests = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        let url = tests.appending(path: "Fixtures/quorum-wire/\(name).jsonl")
+        let url = fixture("quorum-wire/\(name).jsonl")
         let lines = try String(contentsOf: url, encoding: .utf8).split(separator: "\n")
         let objects = try lines.map { line in
             try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any] ?? [:]

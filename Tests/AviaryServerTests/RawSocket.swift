@@ -6,47 +6,6 @@ import Glibc
 import Logging
 import NIOCore
 
-/// A directory that is gone when the test is over.
-final class TemporaryDirectory {
-    let path: String
-
-    init() throws {
-        let url = FileManager.default.temporaryDirectory.appending(path: "aviary-\(UUID())")
-        try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
-        path = url.path
-    }
-
-    deinit {
-        try? FileManager.default.removeItem(atPath: path)
-    }
-}
-
-/// Runs `body` against a server of this process on a free port.
-func withServer(
-    in directory: String, fourLetterWords: FourLetterWordWhitelist = .all,
-    _ body: (Server) async throws -> Void
-) async throws {
-    var configuration = ServerConfiguration(
-        dataDir: directory, clientPort: 0, clientPortAddress: "127.0.0.1")
-    configuration.fourLetterWords = fourLetterWords
-    try await withServer(configuration, body)
-}
-
-func withServer(
-    _ configuration: ServerConfiguration, _ body: (Server) async throws -> Void
-) async throws {
-    var configuration = configuration
-    configuration.preAllocSizeKiB = 64
-    configuration.admin.isEnabled = false
-    var logger = Logger(label: "test")
-    logger.logLevel = .critical
-    let server = try await Server.start(configuration, logger: logger) { error in
-        fatalError("the disk failed: \(error)")
-    }
-    try await body(server)
-    await server.stop()
-}
-
 /// A blocking socket, so that a test sees exactly what it sent and got.
 final class RawSocket {
     private let descriptor: CInt

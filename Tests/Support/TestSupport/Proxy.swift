@@ -3,7 +3,7 @@ import NIOPosix
 import Synchronization
 
 /// A way to a server that can be cut, closed, or made to swallow what the server says.
-final class Proxy: Sendable {
+package final class Proxy: Sendable {
     private struct State {
         var pairs: [any Channel] = []
         var isOpen = true
@@ -11,18 +11,18 @@ final class Proxy: Sendable {
         var heldBack: [(to: any Channel, bytes: ByteBuffer)]?
     }
 
-    let port: Int
+    package let port: Int
     private let target: Int
     private let targetHost: String
     private let listener: any Channel
     private let state = Mutex(State())
     /// What the server says is dropped.
-    let isMute = Atomic(false)
+    package let isMute = Atomic(false)
     /// How many bytes of clients are let through before the connection is cut; -1 for all.
-    let cutAfter = Atomic(-1)
+    package let cutAfter = Atomic(-1)
 
     /// - Parameter server: "host:port", of several the first.
-    static func start(to server: String) async throws -> Proxy {
+    package static func start(to server: String) async throws -> Proxy {
         let first = server.split(separator: ",")[0]
         let colon = first.lastIndex(of: ":") ?? first.endIndex
         let port = Int(first[colon...].dropFirst()) ?? 2181
@@ -47,10 +47,10 @@ final class Proxy: Sendable {
         port = listener.localAddress?.port ?? 0
     }
 
-    var address: String { "127.0.0.1:\(port)" }
+    package var address: String { "127.0.0.1:\(port)" }
 
     /// Breaks the connections there are.
-    func cut() {
+    package func cut() {
         let pairs = state.withLock { state in
             defer { state.pairs = [] }
             return state.pairs
@@ -59,21 +59,21 @@ final class Proxy: Sendable {
     }
 
     /// Breaks the connections there are, and takes none until it is opened.
-    func close() {
+    package func close() {
         state.withLock { $0.isOpen = false }
         cut()
     }
 
-    func open() {
+    package func open() {
         state.withLock { $0.isOpen = true }
     }
 
     /// Keeps what the servers say until they are let go.
-    func holdBack() {
+    package func holdBack() {
         state.withLock { $0.heldBack = [] }
     }
 
-    func letGo() {
+    package func letGo() {
         let held = state.withLock { state in
             defer { state.heldBack = nil }
             return state.heldBack ?? []
@@ -89,7 +89,7 @@ final class Proxy: Sendable {
         if !isHeldBack { client.writeAndFlush(bytes, promise: nil) }
     }
 
-    func stop() async {
+    package func stop() async {
         close()
         try? await listener.close()
     }

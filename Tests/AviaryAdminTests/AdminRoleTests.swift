@@ -2,6 +2,7 @@ import AviaryCore
 import AviaryDigests
 import AviaryWire
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import AviaryAdmin

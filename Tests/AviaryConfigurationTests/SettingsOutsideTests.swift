@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import AviaryConfiguration
@@ -74,10 +75,8 @@ import Testing
 
 @Suite struct `The manual's page about configuration` {
     @Test func `it has the tables that the program prints`() throws {
-        let root = URL(filePath: #filePath).deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent()
         let page = try String(
-            contentsOf: root.appending(path: "docs/configuration.md"), encoding: .utf8)
+            contentsOf: repository.appending(path: "docs/configuration.md"), encoding: .utf8)
         #expect(
             page.hasSuffix(ZooCfg.manual),
             "write them anew: see the end of docs/configuration.md's head")

@@ -1,0 +1,40 @@
+import AviaryClient
+import Testing
+
+@testable import AviaryShell
+
+struct ExportedNodeTests {
+    private func node(_ line: String) throws(ShellError) -> ExportedNode {
+        let bytes = Array(line.utf8)[...]
+        return try ExportedNode(bytes, isOld: ExportedNode.isOld(bytes))
+    }
+
+    @Test(
+        arguments: ["", "a\0b", "\u{feff}x", "\"\\\n\t\u{7f}", "🐦e\u{301}"].map { Array($0.utf8) }
+            + [[0xff, 0]], [false, true])
+    func `any data survives an export and an import`(data: [UInt8], inBase64: Bool) throws {
+        let original = try node(#"{"path":"/a","base64":"\#(Base64.encode(data))"}"#)
+        let line = String(decoding: original.json(inBase64: inBase64), as: UTF8.self)
+        #expect(try node(line).data == data)
+    }
+
+    @Test func `an identity may contain commas`() throws {
+        let acl = try node(#"{"path":"/","acl":[["r","x509","CN=app,O=orders"]]}"#).acl
+        #expect(acl == [ACL(.read, "x509", "CN=app,O=orders")])
+    }
+
+    @Test(arguments: [
+        ("[]", "not an object"), (#"{"path":"a"}"#, "begin with /"),
+        (#"{"path":"/","data":1}"#, "neither text"),
+        (#"{"path":"/","acl":null}"#, "not a list"),
+        (#"{"path":"/","acl":[["r","world"]]}"#, "not a list"),
+        (#"{"path":"/","kind":"ttl"}"#, "is missing"),
+        (#"{"path":"/","kind":"x"}"#, "must be one of"),
+        (#"{"path":"/","data":"a","base64":"Yg=="}"#, "not the same"),
+        (#"{"path":"/","x":"# + String(repeating: "[", count: 100_000), "not an object"),
+    ])
+    func `an invalid line is refused with its reason`(line: String, reason: String) {
+        #expect(
+            #expect(throws: ShellError.self) { try node(line) }?.message.contains(reason) == true)
+    }
+}

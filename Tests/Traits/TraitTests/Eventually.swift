@@ -1,0 +1,1 @@
+../../Support/TestSupport/Eventually.swift
