@@ -29,7 +29,8 @@ struct ServerTexts {
             \(server.plainPort)
             clientPort=\(server.plainPort)
             clientPortAddress=127.0.0.1
-            4lw.commands.whitelist=srvr,ruok,mntr
+            # The read-only four letter words that aviary doctor uses. dump lists the paths of ephemeral nodes.
+            4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dirs,dump,hash
 
             # Clients are who their certificates say. The administrator bypasses all checks.
             enforce.auth.enabled=true
@@ -80,6 +81,10 @@ struct ServerTexts {
         sslQuorum=true
         ssl.quorum.keyStore.location=\(place)member.pem
         ssl.quorum.trustStore.location=\(place)members-ca.pem
+
+        # The administrator can change the members with aviary ensemble.
+        reconfigEnabled=true
+        standaloneEnabled=false
 
         """
     }

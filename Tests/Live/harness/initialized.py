@@ -35,7 +35,10 @@ class InitCase(ToolCase):
         return server
 
     def setting(self, configuration, key):
-        return re.search(rf'^{re.escape(key)}=(.*)$', configuration.read_text(), re.MULTILINE)[1]
+        # A member moves its client port to the dynamic file, and keeps the original beside it.
+        text = ''.join(file.read_text() for file in (configuration, configuration.with_suffix('.cfg.bak'))
+                       if file.exists())
+        return re.search(rf'^{re.escape(key)}=(.*)$', text, re.MULTILINE)[1]
 
     def plain_port(self, configuration):
         return int(self.setting(configuration, 'clientPort'))

@@ -188,6 +188,8 @@ class Serving(InitCase):
         state = self.value('ensemble', 'status', '--server', (folder / 'clients' / 'servers.txt').read_text().strip(),
                            '--ca', own / 'ca.pem', '--cert', own / 'admin.pem')
         self.assertEqual(1, state['mayFail'], state)
+        for word in ('conf', 'cons', 'dirs', 'dump', 'hash'):
+            self.assertNotIn('whitelist', self.says(configurations[0], word))
         for number, (host, configuration) in enumerate(zip(THREE, configurations)):
             port = self.setting(configuration, 'secureClientPort')
             client = self.kazoo(folder, 'app', f'{host}:{port}', check_hostname=True)
