@@ -1,7 +1,7 @@
 """The servers that kazoo's tests start and stop.
 
 kazoo's own module `kazoo.testing.common` finds a ZooKeeper release and its Java. This one takes its
-place under the same name: it starts the server of --server or AVIARY_SERVER, as the tests with real
+place under the same name: it starts the server of --server or AVIARY_TEST_SERVER, as the tests with real
 clients do. kazoo's harness and tests call what has no underscore here; the names are kazoo's.
 """
 import os

@@ -1,6 +1,6 @@
 """Starts a server for the tests of real clients, and runs tests with one line for each.
 
-The command of the server comes from --server or from AVIARY_SERVER; {cfg} in it stands for the
+The command of the server comes from --server or from AVIARY_TEST_SERVER; {cfg} in it stands for the
 configuration file. `apache` is short for Debian's Apache ZooKeeper.
 """
 import atexit
@@ -62,7 +62,7 @@ class TooLong(Exception):
 
 
 def server_template():
-    return os.environ.get('AVIARY_SERVER') or DEFAULT
+    return os.environ.get('AVIARY_TEST_SERVER') or DEFAULT
 
 
 def is_apache(template=None):
@@ -325,7 +325,7 @@ def take_server_option():
     """Moves `--server TEMPLATE` from the command line to the environment."""
     if '--server' in sys.argv:
         at = sys.argv.index('--server')
-        os.environ['AVIARY_SERVER'] = sys.argv[at + 1]
+        os.environ['AVIARY_TEST_SERVER'] = sys.argv[at + 1]
         del sys.argv[at:at + 2]
 
 

@@ -62,7 +62,7 @@ def options_given():
     if not all(1 <= size <= 10_000_000 for size in options.nodes):
         parser.error('--nodes takes 1 to 10000000')
     if options.server:
-        os.environ['AVIARY_SERVER'] = options.server
+        os.environ['AVIARY_TEST_SERVER'] = options.server
     command = harness.command_line(harness.server_template(), '{cfg}')[0]
     if harness.is_apache() or shutil.which(command) is None:
         parser.error(f'there is no {command}; build it (Scripts/build), or name '

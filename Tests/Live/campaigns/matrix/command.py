@@ -43,7 +43,7 @@ def options_given() -> argparse.Namespace:
         if unknown := [name for name in given if name not in known]:
             parser.error(f'there is no {", ".join(unknown)}; there are {", ".join(known)}')
     if options.server:
-        os.environ['AVIARY_SERVER'] = options.server
+        os.environ['AVIARY_TEST_SERVER'] = options.server
     command = harness.command_line(harness.server_template(), '{cfg}')[0]
     missing = [name for name in options.systems if not (harness.EXAMPLES / name).exists()]
     if not options.list and (missing or shutil.which(command) is None):

@@ -65,7 +65,7 @@ def options_given():
     if not harness.optional('kazoo'):
         parser.error('trees are compared through the Python package kazoo; install it (pip install kazoo)')
     if options.server:
-        os.environ['AVIARY_SERVER'] = options.server
+        os.environ['AVIARY_TEST_SERVER'] = options.server
     command = harness.command_line(harness.server_template(), '{cfg}')[0]
     if harness.is_apache() or shutil.which(command) is None:
         parser.error(f'there is no {command}; build it (Scripts/build), or name '

@@ -79,7 +79,7 @@ def options_given():
     options.seconds = options.seconds or (45.0 if options.quick else 900.0)
     options.storm = (4, 7) if options.quick else (5, 20)
     if options.server:
-        os.environ['AVIARY_SERVER'] = options.server
+        os.environ['AVIARY_TEST_SERVER'] = options.server
     return options
 
 
