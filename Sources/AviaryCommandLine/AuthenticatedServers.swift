@@ -1,10 +1,10 @@
-import ArgumentParser
+package import ArgumentParser
 import AviaryClient
 import AviarySystem
 
-/// The servers, and who asks them.
+/// The options of a command that opens a session and can log in.
 package struct AuthenticatedServers: ParsableArguments {
-    @OptionGroup var servers: ServerOptions
+    @OptionGroup package var servers: ServerOptions
 
     @Option(
         help: ArgumentHelp(
@@ -14,7 +14,7 @@ package struct AuthenticatedServers: ParsableArguments {
 
     package init() {}
 
-    /// The servers as they are asked by that one.
+    /// The servers, with the login.
     package func options() throws -> ServerOptions {
         var options = servers
         options.credentials = try credentials()
@@ -22,8 +22,7 @@ package struct AuthenticatedServers: ParsableArguments {
     }
 
     private func credentials() throws -> [AuthCredential] {
-        let variable = Environment["AVIARY_AUTH"]
-        guard let text = auth ?? (variable == "" ? nil : variable) else { return [] }
+        guard let text = auth ?? Environment[setting: "AVIARY_AUTH"] else { return [] }
         let parts = text.split(separator: ":", maxSplits: 1)
         guard parts.count == 2 else {
             throw ValidationError("write --auth as scheme:credential, as in digest:super:secret")

@@ -5,27 +5,45 @@ import AviaryDigests
 import AviarySystem
 import AviaryTLS
 
-/// Whether a command encrypts what it says to servers, and who it is to them.
+/// The TLS options of every command that connects, and the default servers that follow from them.
+///
+/// Options override variables, and single files override a client directory. A directory or
+/// properties file named by an option describes the whole connection, so variables do not count then.
 package struct ClientEncryption: ParsableArguments {
+    @Option(
+        name: .customLong("client-dir"),
+        help: ArgumentHelp(
+            "A client's directory from `aviary init`, with servers, CA and certificate. "
+                + "Defaults to AVIARY_CLIENT_DIR.",
+            valueName: "directory"), completion: .directory)
+    var clientDirectory: String?
+
     @Option(
         name: [.customLong("ca"), .customLong("ca", withSingleDash: true)],
         help: ArgumentHelp(
-            "Connect with TLS to servers whose certificates these authorities have issued.",
-            valueName: "file"), completion: .file())
+            "Connect with TLS, and trust this CA. Defaults to AVIARY_CA.", valueName: "file"),
+        completion: .file())
     var authorities: String?
 
     @Option(
         name: [.customLong("cert"), .customLong("cert", withSingleDash: true)],
         help: ArgumentHelp(
-            "Connect with TLS, and show this certificate; its private key is in the same file, in NAME.key "
-                + "beside NAME.crt, or in --key.",
+            "Connect with TLS and this client certificate. Its private key is in the same file, in "
+                + "NAME.key beside NAME.crt, or in --key. Defaults to AVIARY_CERT.",
             valueName: "file"), completion: .file())
     var identity: String?
 
     @Option(
-        help: ArgumentHelp("A PEM file with the private key of --cert.", valueName: "file"),
+        help: ArgumentHelp(
+            "A PEM file with the private key of --cert. Defaults to AVIARY_KEY.", valueName: "file"),
         completion: .file())
     var key: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "A file with the password of the private key or key store. Defaults to the password "
+                + "in AVIARY_KEY_PASSWORD.", valueName: "file"), completion: .file())
+    var keyPasswordFile: String?
 
     @Option(
         name: [
@@ -33,49 +51,128 @@ package struct ClientEncryption: ParsableArguments {
             .customLong("client-configuration", withSingleDash: true),
         ],
         help: ArgumentHelp(
-            "A file with settings of Java's client, of which those about TLS count.",
+            "A Java client's properties file, of which the TLS settings are used.",
             valueName: "file"), completion: .file())
     var clientConfiguration: String?
 
+    private static let securePort = 2281
+
     package init() {}
 
-    /// Nil: connections are not encrypted. Ends the program if a file cannot be used.
+    // MARK: Servers
+
+    /// The connect string: the one given, or else that of `AVIARY_SERVER`, the client directory or
+    /// `host`. With `--ca`, `--cert` or a client directory, hosts without a port get the secure one.
+    package func servers(_ given: String?, defaultHost host: String = "localhost") -> String {
+        let recorded = directory?.servers
+        let text = given ?? variable("AVIARY_SERVER") ?? recorded
+        // Java's settings keep Java's default port.
+        guard directory != nil || caFile ?? certificateFile != nil else {
+            return text ?? "\(host):\(ConnectString.defaultPort)"
+        }
+        return Self.withSecurePorts(text ?? host, like: recorded)
+    }
+
+    /// Text that is not a connect string stays as it is, for the client to report.
+    private static func withSecurePorts(_ text: String, like recorded: String?) -> String {
+        guard let parsed = try? ConnectString(text), !parsed.hosts[0].isSocket else { return text }
+        let known = recorded.flatMap { try? ConnectString($0) }?.hosts ?? []
+        let written = text.prefix { $0 != "/" }.filter { !$0.isWhitespace }.split(separator: ",")
+        let hosts = zip(parsed.hosts, written).map { host, written in
+            if written.contains(":"), written.last?.isNumber == true { return host }
+            let model = known.first { $0.name == host.name } ?? known.first
+            return Host(name: host.name, port: model?.port ?? securePort)
+        }
+        return hosts.map(\.description).joined(separator: ",") + text.drop { $0 != "/" }
+    }
+
+    // MARK: TLS
+
+    /// Nil if connections are not encrypted.
+    ///
+    /// - Throws: an exit code, after printing the reason, if a file cannot be used.
     package func tls() throws -> ClientTLS? {
-        let flags = Environment[ClientProperties.variable]
+        let keyFile = key ?? (identity == nil ? variable("AVIARY_KEY") : nil)
         let keys: TLSKeys
         do throws(ConfigurationError) {
-            let properties = try ClientProperties(
-                try text(), file: clientConfiguration ?? "", flags: flags ?? "")
-            if authorities ?? identity ?? key == nil, try !properties.isSecure() { return nil }
+            let properties = try properties()
+            if caFile ?? certificateFile ?? keyFile == nil, try !properties.isSecure() {
+                return nil
+            }
             keys = properties.keys
         } catch {
             throw ToolExit.unusable(error.description)
         }
         var tls = ClientTLS(
-            authorities: keys.trustStoreLocation.map {
-                .file(
-                    $0, password: keys.trustStorePassword?.exposed,
-                    passwordFile: keys.trustStorePasswordPath)
-            },
-            identity: keys.keyStoreLocation.map {
-                .file(
-                    $0, password: keys.keyStorePassword?.exposed,
-                    passwordFile: keys.keyStorePasswordPath)
-            })
+            authorities: source(
+                keys.trustStoreLocation, keys.trustStorePassword, keys.trustStorePasswordPath),
+            identity: source(
+                keys.keyStoreLocation, keys.keyStorePassword, keys.keyStorePasswordPath))
         tls.checksHost = keys.hostnameVerification
-        if let authorities { tls.authorities = .file(authorities) }
-        if let identity { tls.identity = .file(identity) }
-        if key != nil, tls.identity == nil { throw ToolExit.unusable("--key needs --cert") }
-        tls.identity?.store.keyPath = key ?? (identity == nil ? keys.keyLocation : nil)
+        tls.identity?.store.keyPath = keys.keyLocation.map(locate)
+        if let caFile { tls.authorities = .file(caFile) }
+        if let certificateFile { tls.identity = .file(certificateFile) }
+        if let keyFile {
+            if tls.identity == nil { throw ToolExit.unusable("--key needs --cert") }
+            tls.identity?.store.keyPath = keyFile
+        }
+        if let keyPasswordFile { tls.identity?.store.passwordPath = keyPasswordFile }
+        if tls.identity?.store.password == nil {
+            tls.identity?.store.password = Environment[setting: "AVIARY_KEY_PASSWORD"].map(
+                Secret.init)
+        }
         return tls
     }
 
-    private func text() throws(ConfigurationError) -> String? {
-        guard let clientConfiguration else { return nil }
-        do throws(TextFileError) {
-            return try readTextFile(clientConfiguration, mayBeLatin1: true)
-        } catch {
-            throw ConfigurationError(file: clientConfiguration, line: nil, reason: error.reason)
+    private var caFile: String? { authorities ?? variable("AVIARY_CA") }
+    private var certificateFile: String? { identity ?? variable("AVIARY_CERT") }
+
+    private var directory: ClientDirectory? {
+        (clientDirectory ?? variable("AVIARY_CLIENT_DIR")).map(ClientDirectory.init)
+    }
+
+    private func variable(_ name: String) -> String? {
+        clientDirectory ?? clientConfiguration == nil ? Environment[setting: name] : nil
+    }
+
+    private func properties() throws(ConfigurationError) -> ClientProperties {
+        let flags = Environment[ClientProperties.variable] ?? ""
+        guard let file = clientConfiguration ?? directory?.propertiesFile else {
+            return try ClientProperties(nil, file: "", flags: flags)
         }
+        let text: String
+        do throws(TextFileError) {
+            text = try readTextFile(file, mayBeLatin1: true)
+        } catch {
+            let advice =
+                clientConfiguration == nil
+                ? "; name a client's directory from aviary init, such as orders/clients/admin" : ""
+            throw ConfigurationError(file: file, line: nil, reason: error.reason + advice)
+        }
+        return try ClientProperties(text, file: file, flags: flags)
+    }
+
+    private func source(
+        _ file: String?, _ password: Secret<String>?, _ passwordFile: String?
+    ) -> ClientTLS.Source? {
+        file.map {
+            .file(locate($0), password: password?.exposed, passwordFile: passwordFile.map(locate))
+        }
+    }
+
+    /// Where a file is that the properties name. Java looks only in the working directory.
+    private func locate(_ file: String) -> String {
+        guard let clientConfiguration else { return directory?.locate(file) ?? file }
+        guard !file.hasPrefix("/"), !Files.exists(file),
+            let slash = clientConfiguration.lastIndex(of: "/")
+        else { return file }
+        return String(clientConfiguration[...slash]) + file
+    }
+}
+
+extension Environment {
+    /// A variable's value; an empty one counts as not set.
+    static subscript(setting name: String) -> String? {
+        self[name].flatMap { $0.isEmpty ? nil : $0 }
     }
 }

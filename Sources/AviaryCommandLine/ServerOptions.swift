@@ -1,34 +1,45 @@
 package import ArgumentParser
 package import AviaryClient
 
-/// Where a recipe's command finds its servers.
+/// The options of a command that opens a session.
 package struct ServerOptions: ParsableArguments {
     @Option(
         name: [.customLong("server"), .customLong("server", withSingleDash: true)],
         help: ArgumentHelp(
-            "The servers, separated by commas, and an optional path put before all paths.",
+            "The servers, separated by commas, and an optional chroot. Defaults to AVIARY_SERVER, "
+                + "the client directory's servers, or localhost. The default port is 2181, with TLS 2281.",
             valueName: "host:port,…/path"))
-    package var server = "localhost:2181"
+    package var namedServers: String?
 
     @Option(
+        name: .customLong("session-timeout"),
         help: ArgumentHelp(
-            "How long the session outlives a broken connection.", valueName: "seconds"))
-    var sessionTimeout = SecondsArgument(10)
+            "The session timeout, as in 500ms, 30s or 2m. (default: 10s; 30s in shell and bench)",
+            valueName: "duration"))
+    package var namedSessionTimeout: SecondsArgument?
 
     @OptionGroup package var encryption: ClientEncryption
 
-    /// Who asks, where a command has an option for it.
+    /// The login, in a command that has `--auth`.
     package var credentials: [AuthCredential] = []
 
     package init() {}
 
-    private enum CodingKeys: CodingKey { case server, sessionTimeout, encryption }
+    private enum CodingKeys: CodingKey { case namedServers, namedSessionTimeout, encryption }
+
+    /// The connect string, from the option or its defaults.
+    package var server: String {
+        get { encryption.servers(namedServers) }
+        set { namedServers = newValue }
+    }
+
+    package var sessionTimeout: SecondsArgument { namedSessionTimeout ?? SecondsArgument(10) }
 
     package func withSession<Result: Sendable>(
         _ body: (ZooKeeper) async throws -> Result
     ) async throws -> Result {
         var configuration = ClientConfiguration()
-        configuration.sessionTimeout = .nanoseconds(sessionTimeout.nanoseconds)
+        configuration.sessionTimeout = sessionTimeout.duration
         configuration.credentials = credentials
         configuration.tls = try encryption.tls()
         return try await ZooKeeper.withSession(server, configuration: configuration) { zk in

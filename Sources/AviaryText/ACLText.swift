@@ -16,11 +16,37 @@ package enum ACLText {
             .joined(separator: ",")
     }
 
-    /// What cannot be read is left out, and complained of, as zkCli.sh does.
+    /// The whole list, or nothing after a complaint about any entry.
     ///
-    /// Source: org.apache.zookeeper.cli.AclParser.parse, 3.9.5.
+    /// A comma in an id, as in `x509:CN=app,O=orders:r`, does not end the entry.
+    ///
+    /// Source: org.apache.zookeeper.cli.AclParser.parse, 3.9.5. Deviation: that splits at every comma
+    /// and applies the entries it could read, which can lock the caller out.
     package static func parse(_ text: String, complain: (String) -> Void) -> [ACL] {
-        text.split(separator: ",").compactMap { entry($0, complain: complain) }
+        var items: [String] = []
+        for piece in text.split(separator: ",") {
+            let startsEntry =
+                piece.count { $0 == ":" } >= 2 && !piece.prefix { $0 != ":" }.contains("=")
+            if let last = items.last, !startsEntry, !isComplete(last) {
+                items[items.count - 1] += "," + piece
+            } else {
+                items.append(String(piece))
+            }
+        }
+        var isValid = true
+        let acl = items.compactMap { item in
+            entry(item[...]) {
+                isValid = false
+                complain($0)
+            }
+        }
+        return isValid ? acl : []
+
+        func isComplete(_ item: String) -> Bool {
+            var isComplete = true
+            _ = entry(item[...]) { _ in isComplete = false }
+            return isComplete
+        }
     }
 
     /// One entry, whose id may have commas, as the names in certificates do.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryCommandLine
 import AviaryServer
 import AviaryShell
 import AviarySystem
@@ -63,8 +64,40 @@ struct Aviary: AsyncParsableCommand {
             }
         } catch {
             guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
-            writeToStandardError(fullMessage(for: error) + "\n")
+            let arguments = CommandLine.arguments.dropFirst()
+            writeToStandardError(
+                (unknownCommand(in: arguments, below: configuration) ?? fullMessage(for: error))
+                    + "\n")
             exit(withError: ExitCode(2))
+        }
+    }
+
+    /// The message for a mistyped command; nil if the mistake is elsewhere, or nothing is similar.
+    private static func unknownCommand(
+        in arguments: ArraySlice<String>, below parent: CommandConfiguration,
+        named prefix: String = "aviary"
+    ) -> String? {
+        guard let word = arguments.first, !word.hasPrefix("-") else { return nil }
+        if let command = parent.subcommands.first(where: { $0._commandName == word }) {
+            return unknownCommand(
+                in: arguments.dropFirst(), below: command.configuration, named: "\(prefix) \(word)")
+        }
+        if parent.subcommands.isEmpty { return nil }
+        // Each word with the command line that it stands for; of equally close ones the first wins.
+        var meanings = parent.subcommands.map { (word: $0._commandName, line: $0._commandName) }
+        if prefix == "aviary" {
+            meanings.append(("version", "--version"))
+            meanings += ShellCommands.shellCommandNames.map { ($0, "shell \($0)") }
+        }
+        for group in parent.subcommands {
+            meanings += group.configuration.subcommands.map {
+                ($0._commandName, "\(group._commandName) \($0._commandName)")
+            }
+        }
+        let closest = Spelling.closest(to: word, in: meanings.map(\.word))
+        return meanings.first { $0.word == closest }.map {
+            "Error: Unknown command '\(word)'. Did you mean '\(prefix) \($0.line)'?\n"
+                + "  See '\(prefix) --help' for more information."
         }
     }
 }

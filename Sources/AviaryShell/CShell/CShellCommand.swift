@@ -39,7 +39,7 @@ package struct CShellCommand: AsyncParsableCommand {
             valueName: "ca,certificate,key,password"))
     var ssl: String?
 
-    @Flag(name: [.short, .customLong("readonly")], help: "A server that lost the others will do.")
+    @Flag(name: [.short, .customLong("readonly")], help: "Allow read-only servers.")
     var readOnly = false
 
     @Flag(help: "Print the mode of created nodes, as since 3.5.6: [/foo] node (mode: 0).")

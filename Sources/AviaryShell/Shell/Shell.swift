@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 import AviaryText
 
 /// ZooKeeper's shell: reads commands, or is given one, and prints what comes of them.
@@ -10,6 +11,7 @@ final class Shell {
         var allowsReadOnly = false
         var waitsForConnection = false
         var tls: ClientTLS?
+        var credentials: [AuthCredential] = []
         var form = Form.plain
         var isQuiet = false
         var isInteractive = false
@@ -87,8 +89,10 @@ final class Shell {
     func execute(_ words: [String]) async throws(ShellError) {
         guard let command = Command.named(words[0]) else {
             console.error(Command.list)
+            let hint = Spelling.closest(to: words[0], in: Command.all.map(\.name))
+                .map { "\nDid you mean '\($0)'?" }
             throw ShellError(
-                "Command not found: Command not found \(words[0])", exitCode: 127)
+                "Command not found: Command not found \(words[0])\(hint ?? "")", exitCode: 127)
         }
         if words.dropFirst() == ["--help"] {
             try await execute(["help", command.name])

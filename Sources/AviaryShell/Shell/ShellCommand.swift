@@ -5,7 +5,7 @@ import AviarySystem
 package struct ShellCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "shell",
-        abstract: "Look at and change what a server keeps, as with zkCli.sh.",
+        abstract: "Read and change nodes, with the commands of zkCli.sh.",
         discussion: """
             Without a command, reads commands: from the terminal with history (up and down, \
             Ctrl-R), completion of commands and of paths that exist (Tab), and a prompt that shows \
@@ -13,12 +13,12 @@ package struct ShellCommand: AsyncParsableCommand {
             and ends. The commands, options, output and exit codes are those of ZooKeeper's \
             zkCli.sh, and some more: tree, du, find, watch, export, import, help.
 
-            Exit status: 0 fine; 1 the command failed; 2 wrong use; 127 no such command. When \
-            lines are read, that of the last.
+            Exit status: 0 success; 1 the command failed; 2 wrong usage; 127 unknown command. With \
+            commands from standard input, it is the status of the last one.
 
             Examples:
               aviary shell
-                  Talk with localhost:2181; 'help' lists the commands.
+                  Connect to localhost:2181; 'help' lists the commands.
               aviary shell -server zk1:2181,zk2:2181/app ls -s /
                   One command, every path below /app.
               aviary shell --table ls /
@@ -29,28 +29,29 @@ package struct ShellCommand: AsyncParsableCommand {
                   Print every change below /members as it comes.
               aviary shell -server zk1:2281 --ca ca.pem --cert app.pem
                   With TLS, as the client whose certificate and key are in app.pem.
+              aviary shell --client-dir orders/clients/admin
+                  With the servers and certificate of a client that `aviary init` created.
               aviary shell help find
                   What a command does and takes.
 
             See docs/shell.md.
             """)
 
-    @Option(
-        name: [.customLong("server"), .customLong("server", withSingleDash: true)],
-        help: ArgumentHelp(
-            "The servers, with commas between, and a path that stands before all paths.",
-            valueName: "host:port,…/path"))
-    var server = "localhost:2181"
+    @OptionGroup var connection: AuthenticatedServers
 
     @Option(
         name: [.customLong("timeout"), .customLong("timeout", withSingleDash: true)],
         help: ArgumentHelp(
-            "How long the servers keep the session without a word.", valueName: "ms"))
-    var timeout = 30_000
+            "The session timeout; without a unit in milliseconds, as in zkCli.sh.", valueName: "ms"),
+        transform: { text in
+            guard let timeout = SecondsArgument(argument: Int(text) == nil ? text : text + "ms"),
+                text.last?.isLetter == true || Int(text) != nil
+            else { throw ValidationError("write milliseconds, or a duration such as 30s") }
+            return timeout
+        })
+    var timeout: SecondsArgument?
 
-    @Flag(
-        name: [.customShort("r"), .customLong("read-only")],
-        help: "A server that lost the others will do, for reads.")
+    @Flag(name: [.customShort("r"), .customLong("read-only")], help: "Allow read-only servers.")
     var readOnly = false
 
     @Flag(
@@ -58,18 +59,16 @@ package struct ShellCommand: AsyncParsableCommand {
             .customLong("waitforconnection"),
             .customLong("waitforconnection", withSingleDash: true),
         ],
-        help: "Wait for a server as long as -timeout says, not only 5 seconds.")
+        help: "Wait for a connection until the session timeout, instead of 5 seconds.")
     var waitsForConnection = false
 
-    @OptionGroup var encryption: ClientEncryption
-
-    @Flag(help: "Answers as JSON, one object a line.")
+    @Flag(help: "Print one JSON object per line.")
     var json = false
 
-    @Flag(help: "Answers for people: columns, data in quotes.")
+    @Flag(help: "Print tables, with data in quotes.")
     var table = false
 
-    @Flag(name: [.customShort("q"), .long], help: "Nothing about the connection.")
+    @Flag(name: [.customShort("q"), .long], help: "Do not print connection events.")
     var quiet = false
 
     @Argument(
@@ -78,6 +77,32 @@ package struct ShellCommand: AsyncParsableCommand {
     var words: [String] = []
 
     private static let helpWords: Set<String> = ["--help", "-h", "-help"]
+    /// These may also follow the command. Each takes a value, and no command has one of its own.
+    private static let connectionOptions: Set<Substring> = [
+        "--server", "--client-dir", "--ca", "--cert", "--key", "--key-password-file", "--auth",
+        "--client-configuration", "--session-timeout",
+    ]
+
+    private var timeoutMilliseconds: Int {
+        let named = timeout ?? connection.servers.namedSessionTimeout
+        return Int((named ?? SecondsArgument(30)).nanoseconds / 1_000_000)
+    }
+
+    /// The same command line with the connection options in front; nil if they all are.
+    private func reorderedArguments() -> [String]? {
+        var (options, command) = ([String](), [String]())
+        var rest = words[...]
+        while rest.first != "--", let word = rest.popFirst() {
+            guard Self.connectionOptions.contains(word.prefix { $0 != "=" }) else {
+                command.append(word)
+                continue
+            }
+            options.append(word)
+            if !word.contains("="), let value = rest.popFirst() { options.append(value) }
+        }
+        if options.isEmpty { return nil }
+        return CommandLine.arguments.dropFirst(2).dropLast(words.count) + options + command + rest
+    }
 
     func validate() throws {
         if json && table { throw ValidationError("Only one of --json and --table.") }
@@ -85,18 +110,24 @@ package struct ShellCommand: AsyncParsableCommand {
         if let first = words.first, first.hasPrefix("-"), !Self.helpWords.contains(first) {
             throw ValidationError("Unknown option '\(first)'.")
         }
-        if timeout < 1 { throw ValidationError("-timeout is in milliseconds, 1 or more.") }
+        if timeoutMilliseconds < 1 {
+            throw ValidationError("-timeout is in milliseconds, 1 or more.")
+        }
     }
 
     func run() async throws {
         if let first = words.first, Self.helpWords.contains(first) {
             throw CleanExit.helpRequest(self)
         }
+        if let arguments = reorderedArguments() { return try await Self.parse(arguments).run() }
+        let servers = try connection.options()
+        let server = servers.server
         var settings = Shell.Settings()
+        settings.credentials = servers.credentials
         settings.connectString = server
-        settings.timeoutMilliseconds = timeout
+        settings.timeoutMilliseconds = timeoutMilliseconds
         settings.allowsReadOnly = readOnly
-        settings.tls = try encryption.tls()
+        settings.tls = try servers.encryption.tls()
         settings.waitsForConnection = waitsForConnection
         settings.form = json ? .json : table ? .table : .plain
         settings.isInteractive = words.isEmpty

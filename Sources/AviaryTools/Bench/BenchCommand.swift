@@ -35,8 +35,8 @@ package struct BenchCommand: AsyncParsableCommand {
             usage, or the servers cannot be reached or refuse access.
             """)
 
-    @Argument(help: "The servers: host:port,host:port/path.")
-    var servers = "127.0.0.1:2181"
+    @Argument(help: "The servers, in place of --server.")
+    var servers: String?
 
     @Option(name: .shortAndLong, help: "The kind of requests.")
     var workload = BenchWorkload.mixed
@@ -67,16 +67,17 @@ package struct BenchCommand: AsyncParsableCommand {
     @Option(name: .shortAndLong, help: "The time to measure.")
     var seconds = SecondsArgument(10)
 
-    @Option(help: ArgumentHelp("The time to send requests before measuring.", valueName: "seconds"))
+    @Option(
+        help: ArgumentHelp("The time to send requests before measuring.", valueName: "duration"))
     var warmUp = SecondsArgument(1)
 
     @Option(
         help: ArgumentHelp(
             "The limit for the first connection. (default: 10, or 2 if nobody listens)",
-            valueName: "seconds"))
+            valueName: "duration"))
     var connectTimeout: SecondsArgument?
 
-    @OptionGroup var encryption: ClientEncryption
+    @OptionGroup var connection: AuthenticatedServers
 
     @Flag(help: "Print one JSON object.")
     var json = false
@@ -128,12 +129,17 @@ package struct BenchCommand: AsyncParsableCommand {
     }
 
     private func plan() throws -> BenchPlan {
-        BenchPlan(
+        let options = try connection.options()
+        let servers = options.encryption.servers(
+            servers ?? options.namedServers, defaultHost: "127.0.0.1")
+        return BenchPlan(
             servers: servers, workload: workload, connections: connections, depth: depth,
             nodes: nodes, size: size, readPercent: reads, operations: operations, rate: rate,
             warmUpNanoseconds: warmUp.nanoseconds, nanoseconds: seconds.nanoseconds,
             connectTimeout: connectTimeout.map { .nanoseconds($0.nanoseconds) } ?? .seconds(10),
-            waitsForStart: connectTimeout != nil, tls: try encryption.tls())
+            waitsForStart: connectTimeout != nil, tls: try options.encryption.tls(),
+            credentials: options.credentials,
+            sessionTimeout: options.namedSessionTimeout?.duration ?? .seconds(30))
     }
 }
 

@@ -101,7 +101,8 @@ enum BenchRequest: Sendable {
 extension BenchPlan {
     var clientConfiguration: ClientConfiguration {
         var configuration = ClientConfiguration()
-        configuration.sessionTimeout = .seconds(30)
+        configuration.sessionTimeout = sessionTimeout
+        configuration.credentials = credentials
         // What takes longer is an error, and the end of the benchmark does not wait for it.
         configuration.requestTimeout = .seconds(30)
         configuration.maximumOutstanding = max(configuration.maximumOutstanding, 2 * depth)

@@ -76,6 +76,8 @@ struct BenchPlan: Sendable {
     var waitsForStart: Bool
     /// Nil: connections are not encrypted.
     var tls: ClientTLS?
+    var credentials: [AuthCredential] = []
+    var sessionTimeout = Duration.seconds(30)
 
     /// Requests that may wait on one connection when the servers fall behind the rate: so many that a
     /// stall of some time shows in full, and all of them within a quarter of a gigabyte.

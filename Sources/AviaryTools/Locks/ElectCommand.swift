@@ -28,7 +28,7 @@ package struct ElectCommand: AsyncParsableCommand {
 
     @OptionGroup var servers: AuthenticatedServers
 
-    @Option(help: ArgumentHelp("The limit for becoming the leader.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("The limit for becoming the leader.", valueName: "duration"))
     var timeout: SecondsArgument?
 
     @Option(help: ArgumentHelp("The id that others see.", valueName: "text"))

@@ -48,7 +48,7 @@ package struct LockCommand: AsyncParsableCommand {
 
     @OptionGroup var servers: AuthenticatedServers
 
-    @Option(help: ArgumentHelp("The limit for getting the lock.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("The limit for getting the lock.", valueName: "duration"))
     var timeout: SecondsArgument?
 
     @Flag(help: "Share the lock with other readers.")

@@ -11,7 +11,8 @@ package struct MembersCommand: AsyncParsableCommand {
         discussion: """
             Lists the ephemeral nodes below PATH: the members of a group, or the holder of a lock \
             or lead and the clients that wait for it, in order. To break a lock, delete its \
-            holder's node with `aviary shell delete`.
+            holder's node with `aviary shell delete`. For the servers of an ensemble, see `aviary ensemble \
+            status`.
 
             With --json it prints one object per line: node, state (holds, waits, member), data, \
             session, token.

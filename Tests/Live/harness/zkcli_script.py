@@ -103,7 +103,6 @@ SCRIPT = {
         create /c/sasl data sasl:bob:cdrwa
         create /c/scheme data foo:bar:cdrwa
         create /c/form data nonsense
-        create /c/perm data world:anyone:rx
         create /c/noperm data world:anyone:
         create /c/world data world:me:cdrwa
         create /c/badip data ip:999.1.1.1:r
@@ -130,7 +129,6 @@ SCRIPT = {
         getAcl /c/two
         getAcl /c/digest
         getAcl /c/noperm
-        getAcl /c/perm
         getAcl /c/net
         getAllChildrenNumber /
         getAllChildrenNumber /c
@@ -411,9 +409,8 @@ SCRIPT = {
         setAcl /a auth::cdrwa
         setAcl /a foo:bar:r
         setAcl /a nonsense
-        setAcl /a nonsense,world:anyone:cdrwa
         create /nobody x
-        setAcl -s /nobody world:anyone:q
+        setAcl -s /nobody world:anyone:
         getAcl /nobody
         stat /nobody
         setAcl /nobody world:anyone:cdrwa

@@ -39,6 +39,8 @@ NO_WATCH = 'err: KeeperErrorCode = No such watcher for /aw'
 DIFFERENT = {
     ('history_and_redo', 'redo'): (SAYS_MORE, ('err: redo cmdno',)),
     ('words', 'version'): ('the version', ('out: ZooKeeper CLI version: 3.9.5-aviary-0.1.0',)),
+    ('words', 'ls2 /a'): (
+        'Aviary suggests a command', ('err: Command not found: Command not found ls2', "err: Did you mean 'ls'?")),
     ('get', 'get'): (USAGE_OF_39, (GET,)),
     ('get', 'get -s'): (USAGE_OF_39, (GET,)),
     ('set', 'set /s'): (USAGE_OF_39, (SET,)),

@@ -1,0 +1,30 @@
+import AviarySystem
+
+/// A client's directory as `aviary init` writes it, in its original place or copied elsewhere.
+struct ClientDirectory {
+    let path: String
+
+    var propertiesFile: String { "\(path)/client.properties" }
+
+    /// The connect string; nil if the directory does not record one.
+    ///
+    /// Earlier releases wrote `servers.txt` only beside the directory. A copy of such a directory has
+    /// the servers in the zkCli.sh example at the top of its properties.
+    var servers: String? {
+        for file in ["\(path)/servers.txt", "\(path)/../servers.txt"] {
+            if let servers = words(in: file).first { return String(servers) }
+        }
+        return words(in: propertiesFile).drop { $0 != "-server" }.dropFirst().first.map(String.init)
+    }
+
+    /// The directory's own copy of a file that its properties name, wherever they expect it.
+    func locate(_ file: String) -> String {
+        let own = "\(path)/\(file.split(separator: "/").last ?? "")"
+        if Files.exists(own) { return own }
+        return file.hasPrefix("/") ? file : "\(path)/\(file)"
+    }
+
+    private func words(in file: String) -> [Substring] {
+        ((try? readTextFile(file, mayBeLatin1: true)) ?? "").split(whereSeparator: \.isWhitespace)
+    }
+}
