@@ -22,8 +22,15 @@ struct HealthProbes: Sendable {
         var members: [(key: String, value: JSON)] = [
             ("role", .string(mode)), ("zxid", .string("\(zxid)")),
         ]
-        if !servesClients { members.append(("reason", .string(reason))) }
-        return .json(.object(members), status: servesClients ? .ok : .serviceUnavailable)
+        if !monitor.isLogWritable {
+            members.append(
+                ("reason", .string("the log cannot be written: the disk is full or hung")))
+        } else if !servesClients {
+            members.append(("reason", .string(reason)))
+        } else {
+            return .json(.object(members), status: .ok)
+        }
+        return .json(.object(members), status: .serviceUnavailable)
     }
 }
 
@@ -35,6 +42,6 @@ extension ServerCore {
             return "this member's data is damaged, and waits for repair from a leader"
         }
         if staysOut { return "this member's data conflicts with the leader's; see its log" }
-        return "there is no leader: a majority of the members has to reach each other"
+        return "no quorum: a majority of the voters must run and reach each other"
     }
 }

@@ -81,7 +81,13 @@ final class FourLetterWords: Sendable {
 
     private var versionLine: String { "Zookeeper version: \(AviaryVersion.zooKeeperText)\n" }
 
+    /// Deviation: a line is added while the log cannot be written, where Apache would have exited.
+    /// Health checks can rely on no other command than `srvr`.
     private func serverBlock() -> String {
+        figures() + (host.isLogWritable ? "" : "Log: not writable\n")
+    }
+
+    private func figures() -> String {
         host.enter { core, _, _ in
             let statistics = core.statistics
             let latency = statistics.latency
