@@ -1,30 +1,84 @@
-/// What the checks have to say, put in order.
+import AviaryWire
+import Zab
+
+/// What the checks found, and what they could not examine.
 package struct Diagnosis: Sendable {
     package let facts: EnsembleFacts
     /// The most urgent first.
     package let findings: [Finding]
-    /// Checks that found nothing.
+    /// Checks that ran and found nothing.
     package let silentCount: Int
-    /// Checks that were not made, by what they need.
-    package let missing: [(need: String, count: Int)]
+    /// Checks that did not run, grouped by what would let them run.
+    package let skipped: [(remedy: String, checks: [String])]
 
     package init(_ facts: EnsembleFacts, _ checks: [DoctorCheck]) {
         self.facts = facts
         var findings: [Finding] = []
-        var needs: [String: Int] = [:]
+        var skipped: [String: [String]] = [:]
         var silentCount = 0
         for check in checks {
             switch check.outcome(facts) {
             case .found(let found):
                 findings += found
                 if found.isEmpty { silentCount += 1 }
-            case .notMade(let need): needs[need, default: 0] += 1
+            case .notMade(let remedy): skipped[remedy, default: []].append(check.name)
             }
         }
         self.findings = findings.enumerated()
             .sorted { ($0.element.urgency, $0.offset) < ($1.element.urgency, $1.offset) }
             .map(\.element)
         self.silentCount = silentCount
-        missing = needs.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+        self.skipped = skipped.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+    }
+
+    package var skippedAsFindings: [Finding] {
+        skipped.flatMap { remedy, checks in
+            checks.map { Self.unknown("The check \($0) was skipped.", "To run it, \(remedy).", $0) }
+        }
+    }
+
+    /// Members that the checks left out, entirely or in part.
+    package var unexamined: [Finding] { unlisted + unreached + partlyExamined }
+
+    private var unlisted: [Finding] {
+        guard facts.configuration == nil,
+            facts.serving.contains(where: { $0.now.mode != "standalone" })
+        else { return [] }
+        return [
+            Self.unknown(
+                "The member list could not be read.",
+                "Add conf to 4lw.commands.whitelist, or log in with --cert or --auth.")
+        ]
+    }
+
+    private var unreached: [Finding] {
+        guard let view = facts.view else { return [] }
+        return view.configuration.members.map(\.id)
+            .filter { view[$0].server == nil && view[$0].state != .down }
+            .map { id in
+                let reason = facts.failedGuesses[id] ?? "its client address is unknown"
+                return Self.unknown(
+                    "Server \(id) was not examined: \(reason).",
+                    "Check that it runs, and add its client address to --server. A TLS port needs "
+                        + "--ca and --cert.")
+            }
+    }
+
+    private var partlyExamined: [Finding] {
+        facts.serving.compactMap { member in
+            let words = MemberSample.words.filter {
+                facts.hasAnswer(to: $0) && !member.now.hasAnswer(to: $0)
+            }
+            if words.isEmpty { return nil }
+            return Self.unknown(
+                "\(member.name) did not answer \(words.joined(separator: ", ")).",
+                "Give it the same 4lw.commands.whitelist as the other members.")
+        }
+    }
+
+    private static func unknown(
+        _ problem: String, _ advice: String, _ check: String = "gone"
+    ) -> Finding {
+        Finding(urgency: .unknown, check: check, problem: problem, advice: advice)
     }
 }

@@ -3,7 +3,46 @@ import Zab
 
 /// Disks, and what is on them.
 extension DoctorCheck {
-    static let disks = [slowDisk, filling, tooLarge, behind, treesDiffer, zxids]
+    static let disks = [
+        stalledWrites, diskSpace, slowDisk, filling, tooLarge, behind, treesDiffer, zxids,
+    ]
+
+    private static let stalledWrites = DoctorCheck("stalled-writes") { facts in
+        if facts.serving.isEmpty { return .lacking("srvr") }
+        let advice = "Free disk space, or repair the disk; the server's log has the error."
+        let stalled = facts.serving.filter { !$0.now.isLogWritable }
+        if stalled.isEmpty, facts.doSessionsTimeOut {
+            return .all([
+                (
+                    .serious,
+                    "Servers answer, but opening a session times out: writes are stalled.",
+                    "Check the disks of the leader and its followers."
+                )
+            ])
+        }
+        return .all(
+            stalled.map {
+                (.serious, "\($0.name) cannot write its log: the disk is full or hung.", advice)
+            })
+    }
+
+    private static let leastFreeShare = 0.1
+
+    /// Apache's servers do not report free space.
+    private static let diskSpace = DoctorCheck("disk-space") { facts in
+        if !facts.hasAnswer(to: "dirs") { return .lacking("dirs") }
+        return .all(
+            facts.serving.compactMap { member in
+                guard let (free, size) = member.now.disk,
+                    Double(free) < leastFreeShare * Double(size)
+                else { return nil }
+                return (
+                    free == 0 ? .serious : .soon,
+                    "The disk of \(member.name) has \(free >> 20) of \(size >> 20) MiB free.",
+                    "Set autopurge.purgeInterval=1, or use a larger disk that nothing else writes to."
+                )
+            })
+    }
 
     private static let slowMean = 20.0
     private static let slowMaximum = 1000.0
@@ -27,14 +66,16 @@ extension DoctorCheck {
                 if mean > slowMean {
                     return (
                         .soon,
-                        "A sync takes \(member.name) \(mean.whole) ms on average: every write waits for that.",
+                        "fsync takes \(mean.whole) ms on average on \(member.name): every write waits for that.",
                         advice
                     )
                 }
                 guard let worst = member.now.maximum("fsynctime"), worst > slowMaximum else {
                     return nil
                 }
-                return (.note, "A sync has taken \(member.name) \(worst.whole) ms.", advice)
+                return (
+                    .note, "The slowest fsync on \(member.name) took \(worst.whole) ms.", advice
+                )
             })
     }
 
@@ -177,6 +218,6 @@ extension DoctorCheck {
     /// Of a check of the leader. A standalone server has nobody to be compared with.
     private static func withoutLeader(_ facts: EnsembleFacts) -> Result {
         facts.leader != nil || facts.serving.contains { $0.now.mode == "standalone" }
-            ? .nothing : .missing("the leader, which was not named")
+            ? .nothing : .missing("add the leader to --server")
     }
 }

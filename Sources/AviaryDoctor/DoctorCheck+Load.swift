@@ -92,7 +92,7 @@ extension DoctorCheck {
                     .soon,
                     "\(most.key) has \(most.value.count) of \(limit) connections to \(member.name); the next are "
                         + "refused.",
-                    "See the finding leaks first. Behind a proxy all clients are one address: raise "
+                    "Check it for leaked sessions first. Behind a proxy all clients are one address: raise "
                         + "maxClientCnxns."
                 )
             })
@@ -153,7 +153,7 @@ extension DoctorCheck {
         let waiting = member.now.value("outstanding_requests") ?? 0
         return (
             .serious, "\(member.name) cannot keep up: \(waiting.whole) requests wait.",
-            "See the finding slow-disk. Then find out who asks: the word cons."
+            "Check its fsync times, then find the busiest clients with the command cons."
         )
     }
 
@@ -163,7 +163,7 @@ extension DoctorCheck {
         else { return nil }
         return (
             .soon, "\(member.name) uses \(open.whole) of \(most.whole) file descriptors.",
-            "Raise LimitNOFILE in its unit, or ulimit -n; see the finding leaks."
+            "Raise LimitNOFILE in its unit, or ulimit -n; check clients for leaked connections."
         )
     }
 }

@@ -9,21 +9,32 @@ extension DoctorCheck {
     ]
 
     private static let gone = DoctorCheck("gone", comparesMembers: true) { facts in
-        .all(
-            facts.members.compactMap { member in
-                guard let problem = member.reach.problem else { return nil }
-                let advice =
-                    switch member.reach {
-                    case .silent:
-                        "Look there for swap, a stuck disk, a stopped process. If only you cannot reach it: "
-                            + "firewall."
-                    case .closed:
-                        "Look for a client on this machine that holds too many connections "
-                            + "(maxClientCnxns), or name the other port."
-                    case .refused, .answers: "Start its server, or correct the address."
-                    }
-                return (.serious, "\(member.name) \(problem).", advice)
-            })
+        var found: [(Finding.Urgency, problem: String, advice: String)] = []
+        for member in facts.members {
+            guard let problem = member.reach.problem else { continue }
+            let advice =
+                switch member.reach {
+                case .silent: "Check that machine for swapping, a hung disk or a stopped process."
+                case .closed:
+                    "Look for a client on this machine that holds too many connections. A TLS port "
+                        + "needs --ca and --cert."
+                case .refused, .answers: "Start its server, or correct the address."
+                }
+            found.append((.serious, "\(member.name) \(problem).", advice))
+        }
+        guard let view = facts.view else { return .all(found) }
+        let missed = view.members(.down).filter { view[$0].server == nil }
+        // Named servers that cannot say who they are may be these, and have their own findings.
+        let unidentified = facts.members.count { $0.id == nil && $0.now.mode == nil }
+        for id in missed where missed.count > unidentified {
+            let reason = facts.failedGuesses[id].map { ", and \($0)" } ?? ""
+            found.append(
+                (
+                    .serious, "Server \(id) is not in sync with the leader\(reason).",
+                    "Start it, or see its log."
+                ))
+        }
+        return .all(found)
     }
 
     private static let leaderless = DoctorCheck("no-leader") { facts in
@@ -34,9 +45,9 @@ extension DoctorCheck {
         return .all([
             (
                 .serious,
-                "\(list) \(verb), but \(names.count == 1 ? "has" : "have") found no leader.",
-                "A majority of the members must reach each other on the election port; see the findings "
-                    + "wrong-myid and names, if any. Aviary's /readyz says whether its disk or data is the cause."
+                "\(list) \(verb), but \(names.count == 1 ? "has" : "have") no quorum.",
+                "A quorum of voters must run and reach each other on the election port. Check their logs, "
+                    + "myid files and host names. Aviary's /readyz says whether its disk or data is the cause."
             )
         ])
     }
@@ -59,20 +70,20 @@ extension DoctorCheck {
     private static let noSpare = DoctorCheck("no-spare") { facts in
         let voters = facts.voterCount
         guard let leader = facts.leader, voters > 1 else {
-            return facts.isOfOneMember ? .missing("the leader") : .nothing
+            let isHidden = facts.serving.contains { $0.now.mode == "follower" }
+            return isHidden ? .missing("add the leader to --server") : .nothing
         }
-        let majority = voters / 2 + 1
-        let followers = facts.serving.count { $0.now.mode == "follower" }
-        // Those that were seen are all there are only if all were looked at.
-        let seen = facts.members.count >= voters ? followers : nil
-        guard let synced = leader.now.value("synced_followers").map({ Int($0) }) ?? seen else {
-            return .lacking("mntr")
+        let seen = facts.view.flatMap { view -> Int? in
+            let states = view.configuration.voters.map { view[$0].state }
+            return states.contains(.unknown) ? nil : states.count { $0 == .inSync }
         }
-        if synced + 1 <= majority && voters > 2 {
+        let counted = leader.now.syncedVotingFollowers.map { $0 + 1 }
+        guard let inSync = [seen, counted].compactMap(\.self).min() else { return .lacking("mntr") }
+        if inSync <= voters / 2 + 1 && voters > 2 {
             return .all([
                 (
                     .serious,
-                    "\(synced + 1) of \(voters) members are in step: the next failure stops all writes.",
+                    "\(inSync) of \(voters) voters are in sync: the next failure loses quorum.",
                     "Bring the missing ones back before any other work."
                 )
             ])
@@ -80,9 +91,8 @@ extension DoctorCheck {
         guard voters.isMultiple(of: 2) else { return .nothing }
         return .all([
             (
-                .note,
-                "\(voters) members vote, and no more may fail than of \(voters - 1).",
-                "Add one, or make one an observer."
+                .note, "\(voters) voters tolerate no more failures than \(voters - 1).",
+                "Add a voter, or make one an observer."
             )
         ])
     }
@@ -120,7 +130,9 @@ extension DoctorCheck {
     }
 
     private static let names = DoctorCheck("names") { facts in
-        guard let wrongNames = facts.wrongNames else { return .missing("a look at the names") }
+        guard let wrongNames = facts.wrongNames else {
+            return .missing("run aviary doctor, which resolves names")
+        }
         return .all(
             wrongNames.map { wrong in
                 (
@@ -200,8 +212,8 @@ extension DoctorCheck {
 
     private static let elections = DoctorCheck("elections") { facts in
         let advice =
-            "See the findings slow-disk, clocks and pauses of the last leaders. Raise syncLimit only after "
-            + "that."
+            "Check the last leaders for slow fsyncs, pauses and packet loss. Raise leaderTimeout "
+            + "(Apache: syncLimit) only after that."
         let newest = { (looks: [MemberSample]) in looks.compactMap { $0.zxid?.epoch }.max() }
         if let new = newest(facts.members.map(\.now)),
             let old = newest(facts.members.map(\.before)),

@@ -3,11 +3,33 @@ import Zab
 
 /// Who could do harm, and what ends soon.
 extension DoctorCheck {
-    static let safety = [openToAll, lockedOut, versions, certificates]
+    static let safety = [openRoot, openToAll, lockedOut, versions, certificates]
+
+    private static let logInRemedy =
+        "log in with --cert or --auth as a user who may read the ACL of /"
+
+    /// Without any authentication an open root is ZooKeeper's normal state, and nobody could own it.
+    private static let openRoot = DoctorCheck("open-root") { facts in
+        guard let acl = facts.rootACL else { return .missing(logInRemedy) }
+        let hasIdentities =
+            facts.isAuthenticated
+            || facts.serving.contains { $0.now.setting("secureClientPort") ?? 0 > 0 }
+        let isOpen = acl.contains {
+            $0.identity.scheme == "world" && !$0.permissions.isDisjoint(with: [.admin, .delete])
+        }
+        guard hasIdentities, isOpen else { return .nothing }
+        return .all([
+            (
+                .soon, "The root is open: any client can change the ACL of / or delete below it.",
+                "Give each application its subtree. Then, as the administrator, run "
+                    + "aviary shell setAcl / auth::cdrwa,world:anyone:r"
+            )
+        ])
+    }
 
     private static let openToAll = DoctorCheck("open-to-all") { facts in
         guard let acl = facts.rootACL else {
-            return .missing("a session that may read the ACL of /")
+            return .missing(logInRemedy)
         }
         let isOpen = acl.contains { $0.identity.scheme == "world" && $0.permissions == .all }
         // Aviary's admin server neither copies nor replaces a tree.
@@ -26,7 +48,7 @@ extension DoctorCheck {
 
     private static let lockedOut = DoctorCheck("locked-out") { facts in
         guard let acl = facts.rootACL else {
-            return .missing("a session that may read the ACL of /")
+            return .missing(logInRemedy)
         }
         if acl.contains(where: { $0.permissions.contains(.admin) }) { return .nothing }
         return .all([
@@ -80,8 +102,11 @@ extension DoctorCheck {
                     )
                 }
                 let days =
-                    member.certificateDaysLeft
-                    ?? member.now.value("tls_certificate_days_left").map { Int($0) }
+                    [
+                        member.certificateDaysLeft,
+                        member.now.value("tls_certificate_days_left").map { Int($0) },
+                    ]
+                    .compactMap(\.self).min()
                 guard let days, days < fewestDays else { return nil }
                 return (
                     days < 0 ? .serious : .soon,

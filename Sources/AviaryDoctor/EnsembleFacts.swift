@@ -9,6 +9,12 @@ package struct EnsembleFacts: Sendable {
     package var configuration: EnsembleConfiguration?
     /// The access control list of `/`.
     package var rootACL: [ACL]?
+    /// Whether the doctor connected with TLS or a login.
+    package var isAuthenticated = false
+    /// Whether servers answer, but none opened a session in time.
+    package var doSessionsTimeOut = false
+    /// Why a member was not found at the address that was guessed for it.
+    package var failedGuesses: [ServerID: String] = [:]
     /// Between the looks.
     package var seconds: Double
     /// How long it took to open a session, in milliseconds: two writes through the quorum.
@@ -20,6 +26,8 @@ package struct EnsembleFacts: Sendable {
         self.members = members
         self.seconds = seconds
     }
+
+    var view: EnsembleView? { configuration.map { EnsembleView($0, servers: members) } }
 
     /// Whether nothing is known of the other members.
     var isOfOneMember: Bool { members.count == 1 && configuration?.members.count ?? 1 > 1 }
@@ -51,9 +59,10 @@ package struct MemberFacts: Sendable {
             switch self {
             case .answers: nil
             case .refused(let reason): reason
-            case .silent: "takes connections but says nothing: its process or machine hangs"
+            case .silent:
+                "does not answer: its process or machine hangs, or a firewall drops packets"
             case .closed:
-                "closes connections without an answer: it takes no more from here, or speaks TLS there"
+                "closes connections without an answer: maxClientCnxns is reached, or the TLS settings are wrong"
             }
         }
     }
@@ -79,6 +88,12 @@ package struct MemberFacts: Sendable {
         self.now = now
     }
 
+    /// The member that this server is; nil if that is unknown, or list and server disagree.
+    package var id: ServerID? {
+        guard let listedAs else { return now.serverID }
+        return now.serverID ?? listedAs == listedAs ? listedAs : nil
+    }
+
     /// By how much a value of `mntr` has grown between the looks.
     func growth(_ key: String) -> Double? {
         guard let new = now.value(key), let old = before.value(key) else { return nil }
@@ -102,6 +117,8 @@ package struct MemberSample: Sendable {
     /// Of `dirs`, in bytes.
     package var dataBytes: Int?
     package var logBytes: Int?
+    /// From Aviary's `dirs`: the fuller of the disks with the data and the log, in bytes.
+    package var disk: (free: Int, size: Int)?
     /// Of `hash`: transaction and digest.
     package var digests: [String: String]?
     /// Whether it said that it serves nobody.
@@ -110,6 +127,18 @@ package struct MemberSample: Sendable {
     package init() {}
 
     package var mode: String? { server["Mode"] }
+
+    package var serverID: ServerID? { setting("serverId").map { ServerID(Int64($0)) } }
+
+    /// False if the disk is full or hung. Apache's servers do not report that.
+    package var isLogWritable: Bool { server["Log"] == nil && value("log_writable") != 0 }
+
+    /// A leader's followers that are in sync, without removed members that still follow.
+    var syncedVotingFollowers: Int? {
+        guard let all = values?["synced_followers"].flatMap({ Int32($0) }) else { return nil }
+        let nonVoting = values?["synced_non_voting_followers"].flatMap { Int32($0) } ?? 0
+        return Int(all) - Int(nonVoting)
+    }
 
     /// Whether it runs, but can decide nothing.
     var isLeaderless: Bool { isWithoutQuorum || mode == "read-only" }

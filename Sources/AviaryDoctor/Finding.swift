@@ -6,6 +6,8 @@ package struct Finding: Sendable, Hashable {
         /// It will be.
         case soon
         case note
+        /// Not a problem that was found, but something that could not be examined.
+        case unknown
 
         package static func < (left: Self, right: Self) -> Bool {
             let order = allCases
@@ -25,7 +27,7 @@ package struct Finding: Sendable, Hashable {
 package struct DoctorCheck: Sendable {
     package enum Outcome: Sendable {
         case found([Finding])
-        /// The facts are missing; what would give them.
+        /// The facts are missing; the text says how to get them.
         case notMade(String)
     }
 
@@ -34,7 +36,7 @@ package struct DoctorCheck: Sendable {
     private let comparesMembers: Bool
     private let run: @Sendable (EnsembleFacts) -> Result
 
-    /// What a check's function gives back: sentences, or what it would need.
+    /// What a check's function gives back: sentences, or how to get the missing facts.
     enum Result {
         case all([(Finding.Urgency, problem: String, advice: String)])
         case missing(String)
@@ -55,20 +57,23 @@ package struct DoctorCheck: Sendable {
     }
 
     package func outcome(_ facts: EnsembleFacts) -> Outcome {
-        if comparesMembers && facts.isOfOneMember { return .notMade("the other members") }
-        let need: String
+        if comparesMembers && facts.isOfOneMember {
+            return .notMade("add the other members to --server")
+        }
+        let remedy: String
         switch run(facts) {
         case .all(let all):
             return .found(
                 all.map {
                     Finding(urgency: $0.0, check: name, problem: $0.problem, advice: $0.advice)
                 })
-        case .missing(let fact): need = fact
+        case .missing(let text): remedy = text
         case .words(let words):
-            need = "the word \(words.first { !facts.hasAnswer(to: $0) } ?? words[0])"
+            let word = words.first { !facts.hasAnswer(to: $0) } ?? words[0]
+            remedy = "add \(word) to 4lw.commands.whitelist"
         }
         // Without a leader no server says more than that.
-        return .notMade(facts.serving.isEmpty ? "a server that serves clients" : need)
+        return .notMade(facts.serving.isEmpty ? "restore quorum first" : remedy)
     }
 
     /// In the order in which they are worth reading.

@@ -27,6 +27,11 @@ extension MemberSample {
             let sizes = Self.fields(lines, ": ")
             dataBytes = sizes["datadir_size"].flatMap { Int($0) }
             logBytes = sizes["logdir_size"].flatMap { Int($0) }
+            if let free = sizes["disk_free"].flatMap({ Int($0) }),
+                let size = sizes["disk_size"].flatMap({ Int($0) }), size > 0
+            {
+                disk = (free, size)
+            }
         default: digests = Self.fields(lines, ": ")
         }
     }

@@ -79,8 +79,11 @@ import Zab
     }
 
     @Test func `members that are gone, frozen, alone or without a leader are found`() {
-        #expect(Self.checks { $0.members[0].reach = .silent } == ["gone"])
-        #expect(Self.checks { $0.members[0].reach = .refused("nothing listens there") } == ["gone"])
+        #expect(Self.checks { $0.members[0].reach = .silent } == ["gone", "no-spare"])
+        #expect(
+            Self.checks { $0.members[0].reach = .refused("nothing listens there") } == [
+                "gone", "no-spare",
+            ])
         #expect(
             Self.checks { $0.members[0].now.server["Mode"] = "standalone" }.contains("two-trees"))
         #expect(
@@ -89,6 +92,65 @@ import Zab
                 $0.members[0].before.isWithoutQuorum = true
             }.contains("no-leader"))
         #expect(Self.checks { $0.members[1].now.values?["synced_followers"] = "1" } == ["no-spare"])
+    }
+
+    @Test func `a removed member that still follows is no spare`() {
+        #expect(
+            Self.checks { $0.members[1].now.values?["synced_non_voting_followers"] = "1" } == [
+                "no-spare"
+            ])
+    }
+
+    @Test func `full and hung disks are found`() {
+        #expect(
+            Self.checks { $0.members[0].now.server["Log"] = "not writable" } == [
+                "no-spare", "stalled-writes",
+            ])
+        #expect(Self.checks { $0.doSessionsTimeOut = true } == ["stalled-writes"])
+        #expect(Self.checks { $0.members[0].now.disk = (3, 100) } == ["disk-space"])
+        #expect(Self.checks { $0.members[0].now.disk = (30, 100) } == [])
+    }
+
+    @Test func `an open root is found where clients have identities`() {
+        #expect(Self.checks { $0.isAuthenticated = true } == ["open-root"])
+        #expect(
+            Self.checks { $0.members[0].now.settings?["secureClientPort"] = "2281" } == [
+                "open-root"
+            ])
+    }
+
+    @Test(
+        arguments: [
+            ("2", .inSync, 1), ("1", .down, 0), (nil, .unknown, 0),
+        ] as [(String?, EnsembleView.State, Int)])
+    func `a member that was not reached is what its leader says, or unknown`(
+        syncedFollowers: String?, state: EnsembleView.State, spare: Int
+    ) {
+        var facts = Self.healthy
+        facts.members.removeLast()
+        facts.members[1].now.values?["synced_followers"] = syncedFollowers
+        #expect(facts.view?[ServerID(3)].state == state)
+        #expect(facts.view?.spareVoters == spare)
+        let diagnosis = Diagnosis(facts, DoctorCheck.all)
+        #expect(diagnosis.findings.contains { $0.check == "gone" } == (state == .down))
+        #expect(diagnosis.unexamined.count == (state == .down ? 0 : 1))
+    }
+
+    @Test func `a server that answers in another member's place says nothing of that member`() {
+        var facts = Self.healthy
+        facts.members[2].now = facts.members[0].now
+        facts.members[1].now.values = nil
+        #expect(facts.view?[ServerID(3)].state == .unknown)
+    }
+
+    @Test func `a member with a shorter whitelist is only partly examined`() {
+        var facts = Self.healthy
+        #expect(Diagnosis(facts, DoctorCheck.all).unexamined == [])
+        facts.members[0].now.values = nil
+        #expect(
+            Diagnosis(facts, DoctorCheck.all).unexamined.map(\.problem) == [
+                "zk1:2181 did not answer mntr."
+            ])
     }
 
     @Test func `wrong numbers, names, settings and clocks are found`() {
@@ -201,24 +263,24 @@ import Zab
         func withoutValues(_ facts: inout EnsembleFacts) {
             for index in facts.members.indices { facts.members[index].now.values = nil }
         }
-        #expect(need("elections", withoutValues) == "the word mntr")
-        #expect(need("slow-start", withoutValues) == "the word mntr")
+        #expect(need("elections", withoutValues) == "add mntr to 4lw.commands.whitelist")
+        #expect(need("slow-start", withoutValues) == "add mntr to 4lw.commands.whitelist")
         #expect(
             need("slow-start") { facts in
                 for index in facts.members.indices { facts.members[index].now.settings = nil }
-            } == "the word conf")
+            } == "add conf to 4lw.commands.whitelist")
         #expect(need("no-spare", withoutValues) == nil)
         #expect(
             need("no-spare") {
                 withoutValues(&$0)
                 $0.members = [$0.members[1]]
-            } == "the word mntr")
+            } == "add mntr to 4lw.commands.whitelist")
         #expect(
-            need("behind") { $0.members = [$0.members[0]] } == "the other members")
+            need("behind") { $0.members = [$0.members[0]] } == "add the other members to --server")
         #expect(
             need("pauses") { facts in
                 for index in facts.members.indices { facts.members[index].now = MemberSample() }
-            } == "a server that serves clients")
+            } == "restore quorum first")
     }
 
     @Test func `what comes near a limit is found`() {

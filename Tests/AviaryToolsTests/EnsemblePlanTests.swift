@@ -1,3 +1,5 @@
+import AviaryCore
+import AviaryDoctor
 import AviaryWire
 import Testing
 import Zab
@@ -10,14 +12,32 @@ struct EnsemblePlanTests {
     }
 
     /// Voters 1 to `count`; the first of those that are up leads.
-    private static func view(voters count: Int64, up: [Int64]) throws -> EnsembleView {
-        let states = up.map {
-            (ServerID($0), EnsembleView.State(mode: $0 == up[0] ? "leader" : "follower"))
+    private static func view(
+        voters count: Int64, observers: [Int64] = [], up: [Int64],
+        others: EnsembleView.State = .down
+    ) throws -> EnsembleView {
+        let members =
+            try (1...count).map(member) + observers.map { try member($0).with(isObserver: true) }
+        return view(members, up: up.map { ServerID($0) }, others: others)
+    }
+
+    private static func view(
+        _ members: [EnsembleConfiguration.Member], up: [ServerID], others: EnsembleView.State
+    ) -> EnsembleView {
+        let leader = up.first { id in members.contains { $0.id == id && !$0.isObserver } }
+        let statuses = members.map { member in
+            let mode = member.id == leader ? "leader" : member.isObserver ? "observer" : "follower"
+            let status: EnsembleView.Status =
+                up.contains(member.id) ? .init(.inSync, mode: mode) : .init(others)
+            return (member.id, status)
         }
         return EnsembleView(
-            configuration: EnsembleConfiguration(
-                members: try (1...count).map(member), version: Zxid(1)),
-            states: Dictionary(uniqueKeysWithValues: states))
+            EnsembleConfiguration(members: members, version: Zxid(1)),
+            statuses: Dictionary(uniqueKeysWithValues: statuses))
+    }
+
+    private func refusal(of change: EnsembleChange, _ view: EnsembleView) -> String {
+        #expect(throws: EnsembleRefusal.self) { try EnsemblePlan(change, view) }?.reason ?? ""
     }
 
     private func voters(after change: EnsembleChange, _ view: EnsembleView) -> [[Int64]]? {
@@ -65,5 +85,120 @@ struct EnsemblePlanTests {
                 #expect(2 * step.count { up.contains($0) || $0 == 9 } > step.count)
             }
         }
+    }
+
+    @Test(
+        arguments: [
+            (.down, "start server 3 first"), (.unknown, "the state of server 3 is unknown"),
+            (.looking, "wait until server 3"), (.logNotWritable, "repair the disk of server 3"),
+        ] as [(EnsembleView.State, String)])
+    func `only voters in sync count towards a quorum`(
+        state: EnsembleView.State, remedy: String
+    ) throws {
+        let view = try Self.view(voters: 3, up: [1, 2], others: state)
+        for change in [.transfer, .demote(ServerID(2)), .remove(ServerID(2))] as [EnsembleChange] {
+            #expect(refusal(of: change, view).contains(remedy))
+        }
+    }
+
+    @Test func `a promotion that needs the observer's own vote is refused up front`() throws {
+        let change = EnsembleChange.add(try Self.member(4), isObserver: false)
+        #expect(
+            refusal(of: change, try Self.view(voters: 3, up: [1, 2]))
+                == "this would lose quorum (2 of 4 voters in sync); start server 3 first")
+    }
+
+    @Test func `a transfer ends with the voters that it began with`() throws {
+        let view = try Self.view(voters: 3, up: [2, 1, 3])
+        #expect(voters(after: .transfer, view) == [[1, 3], [1, 2, 3]])
+    }
+
+    @Test func `a single voter gets its second without an observer phase`() throws {
+        let change = EnsembleChange.apply(try (1...3).map(Self.member))
+        #expect(
+            voters(after: change, try Self.view(voters: 1, up: [1])) == [
+                [1, 2], [1, 2], [1, 2, 3],
+            ])
+    }
+
+    @Test func `dead voters leave first, and the leader last`() throws {
+        let change = EnsembleChange.apply(try [3, 4].map(Self.member))
+        #expect(
+            voters(after: change, try Self.view(voters: 5, up: [1, 2, 3, 4])) == [
+                [1, 2, 3, 4], [1, 3, 4], [3, 4],
+            ])
+    }
+
+    @Test func `an observer that is still catching up is awaited before it votes`() throws {
+        let view = try Self.view(voters: 3, observers: [4], up: [1, 2, 3], others: .looking)
+        let plan = try EnsemblePlan(.promote(ServerID(4)), view)
+        #expect(plan.steps.map(\.words) == ["server 4 catches up", "server 4 becomes a voter"])
+    }
+
+    @Test(arguments: [
+        ("1=zk1:2888:3888 2=zk2:2888:3888 2=zk3:2888:3888", "same id"),
+        ("1=zk1:2888:3888 2=zk2:2888:3888 3=other:2888:3888", "cannot change its address"),
+        ("1=zk1:2888:3888 2=zk2:2888:3888 3=zk3:2888:3888;2182", "cannot change its address"),
+        ("1=zk1:2888:3888 2=zk2:2888:3888 4=zk3:2888:3888", "has an address of server 3"),
+        ("1=zk1:2888:3888 2=zk2:2888:3888 257=zk9:2888:3888", "last eight bits"),
+        ("1=zk1:2888:3888", "only voter"), ("1=zk1:2888:3888:observer", "only voter"),
+    ])
+    func `a wrong list is refused`(lines: String, reason: String) throws {
+        let members = try lines.split(separator: " ").map {
+            try EnsembleConfiguration.Member(line: String($0))
+        }
+        let view = try Self.view(voters: 3, up: [1, 2, 3])
+        #expect(refusal(of: .apply(members), view).contains(reason))
+    }
+
+    @Test(arguments: UInt64(1)...4)
+    func `a random plan keeps both quorums, and can be resumed after every step`(seed: UInt64)
+        throws
+    {
+        var random = SeededRandom(seed: seed)
+        let all = try (1...7).map(Self.member)
+        func someMembers() -> [EnsembleConfiguration.Member] {
+            all.shuffled(using: &random).prefix(.random(in: 1...7, using: &random)).enumerated().map
+            {
+                $1.with(isObserver: $0 > 0 && Int.random(in: 0..<4, using: &random) == 0)
+            }
+        }
+        var planned = 0
+        for _ in 0..<250 {
+            let (start, goal) = (someMembers(), EnsembleConfiguration(members: someMembers()))
+            let down = start.map(\.id).filter { _ in Int.random(in: 0..<6, using: &random) == 0 }
+            let up = all.map(\.id).filter { !down.contains($0) }
+            let view = Self.view(start, up: up, others: .down)
+            guard let plan = try? EnsemblePlan(.apply(goal.members), view) else {
+                #expect(!down.isEmpty || goal.voters.count == 1, "a healthy ensemble is refused")
+                continue
+            }
+            planned += 1
+            var current = view.configuration
+            for step in plan.steps {
+                let acknowledging = up.filter { current.member($0)?.isObserver != true }
+                #expect(current.verifier.isQuorum(acknowledging))
+                #expect(step.after.verifier.isQuorum(acknowledging))
+                current = step.after
+                let rest = try EnsemblePlan(
+                    .apply(goal.members), Self.view(current.members, up: up, others: .down))
+                #expect((rest.steps.last?.after ?? current).members == goal.members)
+                #expect(rest.steps.isEmpty == (current.members == goal.members))
+            }
+            #expect(current.members == goal.members)
+        }
+        #expect(planned > 100)
+    }
+
+    @Test func `a journal resumes a change only from one of its own steps`() throws {
+        let view = try Self.view(voters: 3, up: [1, 2, 3])
+        let history = try [view.configuration] + EnsemblePlan(.transfer, view).steps.map(\.after)
+        let journal = try #require(
+            EnsembleJournal(EnsembleJournal(command: "transfer", history: history).bytes))
+        #expect(journal.progress(at: history[0]) == nil)
+        #expect(journal.progress(at: history[1].versioned(Zxid(2)))?.count == 2)
+        #expect(journal.progress(at: history[2].versioned(Zxid(3)))?.count == 3)
+        #expect(journal.progress(at: history[1].with(try Self.member(4)).versioned(Zxid(3))) == nil)
+        #expect(EnsembleJournal(Array("transfer\n\nno\n\nlists".utf8)) == nil)
     }
 }

@@ -40,7 +40,7 @@ final class Checkup: Sendable {
                         ])
                     })
             ), ("silent", .number(diagnosis.silentCount)),
-            ("notMade", .number(diagnosis.missing.reduce(0) { $0 + $1.count })),
+            ("notMade", .number(diagnosis.skipped.reduce(0) { $0 + $1.checks.count })),
         ])
     }
 

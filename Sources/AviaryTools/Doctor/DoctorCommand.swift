@@ -1,5 +1,4 @@
 import ArgumentParser
-import AviaryClient
 import AviaryCommandLine
 import AviaryDoctor
 import AviarySystem
@@ -8,48 +7,55 @@ import AviaryText
 package struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "doctor",
-        abstract: "Say what is wrong with an ensemble, or soon will be, and what to do.",
+        abstract: "Diagnose an ensemble: quorum, disks, load, certificates and access.",
         discussion: """
-            Looks at each server twice, some seconds apart: Apache's and Aviary's alike. Nothing is changed, but \
-            for sessions that are opened and closed. The servers that the ensemble's own list names are looked at \
-            as well.
+            Samples each Aviary or Apache server twice, a few seconds apart. One address is enough: \
+            the other members are found from its member list. It opens and closes sessions, and \
+            changes nothing else.
 
-            Most checks need four letter words that Apache's servers allow only if their \
-            4lw.commands.whitelist says so; the last line says which are missing.
+            Most checks need four letter words from 4lw.commands.whitelist. Skipped checks, and \
+            members that could not be examined, are reported as unknown.
 
             Examples:
-              aviary doctor zk1:2181,zk2:2181,zk3:2181
-                  All members, named or not.
+              aviary doctor zk1:2181
+                  All members of zk1's ensemble.
+              aviary doctor zk1:2281 --ca ca.pem --cert admin.pem
+                  The same with TLS.
               aviary doctor zk1 --json | jq .problem
                   One object for each finding.
               aviary doctor zk1 --only slow-disk,clocks
                   Some checks only; --list names them.
 
-            Exit status: 0 nothing was found; 1 something was; 2 wrong use, or nobody answered.
+            Exit status: 0 examined and healthy; 1 a problem was found; 2 wrong usage, or no server \
+            answered; 3 no problem was found, but something is unknown.
             """)
 
-    @Argument(help: ArgumentHelp("The servers, with commas between.", valueName: "host:port,…"))
-    var servers = "localhost:2181"
+    /// As in the convention of monitoring plugins.
+    private static let unknown = ExitCode(3)
 
-    @Option(help: "The time between the two looks.")
+    @Argument(help: ArgumentHelp("The servers, instead of --server.", valueName: "host:port,…"))
+    var servers: [String] = []
+
+    @Option(help: "The time between the two samples.")
     var seconds = SecondsArgument(3)
 
-    @Option(help: ArgumentHelp("These checks only, with commas between.", valueName: "check,…"))
+    @Option(help: ArgumentHelp("Run only these checks.", valueName: "check,…"))
     var only: String?
 
-    @Flag(help: "Print the names of the checks, and end.")
+    @Flag(help: "Print the names of the checks, and exit.")
     var list = false
 
-    @Flag(help: "One JSON object for each finding.")
+    @Flag(help: "Print one JSON object for each finding, and for everything that is unknown.")
     var json = false
 
-    @OptionGroup var encryption: ClientEncryption
+    @OptionGroup var connection: AuthenticatedServers
 
     private func checks() throws -> [DoctorCheck] {
         guard let only else { return DoctorCheck.all }
         let names = only.split(separator: ",").map(String.init)
-        for name in names where !DoctorCheck.all.contains(where: { $0.name == name }) {
-            throw ValidationError("There is no check \(name); aviary doctor --list names them.")
+        for name in names.isEmpty ? [only] : names
+        where !DoctorCheck.all.contains(where: { $0.name == name }) {
+            throw ValidationError("There is no check \"\(name)\"; aviary doctor --list names them.")
         }
         return DoctorCheck.all.filter { names.contains($0.name) }
     }
@@ -62,36 +68,30 @@ package struct DoctorCommand: AsyncParsableCommand {
             for check in checks { writeToStandardOutput("\(check.name)\n") }
             return
         }
-        let tls = try encryption.tls()
-        let examination: Examination
-        do throws(ClientError) {
-            examination = try Examination(
-                hosts: try ConnectString(servers).hosts, pause: .nanoseconds(seconds.nanoseconds),
-                tls: tls)
-        } catch {
-            throw ToolExit.unusable(error.cause)
-        }
-        let facts = await examination.facts()
+        let probe = try ServerProbe(connection, arguments: servers)
+        let facts = await Examination(probe: probe, pause: seconds.duration)
+            .facts()
         guard facts.members.contains(where: { $0.reach == .answers }) else {
             for member in facts.members {
-                if let problem = member.reach.problem {
-                    writeToStandardError("aviary: \(member.name) \(problem)\n")
-                }
+                writeToStandardError("aviary: \(member.name) \(member.reach.problem ?? "")\n")
             }
-            throw ToolExit.unusable("no server answers")
+            throw ToolExit.unusable(
+                "no server answers"
+                    + (probe.isEncrypted ? "" : "; a TLS port needs --ca and --cert"))
         }
         let diagnosis = Diagnosis(facts, checks)
         let output = Output()
         if json { diagnosis.writeJSON(to: output) } else { diagnosis.print(to: output) }
         try output.finish()
         if !diagnosis.findings.isEmpty { throw ToolExit.found }
+        if !diagnosis.skipped.isEmpty || !diagnosis.unexamined.isEmpty { throw Self.unknown }
     }
 }
 
 extension Diagnosis {
     fileprivate func print(to output: Output) {
         output.line(headline)
-        for finding in findings {
+        for finding in findings + unexamined {
             let urgency = finding.urgency.rawValue
             let padding = urgency.padding(to: 9)
             let mark = finding.urgency == .note ? urgency : output.bad(urgency)
@@ -99,8 +99,8 @@ extension Diagnosis {
             output.line("         \(finding.advice)")
         }
         output.line("\(Words.count(silentCount, "check")) found nothing.")
-        for (need, count) in missing {
-            output.line("\(Words.count(count, "check")) could not be made without \(need).")
+        for (remedy, checks) in skipped {
+            output.line("Skipped \(Words.count(checks.count, "check")): \(remedy).")
         }
     }
 
@@ -117,7 +117,7 @@ extension Diagnosis {
     }
 
     fileprivate func writeJSON(to output: Output) {
-        for finding in findings {
+        for finding in findings + unexamined + skippedAsFindings {
             output.json {
                 $0.beginObject()
                 $0.add("urgency", finding.urgency.rawValue)

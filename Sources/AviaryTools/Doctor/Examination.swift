@@ -1,103 +1,117 @@
 import AviaryClient
 import AviaryDoctor
+import AviarySystem
+import AviaryTLS
 import AviaryWire
 import Zab
 
-/// Collects what the doctor goes by, from outside.
+/// Collects the doctor's facts: two samples of every member that can be found.
 struct Examination: Sendable {
-    private let hosts: [Host]
-    private let pause: Duration
-    private let visitor: ServerProbe
+    let probe: ServerProbe
+    let pause: Duration
 
-    /// - Throws: if a file for TLS cannot be used.
-    init(hosts: [Host], pause: Duration, tls: ClientTLS?) throws(ClientError) {
-        self.hosts = hosts
-        self.pause = pause
-        visitor = try ServerProbe(tls: tls)
+    private struct Visit: Sendable {
+        var facts: MemberFacts
+        /// How long it took to open a session; nil if none was opened.
+        var sessionMilliseconds: Int64?
+        var didSessionTimeOut = false
+        var rootACL: [ACL]?
     }
 
     func facts() async -> EnsembleFacts {
-        let named = await visitor.visitAll(hosts)
-        let configuration = named.lazy.compactMap(\.configuration).first
-        let targets = targets(named, configuration)
-        let before = await named + visitor.visitAll(targets[named.count...].map(\.host))
+        let survey = await EnsembleSurvey(probe)
+        let before = await survey.servers.concurrentMap { await visit($0.endpoint) }
         let start = ContinuousClock.now
         try? await Task.sleep(for: pause)
-        let now = await visitor.visitAll(targets.map(\.host))
+        let now = await survey.servers.concurrentMap { await visitWithOtherPorts($0.endpoint) }
         let elapsed = (ContinuousClock.now - start) / .seconds(1)
 
-        let members = zip(targets, zip(before, now)).map { target, visits in
-            var member = MemberFacts(
-                "\(target.host)", reach: visits.1.reach, before: visits.0.look, now: visits.1.look)
-            member.listedAs = target.id
-            member.clockOffset = visits.1.clockOffset ?? visits.0.clockOffset
-            member.isAdminOpen = visits.1.isAdminOpen
-            member.certificateDaysLeft = visits.1.certificateDaysLeft
+        let members = survey.servers.indices.map { index in
+            var member = now[index].facts
+            member.before = before[index].facts.now
+            member.listedAs = survey.servers[index].facts.listedAs
+            member.clockOffset = member.clockOffset ?? before[index].facts.clockOffset
             return member
         }
+        let visits = before + now
         var facts = EnsembleFacts(members: members, seconds: elapsed)
-        facts.configuration = configuration
-        facts.rootACL = (named + now).lazy.compactMap(\.rootACL).first
+        facts.configuration = survey.configuration
+        facts.failedGuesses = survey.failedGuesses
+        facts.rootACL = visits.lazy.compactMap(\.rootACL).first
+        facts.isAuthenticated = probe.isEncrypted || probe.hasLogin
         // The first one may have waited for a server that was still warming up.
-        facts.sessionMilliseconds = (before + now).compactMap(\.sessionMilliseconds).min()
-        facts.wrongNames = HostAddresses.wrong(in: configuration)
+        facts.sessionMilliseconds = visits.compactMap(\.sessionMilliseconds).min()
+        facts.doSessionsTimeOut =
+            facts.sessionMilliseconds == nil && now.contains(where: \.didSessionTimeOut)
+        facts.wrongNames = HostAddresses.wrong(in: survey.configuration)
         return facts
     }
 
-    // MARK: Whom to look at
-
-    private struct Target: Sendable {
-        let host: Host
-        var id: ServerID?
-    }
-
-    /// Those that were named, and those that the ensemble names besides.
-    private func targets(_ named: [Visit], _ configuration: EnsembleConfiguration?) -> [Target] {
-        var targets = hosts.map { Target(host: $0) }
-        let seen = Set(named.compactMap { $0.look.setting("serverId") }.map(Int64.init))
-        for member in configuration?.members ?? [] {
-            guard let host = Self.host(of: member) else {
-                // Its host alone says which one it is, unless others are there too.
-                let same = targets.indices.filter { index in
-                    member.addresses.contains { $0.isOn(targets[index].host) }
-                }
-                let sharing = configuration?.members.count { other in
-                    other.addresses.contains { one in same.contains { one.isOn(targets[$0].host) } }
-                }
-                if same.count == 1, sharing == 1 { targets[same[0]].id = member.id }
-                continue
-            }
-            if let index = targets.firstIndex(where: { $0.host.isSame(as: host) }) {
-                targets[index].id = member.id
-            } else if !seen.contains(member.id.rawValue), !visitor.isEncrypted {
-                // The ports of the list are those without TLS. A member may have been named by an address of
-                // which the list does not know, such as a container's port on its machine.
-                targets.append(Target(host: host, id: member.id))
+    private func visit(_ endpoint: MemberLocator.Endpoint) async -> Visit {
+        var visit = Visit(facts: await probe.status(of: endpoint))
+        guard visit.facts.now.mode != nil else { return visit }
+        // A login that is meant for TLS is never sent in plaintext, and a stalled log opens no session.
+        if endpoint.isEncrypted == probe.isEncrypted, visit.facts.now.isLogWritable {
+            do {
+                return try await visitInSession(endpoint, visit)
+            } catch {
+                visit.didSessionTimeOut = (error as? ClientError)?.code == .timedOut
             }
         }
-        return targets
+        await probe.ask(MemberSample.words, endpoint, into: &visit.facts.now)
+        return visit
     }
 
-    /// Where its clients connect, if the list says so.
-    private static func host(of member: EnsembleConfiguration.Member) -> Host? {
-        guard let client = member.clientAddress, let first = member.addresses.first else {
-            return nil
+    private func visitInSession(
+        _ endpoint: MemberLocator.Endpoint, _ visit: Visit
+    ) async throws -> Visit {
+        let from = Clock.wallMilliseconds
+        return try await probe.withSession(at: endpoint.host) { zk in
+            let to = Clock.wallMilliseconds
+            var visit = visit
+            // Includes srvr again: only now is the server's zxid known to be in the current epoch.
+            await probe.ask(MemberSample.words, endpoint, into: &visit.facts.now)
+            visit.sessionMilliseconds = to - from
+            visit.facts.clockOffset = visit.facts.now.clockOffset(of: zk.sessionID, since: from, to)
+            visit.rootACL = try? await zk.getACL("/").acl
+            return visit
         }
-        let isEverywhere = HostText.isWildcard(canonical: client.host)
-        return Host(name: isEverywhere ? first.host : client.host, port: client.port)
+    }
+
+    // MARK: Other ports
+
+    private func visitWithOtherPorts(_ endpoint: MemberLocator.Endpoint) async -> Visit {
+        var visit = await visit(endpoint)
+        let (host, sample) = (endpoint.host, visit.facts.now)
+        if sample.version?.isAviary == false { visit.facts.isAdminOpen = await isAdminOpen(host) }
+        if let port = endpoint.isEncrypted ? host.port : sample.setting("secureClientPort"),
+            port > 0,
+            visit.facts.reach == .answers, !host.isSocket
+        {
+            let secure = PortQuestion(
+                host: Host(name: host.name, port: port), client: TLSSettings())
+            visit.facts.certificateDaysLeft = await secure.certificateDaysLeft()
+        }
+        return visit
+    }
+
+    /// Whether Apache's admin server answers other machines.
+    private func isAdminOpen(_ host: Host) async -> Bool {
+        if host.isSocket || HostAddresses.isLoopback(host.name) { return false }
+        let question = FourLetterQuestion(host: host.name, port: 8080)
+        let answer = await question.ask("GET /commands/ruok HTTP/1.0\r\n\r\n")
+        return answer?.contains("\"command\"") ?? false
     }
 }
 
-extension EnsembleConfiguration.QuorumAddress {
-    fileprivate func isOn(_ target: Host) -> Bool { host == HostText.canonical(target.name) }
-}
-
-extension Host {
-    /// Names and addresses of one server are not known to be the same; this is only so that it is not asked twice.
-    fileprivate func isSame(as other: Host) -> Bool {
-        port == other.port
-            && (name == other.name || HostText.canonical(name) == HostText.canonical(other.name)
-                || HostAddresses.texts(of: name).map(Set.init)
-                    == HostAddresses.texts(of: other.name).map(Set.init))
+extension MemberSample {
+    /// How far the server's clock is ahead of this machine's, judged by a connection made between
+    /// two moments; nil if the server does not list the connection.
+    fileprivate func clockOffset(
+        of session: SessionID, since from: Int64, _ to: Int64
+    ) -> Int64? {
+        guard let at = connections?.first(where: { $0.session == "\(session)" })?.establishedAt
+        else { return nil }
+        return at < from ? at - from : at > to ? at - to : 0
     }
 }

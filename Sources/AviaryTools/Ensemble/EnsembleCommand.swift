@@ -1,6 +1,7 @@
 import ArgumentParser
-import AviaryClient
 import AviaryCommandLine
+import AviaryDoctor
+import AviarySystem
 import AviaryWire
 import Zab
 
@@ -11,25 +12,28 @@ package struct EnsembleCommand: AsyncParsableCommand {
         abstract: "Show an ensemble's members, and add, remove, promote, demote or replace them.",
         discussion: """
             Works with Aviary and Apache servers that have reconfigEnabled=true, while clients \
-            stay connected. Each command first prints its steps and how many servers may fail \
-            afterwards, and refuses a change that would leave no quorum; --dry-run stops there. \
-            docs/ensemble.md has an example.
+            stay connected. One address is enough; the other members are found from it.
 
-            Only the administrator may change members. Pass the credentials with --auth, or in \
-            AVIARY_AUTH, which other users of the machine cannot see.
+            Each command checks and prints its plan, and refuses one that would lose quorum; \
+            --dry-run stops there. If a step fails, the earlier ones are rolled back. An \
+            interrupted command finishes when it is run again.
+
+            Only the administrator may change members: pass the admin certificate, or a login with \
+            --auth or in AVIARY_AUTH, which other users of the machine cannot see.
 
             Examples:
-              aviary ensemble status -server zk1:2181
+              aviary ensemble status --server zk1:2181
               aviary ensemble add --auth digest:super:secret "4=zk4:2888:3888;2181"
-              aviary ensemble replace 2 "5=zk5:2888:3888;2181" --dry-run
+              aviary ensemble replace 2 5=zk5:2888:3888 --server zk1:2281 --ca ca.pem --cert admin.pem
+              aviary ensemble apply 1=zk1:2888:3888 3=zk3:2888:3888 5=zk5:2888:3888 --dry-run
 
-            Exit status: 0 success; 1 refused, and nothing was changed; 2 wrong usage, or the \
-            servers failed.
+            Exit status: 0 success; 1 refused or rolled back, and the members are unchanged; \
+            2 wrong usage, or the servers failed.
             """,
         subcommands: [
             EnsembleStatusCommand.self, EnsembleAddCommand.self, EnsembleRemoveCommand.self,
             EnsemblePromoteCommand.self, EnsembleDemoteCommand.self, EnsembleReplaceCommand.self,
-            EnsembleTransferCommand.self,
+            EnsembleTransferCommand.self, EnsembleApplyCommand.self,
         ], defaultSubcommand: EnsembleStatusCommand.self)
 }
 
@@ -38,21 +42,17 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
         commandName: "status", abstract: "Show the role and state of each member.",
         discussion: """
             With --json it prints one object: version, voters, mayFail, and members with id, role, \
-            mode, zxid, peers and clients.
+            state (in-sync, log-not-writable, looking, down, unknown), mode, zxid, peers and \
+            clients. mayFail counts only voters that are known to be in sync.
             """)
 
-    @OptionGroup var servers: ServerOptions
+    @OptionGroup var connection: AuthenticatedServers
 
     @Flag(help: "Print one JSON object.")
     var json = false
 
     func run() async throws {
-        let view: EnsembleView
-        do {
-            view = try await servers.withSession { zk in try await EnsembleView(zk, servers) }
-        } catch {
-            throw ToolExit.unusable("\(error)")
-        }
+        let view = try await view(EnsembleClient(connection))
         let output = Output()
         if json {
             output.json { view.write(to: &$0) }
@@ -61,36 +61,43 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
         }
         try output.finish()
     }
+
+    private func view(_ client: EnsembleClient) async throws -> EnsembleView {
+        let survey = await EnsembleSurvey(client.probe)
+        if let view = survey.view { return view }
+        do {
+            // A session waits for servers that are starting or electing.
+            return await client.view(of: try await client.read().members)
+        } catch {
+            for server in survey.servers.map(\.facts) where server.now.isWithoutQuorum {
+                writeToStandardError("aviary: \(server.name) has no quorum\n")
+            }
+            throw ToolExit.unusable((error as? EnsembleRefusal)?.reason ?? "\(error)")
+        }
+    }
 }
 
 /// Options of all commands that change members.
 struct EnsembleChangeOptions: ParsableArguments {
-    @OptionGroup var asker: AuthenticatedServers
+    @OptionGroup var connection: AuthenticatedServers
 
-    @Flag(help: "Print the steps, and change nothing.")
+    @Flag(help: "Check and print the plan, and change nothing.")
     var dryRun = false
 
     @Flag(help: "Print JSON objects, one per line: the plan, and each completed step.")
     var json = false
 
     @Option(
-        help: ArgumentHelp("The limit for a server to catch up.", valueName: "seconds"))
+        help: ArgumentHelp("The limit for a server to catch up.", valueName: "duration"))
     var timeout = SecondsArgument(3600)
 
     func run(_ change: EnsembleChange) async throws {
-        let options = try asker.options()
-        let (isDryRun, isJSON, limit) = (dryRun, json, timeout)
+        let client = try EnsembleClient(connection)
         do {
-            try await options.withSession { zk in
-                let view = try await EnsembleView(zk, options)
-                let plan = try EnsemblePlan(change, view)
-                if let newcomer = change.newcomer {
-                    try await EnsembleView.waitUntilListening(newcomer)
-                }
-                let run = EnsembleRun(zk: zk, plan: plan, isJSON: isJSON, limit: limit)
-                try run.announce()
-                if !isDryRun { try await run.carryOut() }
-            }
+            let run = try await EnsembleRun(change, client)
+            try run.announce(asJSON: json)
+            if dryRun { return }
+            try await run.carryOut(catchUpLimit: timeout.duration, asJSON: json)
         } catch let refusal as EnsembleRefusal {
             throw ToolExit.found(refusal.reason)
         } catch let exit as ExitCode {
@@ -119,7 +126,8 @@ struct MemberNumber: ParsableArguments {
 struct NewMember: ParsableArguments {
     @Argument(
         help: ArgumentHelp(
-            "The new server's line, with its client port.", valueName: "N=host:2888:3888;2181"))
+            "The new server's line, as in its zoo.cfg. The client port is optional.",
+            valueName: "N=host:2888:3888;2181"))
     var line: String
 
     func parse() throws -> EnsembleConfiguration.Member {
@@ -196,9 +204,31 @@ struct EnsembleTransferCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "transfer",
         abstract: "Make another member the leader, for example before maintenance.",
-        discussion: "The old leader is an observer for a moment, and then a voter again.")
+        discussion: """
+            The leader is demoted, which makes it hand over, and promoted again at once. If the \
+            command is interrupted in between, run it again.
+            """)
 
     @OptionGroup var options: EnsembleChangeOptions
 
     func run() async throws { try await options.run(.transfer) }
+}
+
+struct EnsembleApplyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "apply", abstract: "Bring the ensemble to exactly the listed members.",
+        discussion: """
+            Adds, promotes, demotes and removes members in an order that keeps a quorum, and does \
+            nothing if the list is already in effect. Start new servers first. End a line with \
+            :observer for an observer.
+            """)
+
+    @OptionGroup var options: EnsembleChangeOptions
+
+    @Argument(help: ArgumentHelp("The line of every member.", valueName: "N=host:2888:3888"))
+    var lines: [String]
+
+    func run() async throws {
+        try await options.run(.apply(lines.map(EnsembleConfiguration.Member.init(line:))))
+    }
 }

@@ -1,242 +1,201 @@
-import ArgumentParser
+import AviaryDoctor
 import AviaryWire
 import Zab
 
-/// What an operator wants.
-enum EnsembleChange: Sendable {
-    case add(EnsembleConfiguration.Member, isObserver: Bool)
-    case remove(ServerID)
-    case promote(ServerID)
-    case demote(ServerID)
-    case replace(ServerID, with: EnsembleConfiguration.Member)
-    case transfer
-
-    var newcomer: EnsembleConfiguration.Member? {
-        switch self {
-        case .add(let member, _), .replace(_, let member): member
-        case .remove, .promote, .demote, .transfer: nil
-        }
-    }
-}
-
-/// Why something is not done. Nothing was changed.
-struct EnsembleRefusal: Error {
-    let reason: String
-}
-
-/// The steps of a change, each of which leaves an ensemble that can decide.
+/// The steps of a membership change, each of which keeps a quorum. Planning is pure.
 struct EnsemblePlan: Sendable {
     struct Step: Sendable {
         let words: String
-        /// Who the members are then.
+        /// The members after the step; the same as before if it only waits.
         let after: EnsembleConfiguration
-        /// Who has to be in step before the next one.
+        /// The server that must be in sync, in its new role, before the next step.
         var awaited: ServerID?
     }
 
-    let steps: [Step]
+    private(set) var steps: [Step] = []
     /// What an operator should know first.
-    let remarks: [String]
+    private(set) var remarks: [String] = []
+    /// Servers that are not members yet. The plan assumes that they run.
+    private(set) var newcomers: [EnsembleConfiguration.Member] = []
 
+    private let view: EnsembleView
+    /// The members after the steps so far.
+    private var configuration: EnsembleConfiguration
+    /// The servers that are in sync after the steps so far.
+    private var inSync: Set<ServerID>
+
+    /// - Throws: `EnsembleRefusal` if no safe sequence of steps is found.
     init(_ change: EnsembleChange, _ view: EnsembleView) throws {
-        var planner = Planner(view)
-        try planner.plan(change)
-        steps = planner.steps
-        remarks = planner.remarks
+        guard view.configuration.groups.isEmpty else {
+            throw EnsembleRefusal(
+                reason: "the ensemble has groups; change all members at once with "
+                    + "`aviary shell reconfig -file`")
+        }
+        self.view = view
+        configuration = view.configuration
+        inSync = Set(view.members(.inSync))
+        let target = try change.target(from: configuration)
+        newcomers = target.members.filter { configuration.member($0.id) == nil }
+        try checkNewcomers()
+        if case .transfer = change { try demoteLeader() }
+        try bringIn(target)
+        try changeVoters(to: target)
+        for member in configuration.members where target.member(member.id) == nil {
+            try take("server \(member.id) is removed", without: member.id)
+        }
+        addRemarks()
     }
 
-    private struct Planner {
-        let view: EnsembleView
-        var configuration: EnsembleConfiguration
-        var steps: [Step] = []
-        var remarks: [String] = []
-        /// Members that take part, and those that will by then.
-        var present: Set<ServerID>
-
-        init(_ view: EnsembleView) {
-            self.view = view
-            configuration = view.configuration
-            present = Set(view.configuration.members.map(\.id).filter { view.takesPart($0) })
+    private func checkNewcomers() throws {
+        var rules = MemberRules(allowsSeveralAddresses: true, extendedTypes: false)
+        for member in configuration.members { _ = rules.add(member) }
+        for member in newcomers {
+            let reason: String
+            switch rules.add(member) {
+            case nil: continue
+            case .sameAddress(let address, let other):
+                reason = "has an address of server \(other), \(address)"
+            case .sameLowByte(let other):
+                reason = "shares the last eight bits of its id with server \(other)"
+            case .invalidID, .idTooHighForExtendedTypes, .severalAddresses:
+                reason = "needs an id from 1 to 254"
+            }
+            throw EnsembleRefusal(reason: "server \(member.id) \(reason)")
         }
+    }
 
-        mutating func plan(_ change: EnsembleChange) throws {
-            guard configuration.groups.isEmpty else {
-                throw EnsembleRefusal(
-                    reason: "the ensemble has groups; change all members at once with "
-                        + "`aviary shell reconfig -file`")
-            }
-            switch change {
-            case .add(let member, let isObserver):
-                try check(member)
-                // With one voter nothing is decided without the second, and an observer decides nothing.
-                if isObserver || configuration.voters.count > 1 { try observe(member) }
-                present.insert(member.id)
-                if !isObserver { try vote(member) }
-            case .remove(let id):
-                try know(id)
-                try take("server \(id) is removed", without: id)
-                remarks.append("stop server \(id) afterwards; until then it keeps following")
-            case .promote(let id):
-                let member = try know(id)
-                guard member.isObserver else {
-                    throw EnsembleRefusal(reason: "server \(id) is a voter already")
-                }
-                guard present.contains(id) else {
-                    throw EnsembleRefusal(
-                        reason: "server \(id) does not answer; start it before you promote it")
-                }
-                if configuration.voters.count == 1 {
-                    try take("server \(id) leaves the ensemble for a moment", without: id)
-                }
-                try vote(member)
-            case .demote(let id):
-                let member = try know(id)
-                guard !member.isObserver else {
-                    throw EnsembleRefusal(reason: "server \(id) is an observer already")
-                }
-                try take("server \(id) becomes an observer", member.with(isObserver: true))
-            case .replace(let old, let member):
-                try know(old)
-                try check(member)
-                try observe(member)
-                if configuration.voters.count > 2 {
-                    try take(
-                        "server \(member.id) replaces \(old) as a voter",
-                        member.with(isObserver: false), without: old)
-                } else {
-                    try vote(member)
-                    try take("server \(old) is removed", without: old)
-                }
-                remarks.append("stop server \(old) afterwards, if it runs")
-            case .transfer: try transfer()
-            }
-            remarkOnFailures()
+    /// The protocol has no other way to make a leader hand over.
+    private mutating func demoteLeader() throws {
+        guard let leader = view.leader, let member = configuration.member(leader) else {
+            throw EnsembleRefusal(reason: "the leader is unknown; see `aviary ensemble status`")
         }
+        try take(
+            "another server becomes the leader, and \(leader) an observer",
+            member.with(isObserver: true))
+    }
 
-        @discardableResult
-        private func know(_ id: ServerID) throws -> EnsembleConfiguration.Member {
-            guard let member = configuration.member(id) else {
-                let known = configuration.members.map(\.id.description).joined(separator: ", ")
-                throw EnsembleRefusal(reason: "there is no member \(id); the members are \(known)")
+    /// Gets every new member and future voter in sync, as an observer, so that no write waits for it.
+    private mutating func bringIn(_ target: EnsembleConfiguration) throws {
+        for member in target.members where !configuration.voters.contains(member.id) {
+            let id = member.id
+            let isNew = configuration.member(id) == nil
+            if !isNew {
+                if member.isObserver { continue }
+                try awaitObserver(id)
             }
-            return member
-        }
-
-        private func check(_ member: EnsembleConfiguration.Member) throws {
-            if configuration.member(member.id) != nil {
-                throw EnsembleRefusal(
-                    reason:
-                        "there is a member \(member.id) already; give the new server another number"
-                )
-            }
-            guard member.clientAddress != nil else {
-                throw EnsembleRefusal(
-                    reason: "the line of server \(member.id) has no client port; write it behind a "
-                        + "semicolon, as in \(member.id)=host:2888:3888;2181")
-            }
-            let next = configuration.with(member.with(isObserver: true), without: nil)
-            if next.hasClash(with: member) || view.shares(member) {
-                throw EnsembleRefusal(
-                    reason: "another member has an address of server \(member.id)")
+            inSync.insert(id)
+            if !member.isObserver, configuration.voters.count == 1 {
+                // Two voters need both votes, and an observer has none: it must come as a follower.
+                if !isNew { try take("server \(id) leaves the ensemble for a moment", without: id) }
+                try take("server \(id) becomes a voter", member)
+            } else if isNew {
+                try take(
+                    "server \(id) joins as an observer, and catches up",
+                    member.with(isObserver: true))
             }
         }
+    }
 
-        /// A new server comes in as an observer, so that nobody waits for it while it is behind.
-        private mutating func observe(_ member: EnsembleConfiguration.Member) throws {
-            try take(
-                "server \(member.id) joins as an observer, and catches up",
-                member.with(isObserver: true))
-            steps[steps.count - 1].awaited = member.id
-            present.insert(member.id)
+    private mutating func awaitObserver(_ id: ServerID) throws {
+        switch view[id].state {
+        case .inSync: return
+        case .looking:
+            steps.append(Step(words: "server \(id) catches up", after: configuration, awaited: id))
+        case .down, .unknown, .logNotWritable:
+            throw EnsembleRefusal(reason: "server \(id) cannot become a voter: \(remedy(for: id))")
         }
+    }
 
-        private mutating func vote(_ member: EnsembleConfiguration.Member) throws {
-            try take("server \(member.id) becomes a voter", member.with(isObserver: false))
+    /// Voters that are out of sync leave first, which helps the quorum, and the leader last, which
+    /// saves elections.
+    private mutating func changeVoters(to target: EnsembleConfiguration) throws {
+        let rank = { [inSync, view] (id: ServerID) in
+            id == view.leader ? 2 : inSync.contains(id) ? 1 : 0
         }
-
-        private mutating func take(
-            _ words: String, _ member: EnsembleConfiguration.Member? = nil,
-            without old: ServerID? = nil
-        ) throws {
-            let next = configuration.with(member, without: old)
-            let voters = next.voters
-            let able = voters.filter { present.contains($0) }
-            guard voters.count > 0 else {
-                throw EnsembleRefusal(reason: "no voter would be left")
+        while configuration.voters != target.voters {
+            let joining = target.members.first {
+                !$0.isObserver && !configuration.voters.contains($0.id)
             }
-            guard 2 * able.count > voters.count else {
-                let missing = voters.filter { !present.contains($0) }.map(\.description)
-                throw EnsembleRefusal(
-                    reason:
-                        "of \(voters.count) voters only \(able.count) would be there, and nothing could "
-                        + "be decided any more; start server \(missing.joined(separator: ", ")) first"
-                )
+            let leaving = configuration.voters.filter { !target.voters.contains($0) }
+                .min { rank($0) < rank($1) }
+            if let joining, let leaving, configuration.voters.count > 2 {
+                let demoted = configuration.with(target.member(leaving))
+                try take(
+                    "server \(joining.id) replaces \(leaving) as a voter",
+                    demoted.with(joining, without: target.member(leaving) == nil ? leaving : nil),
+                    awaiting: joining.id)
+            } else if let joining {
+                let again = view.configuration.voters.contains(joining.id) ? " again" : ""
+                try take("server \(joining.id) becomes a voter\(again)", joining)
+            } else if let leaving, let observer = target.member(leaving) {
+                try take("server \(leaving) becomes an observer", observer)
+            } else if let leaving {
+                try take("server \(leaving) is removed", without: leaving)
             }
-            guard voters.count > 1 || configuration.voters.count == 1 else {
-                throw EnsembleRefusal(
-                    reason:
-                        "server \(voters[0]) would be the only one with a vote, and its disk the last "
-                        + "copy that counts; add another voter first")
-            }
-            configuration = next
-            steps.append(Step(words: words, after: next))
         }
+    }
 
-        private mutating func transfer() throws {
-            guard let leader = view.leader, let member = configuration.member(leader) else {
-                throw EnsembleRefusal(
-                    reason: "the leader is unknown; see `aviary ensemble status`")
-            }
-            try take(
-                "another server becomes the leader, and \(leader) an observer",
-                member.with(isObserver: true))
-            steps[steps.count - 1].awaited = leader
-            try take("server \(leader) becomes a voter again", member)
+    // MARK: One step
+
+    private mutating func take(
+        _ words: String, _ member: EnsembleConfiguration.Member? = nil, without old: ServerID? = nil
+    ) throws {
+        try take(words, configuration.with(member, without: old), awaiting: member?.id)
+    }
+
+    private mutating func take(
+        _ words: String, _ next: EnsembleConfiguration, awaiting id: ServerID?
+    ) throws {
+        let voters = next.voters
+        guard let first = voters.first else {
+            throw EnsembleRefusal(reason: "no voter would be left")
         }
+        try requireQuorum(of: configuration.voters)
+        try requireQuorum(of: voters)
+        guard voters.count > 1 || configuration.voters.count == 1 else {
+            throw EnsembleRefusal(
+                reason: "server \(first) would be the only voter, and its disk the only copy that "
+                    + "counts; add another voter first")
+        }
+        configuration = next
+        steps.append(
+            Step(words: words, after: next, awaited: id.flatMap { inSync.contains($0) ? $0 : nil }))
+    }
 
-        private mutating func remarkOnFailures() {
-            let voters = configuration.voters.count
-            let missing = configuration.voters.filter { !present.contains($0) }.count
-            let spare = (voters - 1) / 2 - missing
+    /// Both the old and the new voters must commit a step. An observer acknowledges nothing, not
+    /// even its own promotion.
+    private func requireQuorum(of voters: [ServerID]) throws {
+        let count = voters.count {
+            inSync.contains($0) && configuration.member($0)?.isObserver != true
+        }
+        if 2 * count > voters.count { return }
+        let remedies = voters.filter { !inSync.contains($0) }.map(remedy)
+        throw EnsembleRefusal(
+            reason: "this would lose quorum (\(count) of \(voters.count) voters in sync); "
+                + remedies.joined(separator: "; "))
+    }
+
+    private func remedy(for id: ServerID) -> String {
+        switch view[id].state {
+        case .down: "start server \(id) first"
+        case .looking, .inSync: "wait until server \(id) is in sync"
+        case .logNotWritable: "repair the disk of server \(id) first"
+        case .unknown: "the state of server \(id) is unknown, so add its client address to --server"
+        }
+    }
+
+    private mutating func addRemarks() {
+        for member in view.configuration.members where configuration.member(member.id) == nil {
+            remarks.append("stop server \(member.id) afterwards, if it runs")
+        }
+        let voters = configuration.voters.count
+        let spare = configuration.voters.count { inSync.contains($0) } - (voters / 2 + 1)
+        remarks.append(
+            "afterwards there are \(voters) voters, of which "
+                + (spare > 0 ? "\(spare) more may fail" : "none may fail"))
+        if voters.isMultiple(of: 2) {
             remarks.append(
-                "afterwards there are \(voters) voters, of which "
-                    + (spare > 0 ? "\(spare) more may fail" : "none may fail"))
-            if voters.isMultiple(of: 2) {
-                remarks.append(
-                    "\(voters) voters survive no more failures than \(voters - 1); use an odd number"
-                )
-            }
+                "\(voters) voters tolerate no more failures than \(voters - 1); use an odd number")
         }
-    }
-}
-
-extension EnsembleConfiguration {
-    /// The same with one member more or changed, and another one less.
-    func with(_ member: Member?, without old: ServerID?) -> EnsembleConfiguration {
-        let others = members.filter { $0.id != old && $0.id != member?.id }
-        return EnsembleConfiguration(
-            members: others + (member.map { [$0] } ?? []), version: version)
-    }
-}
-
-extension EnsembleConfiguration.Member {
-    /// Reads `N=host:2888:3888;2181`, with or without `server.` before it.
-    init(line: String) throws {
-        let text = line.hasPrefix("server.") ? line.dropFirst("server.".count) : line[...]
-        let halves = text.split(separator: "=", maxSplits: 1)
-        guard halves.count == 2, let id = Int64(halves[0]) else {
-            throw ValidationError(
-                "write the new server as N=host:2888:3888;2181, and not \"\(line)\"")
-        }
-        do throws(MemberLine.Mistake) {
-            self = try MemberLine.member(ServerID(id), String(halves[1]), allowsSeveral: true)
-        } catch {
-            throw ValidationError("the line of server \(id) \(error.reason)")
-        }
-    }
-
-    func with(isObserver: Bool) -> EnsembleConfiguration.Member {
-        EnsembleConfiguration.Member(
-            id: id, addresses: addresses, isObserver: isObserver, clientAddress: clientAddress)
     }
 }

@@ -1,27 +1,67 @@
 import AviaryClient
 import AviaryCommandLine
+import AviaryDoctor
 import AviarySystem
 import AviaryText
 import AviaryWire
 import Zab
 
-/// Carries out a plan, step by step, and says how far it is.
+/// A checked plan, and its execution with rollback.
 struct EnsembleRun: Sendable {
-    let zk: ZooKeeper
-    let plan: EnsemblePlan
-    let isJSON: Bool
-    let limit: SecondsArgument
+    private var client: EnsembleClient
+    private let view: EnsembleView
+    private let plan: EnsemblePlan
+    private let journal: EnsembleJournal
+    /// The position of the current members in the journal; above 0 when a change is resumed.
+    private let start: Int
+    private let notes: [String]
 
-    func announce() throws {
+    /// How long a server may take to start listening, or to rejoin after an election.
+    private static let startLimit = Duration.seconds(10)
+
+    /// Plans a change, or the rest of it if it was interrupted, and checks all that can be checked.
+    init(_ change: EnsembleChange, _ client: EnsembleClient) async throws {
+        self.client = client
+        let (current, earlier) = try await client.read()
+        var survey = await EnsembleSurvey(client.probe, members: current)
+        self.client.use(survey)
+        let deadline = ContinuousClock.now + Self.startLimit / 2
+        while survey.view?.members(.looking).isEmpty == false, ContinuousClock.now < deadline {
+            try await Task.sleep(for: EnsembleClient.pollInterval)
+            survey = await EnsembleSurvey(client.probe, members: current)
+        }
+        view = EnsembleView(current, servers: survey.servers.map(\.facts))
+
+        var done: ArraySlice = [current]
+        if let earlier, let progress = earlier.progress(at: current),
+            let goal = earlier.history.last
+        {
+            let isResumed = earlier.command == change.command
+            plan = try EnsemblePlan(isResumed ? .apply(goal.members) : change, view)
+            if isResumed { done = progress }
+            notes = [
+                "this \(isResumed ? "resumes" : "abandons") the interrupted change: \(earlier.command)"
+            ]
+        } else {
+            plan = try EnsemblePlan(change, view)
+            notes = plan.steps.isEmpty ? ["the members are already as listed"] : []
+        }
+        journal = EnsembleJournal(command: change.command, history: done + plan.steps.map(\.after))
+        start = done.count - 1
+        if !plan.steps.isEmpty { try await self.client.checkPermission(current) }
+        for newcomer in plan.newcomers { try await check(newcomer) }
+    }
+
+    func announce(asJSON: Bool) throws {
         let output = Output()
-        if isJSON {
+        if asJSON {
             output.json { json in
                 json.beginObject()
                 json.beginArray("plan")
                 for step in plan.steps { json.add(nil, step.words) }
                 json.endArray()
                 json.beginArray("remarks")
-                for remark in plan.remarks { json.add(nil, remark) }
+                for remark in notes + plan.remarks { json.add(nil, remark) }
                 json.endArray()
                 json.endObject()
             }
@@ -29,94 +69,159 @@ struct EnsembleRun: Sendable {
             for (index, step) in plan.steps.enumerated() {
                 output.line("\(index + 1). \(step.words)")
             }
-            for remark in plan.remarks { output.line("- \(remark)") }
+            for remark in notes + plan.remarks { output.line("- \(remark)") }
         }
         try output.finish()
     }
 
-    func carryOut() async throws {
+    /// - Throws: `EnsembleRefusal` if a step failed and the change was rolled back.
+    func carryOut(catchUpLimit: Duration, asJSON: Bool) async throws {
+        if !plan.steps.isEmpty, try await !client.withSession({ try await journal.write($0) }) {
+            writeToStandardError(
+                "aviary: not allowed to create \(EnsembleJournal.path); if this command is "
+                    + "interrupted, finish with `aviary ensemble apply`\n")
+        }
+        var current = view.configuration
         for (index, step) in plan.steps.enumerated() {
-            try await change(to: step.after)
-            if let awaited = step.awaited { try await wait(for: awaited, in: step.after) }
-            let output = Output()
-            if isJSON {
-                output.json { json in
-                    json.beginObject()
-                    json.add("done", index + 1)
-                    json.endObject()
-                }
-            } else {
-                output.line("done: \(step.words)")
-            }
-            try output.finish()
-        }
-    }
-
-    /// Only if nobody else has changed the members meanwhile. A change of the leader breaks the
-    /// connection, at times before the answer.
-    private func change(to next: EnsembleConfiguration) async throws {
-        let before = try await current()
-        let expected = next.versioned(before.version)
-        let lines = next.members.map { "server.\($0.id)=\($0.text)" }
-        let deadline = ContinuousClock.now + .seconds(30)
-        while true {
-            do throws(ClientError) {
-                try await zk.reconfig(members: lines, version: before.version.rawValue)
-                return
-            } catch {
-                let isPassing =
-                    error.outcome == .unknown || error.code == .connectionLost
-                    || [.newConfigNoQuorum, .reconfigInProgress].contains(error.refusal)
-                let now = try await current()
-                if now.version > before.version, now.hasSameVotes(as: expected) { return }
-                if error.refusal == .badVersion || now.version > before.version {
-                    throw EnsembleRefusal(
-                        reason: "the members were changed by someone else meanwhile; check "
-                            + "`aviary ensemble status` and try again")
-                }
-                guard isPassing, ContinuousClock.now < deadline else { throw error }
-                try? await Task.sleep(for: .milliseconds(200))
-            }
-        }
-    }
-
-    private func current() async throws -> EnsembleConfiguration {
-        let deadline = ContinuousClock.now + .seconds(30)
-        while true {
             do {
-                return try EnsembleConfiguration(
-                    received: ByteString(try await zk.getConfig().data))
-            } catch let error as ClientError
-                where error.code == .connectionLost && ContinuousClock.now < deadline
-            {}
+                if step.after.members != current.members {
+                    current = try await client.change(from: current, to: step.after)
+                }
+                try await wait(for: step.awaited, in: current, limit: catchUpLimit)
+            } catch {
+                let reason =
+                    "step \(index + 1) failed: \((error as? EnsembleRefusal)?.reason ?? "\(error)")"
+                try await rollBack(from: start + index + 1, after: reason)
+                throw EnsembleRefusal(reason: "\(reason); the change was rolled back")
+            }
+            report(index, asJSON: asJSON)
+        }
+        try await client.withSession { try await EnsembleJournal.delete($0) }
+    }
+
+    /// A closed standard output is no reason to stop halfway.
+    private func report(_ index: Int, asJSON: Bool) {
+        let output = Output()
+        if asJSON {
+            output.json { json in
+                json.beginObject()
+                json.add("done", index + 1)
+                json.endObject()
+            }
+        } else {
+            output.line("done: \(plan.steps[index].words)")
+        }
+        output.flush()
+    }
+
+    /// Undoes the steps in reverse order. The leader refuses any that would lose quorum.
+    private func rollBack(from failed: Int, after reason: String) async throws {
+        do {
+            var current = try await client.withSession { try await EnsembleClient.committed($0) }
+            // The failed step may or may not have been committed.
+            let history = journal.history
+            guard
+                let reached = [failed - 1, failed].first(where: {
+                    history[$0].hasSameVotes(as: current)
+                })
+            else { throw EnsembleClient.Failure(description: "the members are not as planned") }
+            let isRestored = current.hasSameVotes(as: history[0])
+            for earlier in history[..<(isRestored ? 0 : reached)].reversed()
+            where !earlier.hasSameVotes(as: current) {
+                current = try await client.change(from: current, to: earlier)
+            }
+            try await client.withSession { try await EnsembleJournal.delete($0) }
+        } catch {
+            throw EnsembleClient.Failure(
+                description: "\(reason); the rollback failed too: \(error). Check `aviary ensemble "
+                    + "status`, then run the command again")
         }
     }
 
-    /// Until a server has what the leader had when it was first seen there.
-    private func wait(for id: ServerID, in configuration: EnsembleConfiguration) async throws {
-        guard let member = configuration.member(id) else { return }
-        let others = configuration.members.filter { $0.id != id }
-        let deadline = ContinuousClock.now + .nanoseconds(limit.nanoseconds)
-        var goal: Zxid?
-        var isTold = false
-        while ContinuousClock.now < deadline {
-            let state = await EnsembleView.state(of: member)
-            if goal == nil {
-                for other in others {
-                    guard let zxid = await EnsembleView.state(of: other)?.zxid else { continue }
-                    goal = max(goal ?? .zero, zxid)
-                }
+    // MARK: Waiting for servers
+
+    private func check(_ newcomer: EnsembleConfiguration.Member) async throws {
+        let id = newcomer.id
+        let members = view.configuration.with(newcomer)
+        let deadline = ContinuousClock.now + Self.startLimit
+        var status = await client.view(of: members)[id]
+        while status.server == nil || status.state == .down {
+            guard ContinuousClock.now < deadline else {
+                throw EnsembleRefusal(
+                    reason: "server \(id) cannot be reached; start it with its own line and those "
+                        + "of the members in its zoo.cfg. If its client port differs from the "
+                        + "others', add its address to --server")
             }
-            if let goal, state?.mode != nil, let zxid = state?.zxid, zxid >= goal { return }
-            if !isTold {
-                writeToStandardError("waiting for server \(id) to catch up\n")
-                isTold = true
-            }
-            try await Task.sleep(for: .milliseconds(200))
+            try await Task.sleep(for: EnsembleClient.pollInterval)
+            status = await client.view(of: members)[id]
         }
+        if status.mode == "standalone" || status.mode == "leader" {
+            throw EnsembleRefusal(
+                reason: "server \(id) serves a tree of its own; restart it with an empty data "
+                    + "directory and the lines of the members in its zoo.cfg")
+        }
+        try await checkClientAddress(of: newcomer, in: members)
+    }
+
+    /// The address in a line replaces `clientPort` and `clientPortAddress`, so a wrong one exposes a
+    /// plaintext port, or collides with the TLS port.
+    private func checkClientAddress(
+        of newcomer: EnsembleConfiguration.Member, in members: EnsembleConfiguration
+    ) async throws {
+        let locator = MemberLocator(
+            configuration: members, source: client.probe.hosts[0], isEncrypted: false)
+        guard let address = locator.listedAddress(of: newcomer),
+            !view.configuration.members.contains(where: {
+                $0.clientAddress == newcomer.clientAddress
+            }),
+            await client.probe.status(of: .init(host: address, isEncrypted: false)).reach
+                != .answers
+        else { return }
         throw EnsembleRefusal(
             reason:
-                "server \(id) did not catch up in time, and stays an observer. Check its log, and "
-                + "promote it later with `aviary ensemble promote \(id)`")
+                "the line of server \(newcomer.id) would open the plaintext port \(address), which "
+                + "it does not serve now; write it as \(newcomer.id)=\(newcomer.peersText)")
+    }
+
+    /// Waits until `awaited` has its new role and the step's zxid, and briefly for the others, so
+    /// that the next step or command does not meet an election.
+    private func wait(
+        for awaited: ServerID?, in members: EnsembleConfiguration, limit: Duration
+    ) async throws {
+        let began = ContinuousClock.now
+        var (lastSeen, isAnnounced) = (began, false)
+        let others = view.members(.inSync).filter { members.member($0) != nil }
+        // Only the leader's count is known of a member without a known client address.
+        let awaited = awaited.flatMap {
+            view[$0].state == .inSync && view[$0].server == nil ? nil : $0
+        }
+        while true {
+            let now = await client.view(of: members)
+            let waited = ContinuousClock.now - began
+            if let awaited, !now.hasCaughtUp(awaited) {
+                if now[awaited].server != nil, now[awaited].state != .down { lastSeen = .now }
+                if waited > limit || ContinuousClock.now - lastSeen > Self.startLimit * 2 {
+                    let problem = waited > limit ? "did not catch up in time" : "stopped answering"
+                    throw EnsembleRefusal(reason: "server \(awaited) \(problem), see its log")
+                }
+                if !isAnnounced {
+                    writeToStandardError("waiting for server \(awaited) to catch up\n")
+                }
+                isAnnounced = true
+            } else if others.allSatisfy(now.hasCaughtUp) || waited > Self.startLimit {
+                return
+            }
+            try await Task.sleep(for: EnsembleClient.pollInterval)
+        }
+    }
+}
+
+extension EnsembleView {
+    /// Whether a member serves in its configured role, and has applied the configuration.
+    fileprivate func hasCaughtUp(_ id: ServerID) -> Bool {
+        let status = self[id]
+        return status.state == .inSync
+            && status.zxid ?? configuration.version >= configuration.version
+            && (status.mode == "observer") == configuration.member(id)?.isObserver
     }
 }

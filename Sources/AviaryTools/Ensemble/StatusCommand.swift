@@ -1,155 +1,107 @@
 import ArgumentParser
-import AviaryClient
 import AviaryCommandLine
+import AviaryDoctor
 import AviaryText
 
 package struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Say of each server whether it serves, its role and how far it is.",
+        abstract: "Show whether each server is serving, with its role and last zxid.",
         discussion: """
-            Asks each SERVER, of any make, with the word srvr, which is always allowed. No session is \
-            opened, and no other program is needed, so it is a health check for containers.
+            Sends srvr, which is always allowed, to each named Aviary or Apache server. It opens no \
+            session, so it suits the health check of a container. A server whose disk is full or \
+            hung does not count as serving. `aviary ensemble status` shows the other members too.
 
-            With --json there is an object for each server, on a line of its own: server, serves, mode \
-            (standalone, leader, follower, observer, read-only), zxid, clients, version, and reason if \
-            it does not serve.
+            --json prints one object per server: server, serves, mode (standalone, leader, follower, \
+            observer, read-only), zxid, clients, version, and reason if it is not serving.
 
             Examples:
               aviary status
                   The server on this machine.
               aviary status zk1:2181,zk2:2181,zk3:2181
-                  An ensemble, as clients name it.
+                  The servers of a connect string.
               aviary status zk1:2281 --ca ca.pem --cert app.pem
-                  A port with TLS.
+                  A TLS port.
               HEALTHCHECK CMD ["aviary", "status"]
                   In a Dockerfile.
 
-            Exit status: 0 all serve; 1 some do not, or are read-only; 2 wrong use.
+            Exit status: 0 all are serving; 1 some are down, without quorum or cannot write; \
+            2 wrong usage.
             """)
 
-    @Flag(help: "One JSON object a line.")
+    @Flag(help: "Print one JSON object per line.")
     var json = false
 
-    @Argument(
-        help: ArgumentHelp("The servers; the port is 2181 if none is given.", valueName: "server"))
-    var servers = ["localhost:2181"]
+    @Argument(help: ArgumentHelp("The servers, instead of --server.", valueName: "server"))
+    var servers: [String] = []
 
-    @OptionGroup var encryption: ClientEncryption
-
-    private func hosts() throws -> [Host] {
-        do throws(ClientError) {
-            return try ConnectString(servers.joined(separator: ",")).hosts
-        } catch {
-            throw ValidationError(error.cause)
-        }
-    }
-
-    func validate() throws { _ = try hosts() }
+    @OptionGroup var connection: AuthenticatedServers
 
     func run() async throws {
-        let hosts = try hosts()
-        let tls = try encryption.tls()
-        var transport = Transport.tcp
-        do throws(ClientError) {
-            if let tls { transport = try .tls(tls) }
-        } catch {
-            throw ToolExit.unusable(error.cause)
+        let probe = try ServerProbe(connection, arguments: servers)
+        let states = await probe.hosts.concurrentMap {
+            await probe.status(of: .init(host: $0, isEncrypted: probe.isEncrypted))
         }
-        let found = await withTaskGroup(of: (Int, ServerStatus).self) { [transport] group in
-            for (index, host) in hosts.enumerated() {
-                group.addTask { (index, await ServerStatus(of: host, over: transport)) }
-            }
-            return await group.reduce(into: []) { $0.append($1) }
-        }
-        let states = found.sorted { $0.0 < $1.0 }.map(\.1)
         let output = Output()
         if json {
             for state in states { output.json { state.write(to: &$0) } }
         } else {
-            ServerStatus.print(states, to: output)
+            print(states, to: output)
         }
         try output.finish()
-        if !states.allSatisfy(\.serves) { throw ToolExit.found }
-    }
-}
-
-/// What a server answers to `srvr`.
-struct ServerStatus: Sendable {
-    let host: Host
-    /// By the names before the colons, as in `Mode: leader`.
-    private let fields: [String: String]
-    /// Why there are none.
-    private let reason: String?
-
-    init(of host: Host, over transport: Transport) async {
-        self.host = host
-        let answer: String
-        do throws(ConnectionFailure) {
-            answer = try await FourLetterQuestion(
-                host: host.name, port: host.port, over: transport
-            ).answer(to: "srvr")
-        } catch {
-            fields = [:]
-            reason = error.description
-            return
-        }
-        var fields: [String: String] = [:]
-        for line in answer.split(whereSeparator: \.isNewline) {
-            guard let colon = line.firstIndex(of: ":") else { continue }
-            fields[String(line[..<colon])] = String(
-                line[line.index(after: colon)...].drop { $0 == " " })
-        }
-        self.fields = fields
-        if fields["Mode"] != nil {
-            reason = nil
-        } else if answer.contains("not currently serving") {
-            reason = "has no quorum, or is still starting"
-        } else {
-            let failure: ConnectionFailure = answer.isEmpty ? .closed : .unreadable
-            reason = failure.description
-        }
+        if states.contains(where: { $0.reasonNotServing != nil }) { throw ToolExit.found }
     }
 
-    private var mode: String? { fields["Mode"] }
-    /// Without the connection that asked.
-    private var clients: Int? { fields["Connections"].flatMap { Int($0) }.map { max(0, $0 - 1) } }
-
-    var serves: Bool { mode != nil && mode != "read-only" }
-
-    /// Without the build, which follows a comma.
-    private var version: String? {
-        fields["Zookeeper version"].map { String($0.prefix { $0 != "," }) }
-    }
-
-    static func print(_ states: [ServerStatus], to output: Output) {
+    private func print(_ states: [MemberFacts], to output: Output) {
         var table = TextTable([
             ("SERVER", .left), ("ROLE", .left), ("ZXID", .left), ("CLIENTS", .right),
             ("VERSION", .left),
         ])
-        for state in states where state.mode != nil {
+        for state in states {
+            guard let mode = state.now.mode else { continue }
             table.add([
-                "\(state.host)", state.mode ?? "-", state.fields["Zxid"] ?? "-",
-                state.clients.map { "\($0)" } ?? "-", state.version ?? "-",
+                state.name, mode, state.now.server["Zxid"] ?? "-",
+                state.clients.map { "\($0)" } ?? "-", state.release ?? "-",
             ])
         }
-        if states.contains(where: { $0.mode != nil }) {
+        if states.contains(where: { $0.now.mode != nil }) {
             for line in table.lines(emphasize: output.bold) { output.line(line) }
         }
         for state in states {
-            if let reason = state.reason { output.line(output.bad("\(state.host) \(reason)")) }
+            guard let reason = state.reasonNotServing else { continue }
+            output.line(output.bad("\(state.name) \(reason)"))
         }
     }
+}
 
-    func write(to json: inout JSONWriter) {
+extension MemberFacts {
+    /// Follows the server's name; nil if it serves reads and writes.
+    var reasonNotServing: String? {
+        if let problem = reach.problem { return problem }
+        if now.mode == nil { return "has no quorum, or is still starting" }
+        if now.mode == "read-only" { return "has no quorum, and is read-only" }
+        return now.isLogWritable ? nil : "cannot write its log: the disk is full or hung"
+    }
+
+    /// Without the connection that asked.
+    fileprivate var clients: Int? {
+        now.server["Connections"].flatMap { Int($0) }.map { max(1, $0) - 1 }
+    }
+
+    /// Without the build, which follows a comma.
+    fileprivate var release: String? {
+        now.server["Zookeeper version"].map { String($0.prefix { $0 != "," }) }
+    }
+
+    fileprivate func write(to json: inout JSONWriter) {
         json.beginObject()
-        json.add("server", host.description)
-        json.add("serves", serves)
-        if let mode { json.add("mode", mode) }
-        if let zxid = fields["Zxid"] { json.add("zxid", zxid) }
+        json.add("server", name)
+        json.add("serves", reasonNotServing == nil)
+        if let mode = now.mode { json.add("mode", mode) }
+        if let zxid = now.server["Zxid"] { json.add("zxid", zxid) }
         if let clients { json.add("clients", clients) }
-        if let version { json.add("version", version) }
-        if let reason { json.add("reason", reason) }
+        if let release { json.add("version", release) }
+        if let reasonNotServing { json.add("reason", reasonNotServing) }
         json.endObject()
     }
 }

@@ -13,15 +13,6 @@ struct FourLetterQuestion: Sendable {
         self.transport = transport
     }
 
-    func canConnect() async -> Bool {
-        do {
-            try await connect().close()
-            return true
-        } catch {
-            return false
-        }
-    }
-
     /// Nil if nothing comes in time.
     func ask(_ word: String) async -> String? {
         do throws(ConnectionFailure) {

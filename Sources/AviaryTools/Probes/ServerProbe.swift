@@ -1,129 +1,123 @@
+import ArgumentParser
 import AviaryClient
+import AviaryCommandLine
 import AviaryDoctor
-import AviarySystem
-import AviaryTLS
 import AviaryWire
 import Zab
 
-/// What one server has said at one moment.
-struct Visit: Sendable {
-    var reach = MemberFacts.Reach.answers
-    var look = MemberSample()
-    /// How long it took to open a session.
-    var sessionMilliseconds: Int64?
-    /// How far the server's clock is ahead, in milliseconds.
-    var clockOffset: Int64?
-    /// Nil if the server is standalone.
-    var configuration: EnsembleConfiguration?
-    var rootACL: [ACL]?
-    var isAdminOpen = false
-    var certificateDaysLeft: Int?
-}
-
-/// Asks one server by all ways there are.
+/// Asks servers of any make about themselves, for `status`, `ensemble` and `doctor`.
 struct ServerProbe: Sendable {
+    /// The servers that the operator named.
+    let hosts: [Host]
     private let client: ClientConfiguration
     private let transport: Transport
 
-    private static let sessionLimit = Duration.seconds(3)
+    static let sessionLimit = Duration.seconds(3)
 
-    /// - Throws: if a file for TLS cannot be used.
-    init(tls: ClientTLS?) throws(ClientError) {
+    /// - Parameter arguments: servers given without `--server`, which count as if named there.
+    /// - Throws: an exit code if the servers or a file for TLS cannot be used.
+    init(_ connection: AuthenticatedServers, arguments: [String] = []) throws {
+        var options = try connection.options()
+        if !arguments.isEmpty {
+            let named = arguments + [options.namedServers].compactMap(\.self)
+            options.server = named.joined(separator: ",")
+        }
         var client = ClientConfiguration()
-        client.tls = tls
+        client.tls = try options.encryption.tls()
+        client.credentials = options.credentials
         client.requestTimeout = Self.sessionLimit
         self.client = client
-        var transport = Transport.tcp
-        if let tls { transport = try .tls(tls) }
-        self.transport = transport
-    }
-
-    var isEncrypted: Bool { client.tls != nil }
-
-    /// All at a time; the visits are in the order of the hosts.
-    func visitAll(_ hosts: [Host]) async -> [Visit] {
-        await withTaskGroup(of: (Int, Visit).self) { group in
-            for (index, host) in hosts.enumerated() {
-                group.addTask {
-                    async let isAdminOpen = self.isAdminOpen(host)
-                    var visit = await self.visit(host)
-                    visit.certificateDaysLeft = await self.certificateDaysLeft(host, visit.look)
-                    visit.isAdminOpen = await isAdminOpen
-                    return (index, visit)
-                }
-            }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+        do throws(ClientError) {
+            hosts = try ConnectString(options.server).hosts
+            var transport = Transport.tcp
+            if let tls = client.tls { transport = try .tls(tls) }
+            self.transport = transport
+        } catch {
+            throw ToolExit.unusable(error.cause)
         }
     }
 
-    private func visit(_ host: Host) async -> Visit {
-        var visit = Visit()
-        let question = FourLetterQuestion(host: host.name, port: host.port, over: transport)
+    var isEncrypted: Bool { client.tls != nil }
+    var hasLogin: Bool { !client.credentials.isEmpty }
+
+    /// Whether a server answers, and what it says to `srvr`, which every server allows.
+    func status(of endpoint: MemberLocator.Endpoint) async -> MemberFacts {
+        var sample = MemberSample()
+        var reach = MemberFacts.Reach.answers
         do throws(ConnectionFailure) {
-            let answer = try await question.answer(to: "srvr")
-            if answer.isEmpty { visit.reach = .closed }
-            visit.look.take(answer, to: "srvr")
+            let answer = try await question(endpoint).answer(to: "srvr")
+            if answer.isEmpty { throw .closed }
+            sample.take(answer, to: "srvr")
+            if sample.mode == nil, !sample.isWithoutQuorum { throw .unreadable }
         } catch {
-            visit.reach =
+            reach =
                 switch error {
                 case .silent: .silent
                 case .closed: .closed
                 default: .refused(error.description)
                 }
         }
-        guard visit.look.mode != nil else { return visit }
-        let from = Clock.wallMilliseconds
-        let complete = try? await ZooKeeper.withSession("\(host)", configuration: client) { zk in
-            let isConnected = (try? await zk.connect(within: Self.sessionLimit)) != nil
-            let to = Clock.wallMilliseconds
-            var visit = visit
-            // srvr again: only now the server is known to have heard of the epoch.
-            for word in MemberSample.words {
-                if let answer = await question.ask(word) { visit.look.take(answer, to: word) }
-            }
-            if isConnected {
-                visit.sessionMilliseconds = to - from
-                visit.clockOffset = visit.look.clockOffset(of: zk.sessionID, since: from, to)
-                await Self.read(zk, into: &visit)
-            }
-            return visit
+        return MemberFacts("\(endpoint.host)", reach: reach, before: sample, now: sample)
+    }
+
+    /// Its status, its id and member list, and a leader's count of followers. No session is opened,
+    /// so this also works while writes stall.
+    func identify(_ endpoint: MemberLocator.Endpoint) async -> EnsembleSurvey.Server {
+        var facts = await status(of: endpoint)
+        if let mode = facts.now.mode {
+            await ask(mode == "leader" ? ["conf", "mntr"] : ["conf"], endpoint, into: &facts.now)
         }
-        return complete ?? visit
+        return EnsembleSurvey.Server(endpoint: endpoint, facts: facts)
     }
 
-    private static func read(_ zk: ZooKeeper, into visit: inout Visit) async {
-        if let data = try? await zk.getConfig().data, !data.isEmpty {
-            visit.configuration = try? EnsembleConfiguration(received: ByteString(data))
+    func ask(
+        _ words: [String], _ endpoint: MemberLocator.Endpoint, into sample: inout MemberSample
+    ) async {
+        for word in words {
+            guard let answer = await question(endpoint).ask(word), !answer.isEmpty else { continue }
+            sample.take(answer, to: word)
         }
-        visit.rootACL = try? await zk.getACL("/").acl
     }
 
-    // MARK: Other ports
-
-    /// Whether Apache's admin server answers others than its own machine.
-    private func isAdminOpen(_ host: Host) async -> Bool {
-        if host.isSocket || HostAddresses.isLoopback(host.name) { return false }
-        let question = FourLetterQuestion(host: host.name, port: 8080)
-        let answer = await question.ask("GET /commands/ruok HTTP/1.0\r\n\r\n")
-        return answer?.contains("\"command\"") ?? false
+    /// The member list of a server that does not allow `conf`.
+    func members(at host: Host) async -> EnsembleConfiguration? {
+        try? await withSession(at: host) { try await $0.members() }
     }
 
-    /// Until the end of the certificate that the server shows to clients; nil: there is none.
-    private func certificateDaysLeft(_ host: Host, _ look: MemberSample) async -> Int? {
-        guard let port = look.setting("secureClientPort"), port > 0 else { return nil }
-        let secure = PortQuestion(host: Host(name: host.name, port: port), client: TLSSettings())
-        return await secure.certificateDaysLeft()
+    func withSession<Result: Sendable>(
+        at host: Host, _ body: (ZooKeeper) async throws -> Result
+    ) async throws -> Result {
+        try await ZooKeeper.withSession("\(host)", configuration: client) { zk in
+            try await zk.connect(within: Self.sessionLimit)
+            return try await body(zk)
+        }
+    }
+
+    private func question(_ endpoint: MemberLocator.Endpoint) -> FourLetterQuestion {
+        FourLetterQuestion(
+            host: endpoint.host.name, port: endpoint.host.port,
+            over: endpoint.isEncrypted ? transport : .tcp)
     }
 }
 
-extension MemberSample {
-    /// How far the server's clock is ahead of this machine's, by a connection that was made between two moments;
-    /// nil: it does not list the connection.
-    fileprivate func clockOffset(
-        of session: SessionID, since from: Int64, _ to: Int64
-    ) -> Int64? {
-        guard let at = connections?.first(where: { $0.session == "\(session)" })?.establishedAt
-        else { return nil }
-        return at < from ? at - from : at > to ? at - to : 0
+extension ZooKeeper {
+    /// Nil if the server is standalone.
+    func members() async throws -> EnsembleConfiguration? {
+        let text = try await getConfig().data
+        return text.isEmpty ? nil : try EnsembleConfiguration(received: ByteString(text))
+    }
+}
+
+extension Array where Element: Sendable {
+    /// Transforms all elements at the same time, and keeps their order.
+    func concurrentMap<Result: Sendable>(
+        _ transform: @escaping @Sendable (Element) async -> Result
+    ) async -> [Result] {
+        await withTaskGroup(of: (Int, Result).self) { group in
+            for (index, element) in enumerated() {
+                group.addTask { (index, await transform(element)) }
+            }
+            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+        }
     }
 }

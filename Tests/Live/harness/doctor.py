@@ -14,6 +14,7 @@ from harness import ensembles
 PROGRAM = harness.command_line(harness.DEFAULT, '{cfg}')[0]
 SECONDS_BETWEEN_LOOKS = '0.3'
 LONGEST_SECONDS = 60
+UNKNOWN = 3
 # A disk that is never slow, whatever else the machine does.
 MEMORY = '/dev/shm' if os.access('/dev/shm', os.W_OK) else None
 
@@ -29,7 +30,7 @@ def run(hosts: str, *options: str) -> str:
     """What it prints."""
     command = [PROGRAM, 'doctor', hosts, '--seconds', SECONDS_BETWEEN_LOOKS, *options]
     done = subprocess.run(command, capture_output=True, text=True, timeout=LONGEST_SECONDS, check=False)
-    if done.returncode not in (0, 1):
+    if done.returncode not in (0, 1, UNKNOWN):
         raise AssertionError(f'doctor ended with {done.returncode}: {done.stderr}')
     return done.stdout
 
@@ -38,12 +39,12 @@ def findings(hosts: str, check: str = '', options: tuple[str, ...] = ()) -> list
     """What the check finds, or all if none is named, as `check: problem`."""
     only = ('--only', check) if check else ()
     found = [json.loads(line) for line in run(hosts, '--json', *only, *options).splitlines()]
-    return [f"{one['check']}: {one['problem']}" for one in found]
+    return [f"{one['check']}: {one['problem']}" for one in found if one['urgency'] != 'unknown']
 
 
 def needs(hosts: str) -> set[str]:
-    """What it says that it would have needed for more checks."""
-    return set(re.findall(r'^\d+ checks? could not be made without (.*)\.$', run(hosts), re.MULTILINE))
+    """What it says to do so that no check is skipped."""
+    return set(re.findall(r'^Skipped \d+ checks?: (.*)\.$', run(hosts), re.MULTILINE))
 
 
 def template(kind: str) -> str:

@@ -7,7 +7,7 @@ import subprocess
 import harness
 from harness import ensembles
 
-SETTINGS = ('reconfigEnabled=true', '4lw.commands.whitelist=*')
+SETTINGS = ('reconfigEnabled=true', 'standaloneEnabled=false', '4lw.commands.whitelist=*')
 LONGEST_COMMAND_SECONDS = 120
 
 

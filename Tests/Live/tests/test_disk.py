@@ -58,6 +58,12 @@ class FullDisk(unittest.TestCase):
         self.addCleanup(self.server.stop)
         self.server.start()
 
+    def health(self, code, *words):
+        run = subprocess.run([harness.BIN / 'aviary', *words, self.server.hosts], capture_output=True, text=True,
+                             timeout=60)
+        self.assertEqual(code, run.returncode, run.stdout + run.stderr)
+        return run.stdout
+
     def fill(self):
         """The name of a file that takes all the room that is left."""
         filler = self.folder / 'filler'
@@ -83,7 +89,7 @@ class FullDisk(unittest.TestCase):
 
     def test_writes_wait_and_reads_go_on_until_there_is_room(self):
         self.serve()
-        writer, reader = self.server.client(), self.server.client()
+        writer, reader = self.server.client(limit=60), self.server.client()
         self.assertEqual(0, writer.create('/before', b'kept').error)
         filler = self.fill()
 
@@ -102,9 +108,13 @@ class FullDisk(unittest.TestCase):
         time.sleep(1.5)
         self.assertEqual(written, len(answers), 'a write was answered that could not be durable')
         self.assertIn('the log cannot be written', self.server.log_text())
+        self.assertIn('full or hung', self.health(1, 'status'))
+        found = self.health(1, 'doctor', '--seconds', '0', '--only', 'stalled-writes,disk-space')
+        self.assertRegex(found, r'cannot write its log(?s:.*)has 0 of 12 MiB free')
 
         filler.unlink()
         thread.join(30)
+        self.health(0, 'status')
         self.assertEqual([0] * 200, answers)
         self.assertEqual('1', self.mntr('log_writable'))
         self.assertIn('the log can be written again', self.server.log_text())

@@ -67,7 +67,7 @@ class Faults(Doctored):
         self.observer.pause()
         try:
             self.assert_finds(self.ensemble.hosts, 'gone',
-                              f'{self.observer.hosts} takes connections but says nothing: .* hangs.')
+                              f'{self.observer.hosts} does not answer: .* hangs, .*')
         finally:
             self.observer.go_on()
 
@@ -80,7 +80,7 @@ class Faults(Doctored):
             self.assert_finds(self.ensemble.hosts, 'gone',
                               f'{member.hosts} refuses connections: nothing listens there.')
             self.assert_finds(self.ensemble.hosts, 'no-spare',
-                              '2 of 3 members are in step: the next failure stops all writes.')
+                              '2 of 3 voters are in sync: the next failure loses quorum.')
         finally:
             member.spawn()
             self.ensemble.wait_until_in_step()
@@ -94,7 +94,7 @@ class Faults(Doctored):
                 harness.wait_until(self.is_nobody_served, what='that the members serve nobody')
                 if attempt == 0:
                     names = ', '.join(member.hosts for member in self.ensemble.members)
-                    self.assert_finds(self.ensemble.hosts, 'no-leader', f'{names} run, but have found no leader.')
+                    self.assert_finds(self.ensemble.hosts, 'no-leader', f'{names} run, but have no quorum.')
             finally:
                 self.ensemble.proxy.order('heal')
             self.ensemble.wait_for_leader()
@@ -286,13 +286,13 @@ class FaultsOfOne(Doctored):
         client = server.client()
         for number in range(25):
             client.create(f'/{number}')
-        self.assert_finds(server.hosts, 'slow-disk', rf'A sync takes {server.hosts} \d+ ms on average: .*')
+        self.assert_finds(server.hosts, 'slow-disk', rf'fsync takes \d+ ms on average on {server.hosts}: .*')
 
     def test_a_slow_disk_of_a_server_that_says_little(self):
         server = self.start_with_slow_disk(150, '4lw.commands.whitelist=srvr')
         self.assert_finds(server.hosts, 'slow-disk', r'A session takes \d+ ms to open: .*')
-        self.assertEqual({f'the word {word}' for word in ('conf', 'cons', 'dirs', 'dump', 'hash', 'mntr')},
-                         doctor.needs(server.hosts))
+        self.assertEqual({f'add {word} to 4lw.commands.whitelist'
+                          for word in ('conf', 'cons', 'dirs', 'dump', 'hash', 'mntr')}, doctor.needs(server.hosts))
 
     @contextlib.contextmanager
     def open_admin_server(self, template=None) -> Iterator[str]:
@@ -323,7 +323,7 @@ class FaultsOfAviary(Faults, unittest.TestCase):
         self.start_another_observer()
         found = harness.wait_until(lambda: doctor.findings(self.ensemble.hosts, 'no-leader'),
                                    what='that one is seen without a leader')
-        self.assertRegex(found[0], f'^no-leader: {self.observer.hosts} runs, but has found no leader')
+        self.assertRegex(found[0], f'^no-leader: {self.observer.hosts} runs, but has no quorum')
 
 
 @on_aviary

@@ -1,5 +1,6 @@
 """`aviary doctor` finds nothing in ten healthy ensembles, of Aviary's servers, of Apache's, and of both."""
 import contextlib
+import subprocess
 import threading
 import unittest
 from collections.abc import Iterator
@@ -73,7 +74,10 @@ class HealthyAviary(Healthy):
 
     def test_a_server_with_tls(self) -> None:
         server = self.start(SecureServer())
-        self.assert_healthy(server.secure_hosts, '--ca', f'{KEYS}/ca.pem', '--cert', f'{KEYS}/client.pem')
+        tls = ('--ca', f'{KEYS}/ca.pem', '--cert', f'{KEYS}/client.pem')
+        subprocess.run([doctor.PROGRAM, 'shell', '-server', server.secure_hosts, *tls, 'setAcl', '/', 'auth::cdrwa'],
+                       check=True, capture_output=True, timeout=doctor.LONGEST_SECONDS)
+        self.assert_healthy(server.secure_hosts, *tls)
 
     def test_three_members_that_have_just_begun(self) -> None:
         self.assert_healthy(self.ensemble(AVIARY, AVIARY, AVIARY).hosts)

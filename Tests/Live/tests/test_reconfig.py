@@ -84,9 +84,21 @@ class Reconfigured(unittest.TestCase):
         self.assertIn('has an address', self.refuses(ensemble, 'add', f'9={ensemble.lines[2]}'))
         self.assertIn('there is no member 7', self.refuses(ensemble, 'remove', 7))
         ensemble[1].kill()
-        self.assertIn('nothing could be decided', self.refuses(ensemble, 'remove', 2))
+        self.assertIn('would lose quorum', self.refuses(ensemble, 'remove', 2))
         self.does(ensemble, 'remove', 1)
-        self.assertIn('only one with a vote', self.refuses(ensemble, 'remove', 2))
+        self.assertIn('only voter', self.refuses(ensemble, 'remove', 2))
+
+    def test_a_single_voter_grows_to_three(self):
+        ensemble = self.start([AVIARY], [AVIARY] * 2)
+        for new in (2, 3):
+            ensemble.join(new)
+        self.does(ensemble, 'apply', *map(ensemble.line, (1, 2, 3)))
+        self.assertEqual(dict.fromkeys((1, 2, 3), 'participant'), ensemble.roles())
+
+    def test_a_dry_run_checks_the_login(self):
+        status, text = self.start([AVIARY] * 3).command('transfer', '--dry-run', '--auth', 'digest:some:body')
+        self.assertEqual(2, status, text)
+        self.assertIn('only the administrator', text)
 
     def test_careless_commands_leave_an_ensemble_that_elects(self):
         ensemble = self.start([AVIARY] * 3, [AVIARY] * 2)

@@ -1,0 +1,144 @@
+import AviaryClient
+import AviaryCommandLine
+import AviaryDoctor
+import AviaryWire
+import Zab
+
+/// Reads and changes the member list, across the elections that changes cause.
+struct EnsembleClient: Sendable {
+    let probe: ServerProbe
+    private var options: ServerOptions
+
+    /// A failure that is not the plan's fault.
+    struct Failure: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    static let pollInterval = Duration.milliseconds(200)
+    private static let retryLimit = Duration.seconds(30)
+
+    init(_ connection: AuthenticatedServers) throws {
+        probe = try ServerProbe(connection)
+        options = try connection.options()
+        // The member list is outside any chroot.
+        options.server = probe.hosts.map(\.description).joined(separator: ",")
+    }
+
+    /// Lets later sessions use all servers that were found, in case the named one goes away.
+    mutating func use(_ survey: EnsembleSurvey) {
+        options.server = survey.servers.filter { $0.endpoint.isEncrypted == probe.isEncrypted }
+            .map(\.facts.name).joined(separator: ",")
+    }
+
+    /// The committed members and the change in progress. Fails at once if no server is there.
+    func read() async throws -> (members: EnsembleConfiguration, journal: EnsembleJournal?) {
+        try await options.withSession { zk in
+            try await Self.retrying {
+                (try await Self.committed(zk), try await EnsembleJournal.read(zk))
+            }
+        }
+    }
+
+    func view(of members: EnsembleConfiguration) async -> EnsembleView {
+        EnsembleView(
+            members, servers: await EnsembleSurvey(probe, members: members).servers.map(\.facts))
+    }
+
+    /// Checks that the servers allow reconfiguration, and by this client, with requests that fail
+    /// on their version after passing those checks.
+    func checkPermission(_ members: EnsembleConfiguration) async throws {
+        try await withSession { zk in
+            try await Self.expectingBadVersion { () throws(ClientError) in
+                try await zk.reconfig(members: members.lines, version: .max)
+            }
+            try await Self.expectingBadVersion { () throws(ClientError) in
+                try await zk.setData("/zookeeper/config", members.text.bytes, version: .max)
+            }
+        }
+    }
+
+    /// Commits `next`, unless someone else has changed the members since `previous`.
+    ///
+    /// - Returns: `next` with its version.
+    func change(
+        from previous: EnsembleConfiguration, to next: EnsembleConfiguration
+    ) async throws -> EnsembleConfiguration {
+        try await withSession { zk in
+            // An earlier attempt may have succeeded without its answer arriving.
+            var current = try await Self.committed(zk)
+            if current.version == previous.version {
+                let answer = try await zk.reconfig(
+                    members: next.lines, version: previous.version.rawValue)
+                current = try EnsembleConfiguration(received: ByteString(answer.data))
+            }
+            guard current.hasSameVotes(as: next) else {
+                throw Failure(description: "someone else has changed the members meanwhile")
+            }
+            return current
+        }
+    }
+
+    /// Runs `body` in a new session, and again after each transient failure.
+    func withSession<Result: Sendable>(
+        _ body: (ZooKeeper) async throws -> Result
+    ) async throws -> Result {
+        try await Self.retrying { try await options.withSession(body) }
+    }
+
+    static func committed(_ zk: ZooKeeper) async throws -> EnsembleConfiguration {
+        try await zk.sync()
+        guard let members = try await zk.members() else {
+            throw EnsembleRefusal(reason: standaloneAdvice)
+        }
+        return members
+    }
+
+    static let standaloneAdvice =
+        "this is a standalone server; to grow it, add a server line for itself and "
+        + "standaloneEnabled=false to its zoo.cfg, and restart it"
+
+    private static func retrying<Result>(_ body: () async throws -> Result) async throws -> Result {
+        let deadline = ContinuousClock.now + retryLimit
+        while true {
+            do {
+                return try await body()
+            } catch  where isTransient(error) && ContinuousClock.now < deadline {
+                try await Task.sleep(for: pollInterval)
+            }
+        }
+    }
+
+    private static func isTransient(_ error: any Error) -> Bool {
+        guard let error = error as? ClientError else {
+            return !(error is Failure || error is EnsembleRefusal)
+        }
+        return error.outcome == .unknown
+            || [.connectionLost, .sessionExpired, .timedOut].contains(error.code)
+            || [.newConfigNoQuorum, .reconfigInProgress, .badVersion].contains(error.refusal)
+    }
+
+    private static func expectingBadVersion(
+        _ request: () async throws(ClientError) -> Void
+    ) async throws {
+        do {
+            try await request()
+        } catch {
+            switch error.refusal {
+            case .badVersion: return
+            case .reconfigDisabled:
+                throw Failure(
+                    description: "reconfiguration is disabled; add reconfigEnabled=true to every "
+                        + "zoo.cfg, and restart the members one at a time")
+            case .noAuth:
+                throw Failure(
+                    description: "only the administrator may change members; pass the admin "
+                        + "certificate with --cert, or the superuser's login with --auth")
+            default: throw error
+            }
+        }
+    }
+}
+
+extension EnsembleConfiguration {
+    fileprivate var lines: [String] { members.map { "server.\($0.id)=\($0.text)" } }
+}

@@ -1,0 +1,71 @@
+import AviaryClient
+import AviaryWire
+import Zab
+
+/// The change in progress, kept in the ensemble so that an interrupted command can finish or roll
+/// back when it is run again. The member list alone does not tell a deliberate observer from a
+/// leader that is halfway through a transfer.
+struct EnsembleJournal: Sendable, Equatable {
+    /// Below the member list, so that only who may change the members can write it.
+    static let path: Path = "/zookeeper/config/change"
+
+    let command: String
+    /// The members before the change, with their version, and after each step.
+    let history: [EnsembleConfiguration]
+
+    var bytes: [UInt8] {
+        Array(([command] + history.map(\.text.description)).joined(separator: "\n\n").utf8)
+    }
+
+    /// The part of the history that led to `current`; nil if the change has not begun, or someone
+    /// else has changed the members since.
+    func progress(at current: EnsembleConfiguration) -> ArraySlice<EnsembleConfiguration>? {
+        guard let first = history.first, current.version > first.version,
+            let index = history.indices.dropFirst().first(where: {
+                history[$0].members == current.members
+            })
+        else { return nil }
+        return history[...index]
+    }
+}
+
+extension EnsembleJournal {
+    /// Nil if the bytes are not a journal.
+    init?(_ bytes: [UInt8]) {
+        let parts = String(decoding: bytes, as: UTF8.self).split(separator: "\n\n")
+        let lists = parts.dropFirst().compactMap {
+            try? EnsembleConfiguration(received: ByteString(String($0)))
+        }
+        guard parts.count > 2, lists.count == parts.count - 1 else { return nil }
+        self.init(command: String(parts[0]), history: lists)
+    }
+
+    static func read(_ zk: ZooKeeper) async throws(ClientError) -> EnsembleJournal? {
+        do {
+            return EnsembleJournal(try await zk.getData(path).data)
+        } catch {
+            guard error.refusal == .noNode || error.refusal == .noAuth else { throw error }
+            return nil
+        }
+    }
+
+    /// - Returns: false if the ACL of the member list allows changing it, but not creating children.
+    func write(_ zk: ZooKeeper) async throws(ClientError) -> Bool {
+        do {
+            try await zk.create(Self.path, bytes, acl: try await zk.getACL("/zookeeper/config").acl)
+        } catch {
+            if error.refusal == .noAuth { return false }
+            guard error.refusal == .nodeExists else { throw error }
+            try await zk.setData(Self.path, bytes)
+        }
+        return true
+    }
+
+    static func delete(_ zk: ZooKeeper) async throws(ClientError) {
+        do {
+            try await zk.delete(path)
+        } catch {
+            guard error.refusal == .noNode || error.refusal == .noAuth else { throw error }
+        }
+    }
+}

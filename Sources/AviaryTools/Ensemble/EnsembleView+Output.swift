@@ -1,0 +1,85 @@
+import AviaryCommandLine
+import AviaryDoctor
+import AviaryText
+import AviaryWire
+import Zab
+
+/// The output of `aviary ensemble status`.
+extension EnsembleView {
+    func print(to output: Output) {
+        var table = TextTable([
+            ("ID", .right), ("ROLE", .left), ("STATE", .left), ("ZXID", .left), ("PEERS", .left),
+            ("CLIENTS", .left),
+        ])
+        for member in configuration.members {
+            let status = self[member.id]
+            table.add([
+                "\(member.id)", member.isObserver ? "observer" : "voter", status.text,
+                status.zxid.map(\.description) ?? "-", member.peersText, member.clientsText,
+            ])
+        }
+        for line in table.lines(emphasize: output.bold) { output.line(line) }
+        let voters = configuration.voters
+        let unknown = voters.filter { self[$0].state == .unknown }
+        if !unknown.isEmpty {
+            output.line(
+                "\(voters.count) voters; the state of server \(unknown.listed) is unknown: name "
+                    + "each member's client address in --server")
+        } else if configuration.groups.isEmpty {
+            let failures =
+                spareVoters < 0
+                ? "quorum is lost" : "\(spareVoters > 0 ? "\(spareVoters)" : "no") more may fail"
+            output.line("\(Words.count(voters.count, "voter")); \(failures)")
+        }
+    }
+
+    func write(to json: inout JSONWriter) {
+        json.beginObject()
+        json.add("version", hexadecimal: UInt64(bitPattern: configuration.version.rawValue))
+        json.add("voters", configuration.voters.count)
+        json.add("mayFail", max(0, spareVoters))
+        json.beginArray("members")
+        for member in configuration.members {
+            let status = self[member.id]
+            json.beginObject()
+            json.add("id", member.id.rawValue)
+            json.add("role", member.isObserver ? "observer" : "participant")
+            json.add("state", status.state.rawValue)
+            json.add("mode", status.mode ?? (status.state == .looking ? "looking" : "unknown"))
+            if let zxid = status.zxid {
+                json.add("zxid", hexadecimal: UInt64(bitPattern: zxid.rawValue))
+            }
+            json.add("peers", member.peersText)
+            json.add("clients", member.clientsText)
+            json.endObject()
+        }
+        json.endArray()
+        json.endObject()
+    }
+}
+
+extension EnsembleView.Status {
+    fileprivate var text: String {
+        switch state {
+        case .inSync, .looking: mode ?? "looking"
+        case .logNotWritable: "log not writable"
+        case .down: "no answer"
+        case .unknown: "unknown"
+        }
+    }
+}
+
+extension [ServerID] {
+    var listed: String { map(\.description).joined(separator: ", ") }
+}
+
+extension EnsembleConfiguration.Member {
+    var peersText: String {
+        addresses.map { HostText.text($0.host, ports: $0.quorumPort, $0.electionPort) }
+            .joined(separator: "|")
+    }
+
+    fileprivate var clientsText: String {
+        clientAddress.map { HostText.text($0.host, ports: $0.port) } ?? "-"
+    }
+}

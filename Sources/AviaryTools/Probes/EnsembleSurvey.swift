@@ -1,0 +1,100 @@
+import AviaryClient
+import AviaryDoctor
+import AviaryWire
+import Zab
+
+/// The named servers and all other members that can be found from them, each probed once.
+struct EnsembleSurvey: Sendable {
+    struct Server: Sendable {
+        let endpoint: MemberLocator.Endpoint
+        var facts: MemberFacts
+    }
+
+    /// Nil if the server is standalone, or no server supplied the list.
+    private(set) var configuration: EnsembleConfiguration?
+    /// The named ones first.
+    private(set) var servers: [Server]
+    /// Why a member was not found at the address that was guessed for it.
+    private(set) var failedGuesses: [ServerID: String] = [:]
+
+    /// - Parameter known: the members to look for; by default the servers are asked for them.
+    init(_ probe: ServerProbe, members known: EnsembleConfiguration? = nil) async {
+        servers = await probe.hosts.concurrentMap { host in
+            await probe.identify(.init(host: host, isEncrypted: probe.isEncrypted))
+        }
+        let serving = servers.filter { $0.facts.now.mode != nil }
+        var newest = serving.compactMap { server in
+            server.facts.now.memberList.map { (list: $0, source: server.endpoint.host) }
+        }.max { $0.list.version < $1.list.version }
+        if known == nil, newest == nil {
+            for server in serving where newest == nil && server.facts.now.mode != "standalone" {
+                let host = server.endpoint.host
+                newest = await probe.members(at: host).map { ($0, host) }
+            }
+        }
+        configuration = known ?? newest?.list
+        guard let configuration else { return }
+        let source = newest?.source ?? (serving.first ?? servers[0]).endpoint.host
+        let locator = MemberLocator(
+            configuration: configuration, source: source, isEncrypted: probe.isEncrypted)
+        matchNamedServers(locator)
+        await findOthers(locator, probe)
+    }
+
+    var view: EnsembleView? {
+        configuration.map { EnsembleView($0, servers: servers.map(\.facts)) }
+    }
+
+    private mutating func matchNamedServers(_ locator: MemberLocator) {
+        for index in servers.indices {
+            let host = servers[index].endpoint.host
+            let listed = locator.configuration.members.first {
+                locator.listedAddress(of: $0)?.isSame(as: host) == true
+            }
+            if let listed {
+                servers[index].facts.listedAs = listed.id
+            } else if servers.count(where: { $0.endpoint.host.name == host.name }) == 1 {
+                // A loopback address may be a tunnel to any member, so the server's own word wins.
+                let isIdentified = servers[index].facts.id != nil
+                if isIdentified, HostAddresses.isLoopback(host.name) { continue }
+                servers[index].facts.listedAs = locator.onlyMember(on: host)
+            }
+        }
+    }
+
+    private mutating func findOthers(_ locator: MemberLocator, _ probe: ServerProbe) async {
+        let seen = servers.flatMap { [$0.facts.listedAs, $0.facts.now.serverID] }
+        let others = locator.configuration.members.filter { !seen.contains($0.id) }
+        let named = servers
+        let attempts = await others.concurrentMap { member in
+            var last: Server?
+            for endpoint in locator.endpoints(of: member) where last?.facts.reach != .answers {
+                last = named.first { $0.endpoint.host == endpoint.host }
+                if last == nil { last = await probe.identify(endpoint) }
+            }
+            return last
+        }
+        for (member, attempt) in zip(others, attempts) {
+            guard var server = attempt else { continue }
+            if server.endpoint.isGuess, let problem = server.facts.reach.problem {
+                failedGuesses[member.id] = "\(server.facts.name) \(problem)"
+                continue
+            }
+            server.facts.listedAs = member.id
+            if let index = servers.firstIndex(where: { $0.endpoint == server.endpoint }) {
+                if servers[index].facts.id == nil { servers[index] = server }
+            } else {
+                servers.append(server)
+            }
+        }
+    }
+}
+
+extension Host {
+    fileprivate func isSame(as other: Host) -> Bool {
+        guard port == other.port else { return false }
+        if HostText.canonical(name) == HostText.canonical(other.name) { return true }
+        let own = Set(HostAddresses.texts(of: name) ?? [])
+        return !own.isDisjoint(with: HostAddresses.texts(of: other.name) ?? [])
+    }
+}

@@ -1,0 +1,75 @@
+import AviaryClient
+import AviaryWire
+import Zab
+
+/// Finds the client port of a member from its `server.N` line and the addresses that the operator
+/// gave. The lines never name the TLS port, and may lack the plaintext one.
+struct MemberLocator: Sendable {
+    struct Endpoint: Sendable, Hashable {
+        let host: Host
+        let isEncrypted: Bool
+        /// Derived from another member's port, so a failure says nothing about this member.
+        var isGuess = false
+    }
+
+    let configuration: EnsembleConfiguration
+    /// The server that supplied the list, in which a wildcard stands for that server.
+    let source: Host
+    let isEncrypted: Bool
+
+    /// `aviary init` shifts all ports of members on one machine by the same amount.
+    private static let quorumPortAboveSecurePort = 2888 - 2281
+
+    /// In the order in which to try them.
+    func endpoints(of member: EnsembleConfiguration.Member) -> [Endpoint] {
+        let listed = listedAddress(of: member).map { Endpoint(host: $0, isEncrypted: false) }
+        if let listed, !isEncrypted { return [listed] }
+        let guess = guessedPort(of: member).map {
+            Endpoint(
+                host: Host(name: hostName(of: member), port: $0), isEncrypted: isEncrypted,
+                isGuess: true)
+        }
+        return [guess, listed].compactMap(\.self)
+    }
+
+    /// The plaintext address in its line, unless that is the loopback address of another machine.
+    func listedAddress(of member: EnsembleConfiguration.Member) -> Host? {
+        guard let client = member.clientAddress else { return nil }
+        let own = hostName(of: member)
+        if HostText.isWildcard(canonical: client.host) { return Host(name: own, port: client.port) }
+        if HostAddresses.isLoopback(client.host), !HostAddresses.isLoopback(own) { return nil }
+        return Host(name: client.host, port: client.port)
+    }
+
+    /// The member that has this host to itself.
+    func onlyMember(on host: Host) -> ServerID? {
+        let name = HostText.canonical(host.name)
+        let members = configuration.members.filter { member in
+            hostName(of: member) == host.name || member.addresses.contains { $0.host == name }
+        }
+        return members.count == 1 ? members[0].id : nil
+    }
+
+    private func hostName(of member: EnsembleConfiguration.Member) -> String {
+        let host = member.addresses[0].host
+        return HostText.isWildcard(canonical: host) && !source.isSocket ? source.name : host
+    }
+
+    private func guessedPort(of member: EnsembleConfiguration.Member) -> Int? {
+        if source.isSocket { return nil }
+        let others = configuration.members.filter { $0.id != member.id }
+        guard others.contains(where: { machine(of: $0) == machine(of: member) }) else {
+            return source.port
+        }
+        let securePort = { (member: EnsembleConfiguration.Member) in
+            member.addresses[0].quorumPort - Self.quorumPortAboveSecurePort
+        }
+        let isFromInit = configuration.members.contains { securePort($0) == source.port }
+        return isEncrypted && isFromInit && securePort(member) > 0 ? securePort(member) : nil
+    }
+
+    private func machine(of member: EnsembleConfiguration.Member) -> String {
+        let name = hostName(of: member)
+        return HostAddresses.isLoopback(name) ? "localhost" : name
+    }
+}

@@ -1,0 +1,216 @@
+"""`aviary ensemble`, `doctor` and `status` on the unedited output of `aviary init`.
+
+Each member has a host of its own, and only its TLS port is reachable. Every command gets one address.
+"""
+import fcntl
+import json
+import os
+import subprocess
+
+import harness
+from harness import doctor
+from harness.deployment import WAIT_SECONDS, DeploymentCase, Host, wait
+
+SECURE_PORT = 2281
+HANG_MILLISECONDS = 3_600_000
+
+
+class Secured(DeploymentCase):
+
+    def initialize(self):
+        self.orders = self.folder / "orders"
+        self.aviary("init", self.orders, "--servers", ",".join(host.ip for host in self.hosts))
+        for host in self.hosts:
+            host.configuration = self.orders / host.ip / "zoo.cfg"
+            host.directory = host.configuration.parent
+        self.entry = self.hosts[0]
+
+    def launch(self, *hosts):
+        for host in hosts:
+            host.spawn()
+        for host in hosts:
+            wait(lambda host=host: self.tool("status", at=host).returncode == 0, f"that member {host.number} serves")
+
+    def command(self, *words, at=None):
+        admin = self.orders / "clients" / "admin"
+        return [harness.BIN / "aviary", *map(str, words), "--server", f"{(at or self.entry).ip}:{SECURE_PORT}",
+                "--ca", admin / "ca.pem", "--cert", admin / "admin.pem"]
+
+    def tool(self, *words, at=None):
+        return subprocess.run(self.command(*words, at=at), capture_output=True, text=True, timeout=WAIT_SECONDS)
+
+    def ends(self, code, *words, at=None):
+        run = self.tool(*words, at=at)
+        self.assertEqual(code, run.returncode, run.stdout + run.stderr)
+        return run.stdout + run.stderr
+
+    def on_host(self, host, *words):
+        return subprocess.run(["nsenter", "--net", "--target", str(host.keeper.pid), *map(str, words)],
+                              capture_output=True, text=True, timeout=WAIT_SECONDS)
+
+    def view(self):
+        return json.loads(self.ends(0, "ensemble", "status", "--json"))
+
+    def column(self, name):
+        return {member["id"]: member[name] for member in self.view()["members"]}
+
+    def voters(self):
+        return [number for number, role in self.column("role").items() if role == "participant"]
+
+    def leader(self):
+        modes = self.column("mode")
+        return next(host for host in self.hosts if modes.get(host.number) == "leader")
+
+    def findings(self, code):
+        """Without those about speed, which a busy machine may deserve."""
+        run = self.tool("doctor", "--json", "--seconds", doctor.SECONDS_BETWEEN_LOOKS)
+        found = [json.loads(line) for line in run.stdout.splitlines()]
+        kept = [one for one in found if one["check"] not in ("slow-disk", "pauses", "elections")]
+        self.assertEqual(code if kept == found else 1, run.returncode, run.stdout + run.stderr)
+        return {one["check"]: one["problem"] for one in kept}
+
+
+class View(Secured):
+
+    def test_one_address_shows_every_member_as_it_is(self):
+        self.initialize()
+        self.launch(*self.hosts)
+        leader = self.leader()
+        self.entry, other = (host for host in self.hosts if host is not leader)
+        self.assertEqual(dict.fromkeys((1, 2, 3), "in-sync"), self.column("state"))
+        self.assertEqual(1, self.view()["mayFail"])
+
+        self.set_root("auth::cdrwa,world:anyone:cdrwa")
+        self.assertEqual(["open-root"], list(self.findings(1)))
+        self.set_root("auth::cdrwa,world:anyone:r")
+        self.assertEqual({}, self.findings(0))
+
+        plain = subprocess.run([harness.BIN / "aviary", "doctor", f"{leader.ip}:{SECURE_PORT}", "--seconds", "0"],
+                               capture_output=True, text=True, timeout=WAIT_SECONDS)
+        self.assertEqual(2, plain.returncode, plain.stdout)
+        self.assertIn("--ca", plain.stderr)
+        # The plaintext port shows this member only.
+        local = self.on_host(self.entry, harness.BIN / "aviary", "ensemble", "status", "--server", "127.0.0.1:2181")
+        self.assertRegex(local.stdout, rf"{other.number} +voter +unknown")
+        self.assertNotIn("may fail", local.stdout)
+        local = self.on_host(self.entry, harness.BIN / "aviary", "doctor", "127.0.0.1:2181", "--seconds", "0")
+        self.assertNotEqual(0, local.returncode)
+        self.assertIn(f"Server {other.number} was not examined", local.stdout)
+
+        other.kill()
+        wait(lambda: self.column("state")[other.number] == "down", "that the member is seen to be down")
+        self.assertEqual(0, self.view()["mayFail"])
+        found = self.findings(1)
+        self.assertEqual({"gone", "no-spare"}, found.keys())
+        self.assertIn(f"Server {other.number} is not in sync", found["gone"])
+        self.assertIn(f"start server {other.number} first", self.ends(1, "ensemble", "transfer"))
+
+    def set_root(self, acl):
+        words = self.command("shell")
+        subprocess.run([*words, "setAcl", "/", acl], check=True, capture_output=True, timeout=WAIT_SECONDS)
+
+    def test_a_hung_disk_fails_every_health_check(self):
+        self.initialize()
+        self.launch(*self.hosts)
+        self.entry = self.leader()
+        sick = next(host for host in self.hosts if host is not self.entry)
+        sick.disk.become(sync_milliseconds=HANG_MILLISECONDS)
+        self.set_root("auth::cdrwa,world:anyone:r")
+        wait(lambda: self.tool("status", at=sick).returncode == 1, "that status fails")
+        self.assertIn(self.column("state")[sick.number], ("log-not-writable", "looking"))
+        ready = self.on_host(sick, "curl", "-s", "-w", "%{http_code}", "http://127.0.0.1:8080/readyz").stdout
+        self.assertRegex(ready, r"(?s)full or hung.*503$")
+        self.assertIn("no-spare", self.findings(1))
+
+
+class Membership(Secured):
+
+    def start_with_spares(self, *numbers):
+        """Three members, and running servers that have been removed."""
+        for number in numbers:
+            self.hosts.append(Host(number, self.folder, self.folder / "process_faults.so"))
+            self.addCleanup(self.hosts[-1].stop)
+        self.initialize()
+        self.launch(*self.hosts)
+        self.ends(0, "ensemble", "apply", *map(self.line, self.hosts[:3]))
+        self.assertEqual([1, 2, 3], self.voters())
+
+    @staticmethod
+    def line(host):
+        return f"{host.number}={host.ip}:2888:3888"
+
+    def interrupt(self, *words):
+        """Kills a command after one step. Its output has room for the plan only, so it cannot get further."""
+        plan = self.tool("ensemble", *words, "--dry-run").stdout
+        version = self.view()["version"]
+        reader, writer = os.pipe()
+        self.addCleanup(os.close, reader)
+        self.addCleanup(os.close, writer)
+        os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 1) - len(plan)))
+
+        def has_settled():
+            view = self.view()
+            return view["version"] != version and all(
+                each["state"] == "in-sync" and (each["role"] == "observer") == (each["mode"] == "observer")
+                for each in view["members"])
+        with subprocess.Popen(self.command("ensemble", *words), stdout=writer, stderr=subprocess.DEVNULL) as process:
+            try:
+                wait(has_settled, f"a step of {plan}")
+            finally:
+                process.kill()
+
+    def test_the_leader_moves_and_stays_a_voter(self):
+        self.start_with_spares()
+        self.entry = old = self.leader()
+        self.ends(0, "ensemble", "transfer")
+        self.assertIsNot(old, self.leader())
+        self.assertEqual(1, self.view()["mayFail"])
+
+        old = self.leader()
+        self.interrupt("transfer")
+        self.assertNotIn(old.number, self.voters())
+        self.assertIn("resumes", self.ends(0, "ensemble", "transfer"))
+        self.assertEqual([1, 2, 3], self.voters())
+        self.assertIsNot(old, self.leader())
+
+    def test_members_are_added_replaced_and_applied_despite_interruptions(self):
+        self.start_with_spares(4, 5)
+        line = self.line(self.hosts[3])
+        for port in (2181, SECURE_PORT):
+            self.assertIn("plaintext port", self.ends(1, "ensemble", "add", f"{line};{port}"))
+        for _ in range(2):
+            self.interrupt("replace", 2, line)
+        self.assertIn("resumes", self.ends(0, "ensemble", "replace", 2, line))
+        self.assertEqual([1, 3, 4], self.voters())
+
+        # The removed member still follows, and must not count as a spare.
+        self.hosts[2].kill()
+        wait(lambda: self.tool("status").returncode == 0 and self.column("state")[3] == "down", "that 3 is down")
+        self.assertIn("no-spare", self.findings(1))
+        self.launch(self.hosts[2])
+
+        lines = [self.line(host) for host in self.hosts]
+        for _ in range(3):
+            self.interrupt("apply", *lines)
+        self.ends(0, "ensemble", "apply", *lines)
+        view = self.view()
+        self.assertEqual((5, 2), (view["voters"], view["mayFail"]))
+        self.assertIn("already", self.ends(0, "ensemble", "apply", *lines))
+        self.assertEqual(view["version"], self.view()["version"])
+
+        self.ends(0, "ensemble", "apply", *lines[2:])
+        self.entry = self.hosts[3]
+        self.assertEqual(dict.fromkeys((3, 4, 5), "in-sync"), self.column("state"))
+
+    def test_a_server_that_cannot_catch_up_is_rolled_back(self):
+        self.start_with_spares(4)
+        fourth = self.hosts[3]
+        with self.dropping([(fourth, host) for host in self.hosts[:3]]):
+            fourth.kill()
+            fourth.spawn()
+            self.assertIn("rolled back", self.ends(1, "ensemble", "add", self.line(fourth), "--timeout", 1))
+        self.assertEqual([1, 2, 3], list(self.column("role")))
+
+
+if __name__ == "__main__":
+    harness.main()
