@@ -18,6 +18,16 @@ groups:
 
       # Members
 
+      - alert: ZooKeeperEnsembleDown
+        expr: max by (job) (up{job=~"zookeeper.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          finding: gone
+          summary: "No member of {{ $labels.job }} can be reached."
+          description: >-
+            Start a majority of the voters. If they run, check the network between them and Prometheus.
+
       - alert: ZooKeeperMemberGone
         expr: up{job=~"zookeeper.*"} == 0
         for: 2m
@@ -26,8 +36,8 @@ groups:
           finding: gone
           summary: "{{ $labels.instance }} cannot be reached."
           description: >-
-            Start its server, or correct the address. If it takes connections but says nothing, look there for swap,
-            a stuck disk, a stopped process.
+            Start its server, or correct the address. If it accepts connections but does not answer, check that
+            machine for swapping, a hung disk or a stopped process.
 
       - alert: ZooKeeperNoLeader
         expr: up{job=~"zookeeper.*"} == 1 unless on (job, instance) znode_count
@@ -37,8 +47,8 @@ groups:
           finding: no-leader
           summary: "{{ $labels.instance }} runs, but has no quorum, and is not serving clients."
           description: >-
-            A majority of the members must reach each other on the election port. Run aviary doctor, and see its
-            findings wrong-myid and names.
+            A majority of the voters must run and reach each other on the election port. Check their logs, myid files
+            and host names.
 
       - alert: ZooKeeperTwoLeaders
         expr: count by (job) (leader_uptime) > 1
@@ -51,23 +61,36 @@ groups:
             Give all the same server.N lines. Save every tree before you restart the wrong one.
 
       - alert: ZooKeeperNoSpare
-        expr: synced_followers <= floor(quorum_size / 2) and quorum_size > 2
+        # A removed member keeps following until it is stopped, and has no vote.
+        expr: synced_followers - synced_non_voting_followers <= floor(quorum_size / 2) and quorum_size > 2
         for: 5m
         labels: {severity: critical}
         annotations:
           finding: no-spare
-          summary: "Only {{ $value }} followers are in sync with {{ $labels.instance }}: the next failure stops all writes."
+          summary: "Only {{ $value }} voting followers are in sync with {{ $labels.instance }}: the next failure loses quorum."
           description: >-
             Bring the missing members back before any other work.
 
       - alert: ZooKeeperElections
-        expr: changes(looking_count[1h]) >= 3
+        # Restarts explain elections; ZooKeeperRestartLoop covers too many of those.
+        expr: increase(looking_count[1h]) >= 3 unless on (job) changes(process_start_time_seconds[70m]) > 0
+        for: 5m
         labels: {severity: warning}
         annotations:
           finding: elections
-          summary: "{{ $labels.instance }} has lost its leader {{ $value }} times within an hour."
+          summary: "{{ $labels.instance }} has entered {{ $value | printf \"%.0f\" }} leader elections within an hour."
           description: >-
-            See the findings slow-disk, clocks and pauses of the last leaders. Raise syncLimit only after that.
+            Check the last leaders for slow fsyncs, pauses and packet loss. Raise leaderTimeout (Apache: syncLimit) only
+            after that.
+
+      - alert: ZooKeeperRestartLoop
+        # Moving an ensemble to TLS takes three restarts.
+        expr: changes(process_start_time_seconds{job=~"zookeeper.*"}[1h]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times within an hour."
+          description: >-
+            See its log, and the kernel's log for the OOM killer.
 
       - alert: ZooKeeperTreesDiffer
         expr: increase(digest_mismatches_count[10m]) > 0
@@ -88,7 +111,7 @@ groups:
         labels: {severity: warning}
         annotations:
           finding: slow-disk
-          summary: "A sync takes {{ $labels.instance }} {{ $value | humanize }} ms on average: every write waits for that."
+          summary: "fsync takes {{ $value | humanize }} ms on average on {{ $labels.instance }}: every write waits for that."
           description: >-
             Give the log a disk of its own (dataLogDir), not shared and not over a network.
 
@@ -97,6 +120,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          finding: stalled-writes
           summary: "{{ $labels.instance }} cannot write its log: reads are answered, and writes wait."
           description: >-
             The disk is full, or fails; the server's log says which. Delete replaced.* and torn.* in version-2, and
@@ -107,7 +131,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          finding: old-files
+          finding: disk-space
           summary: "{{ $value | humanizePercentage }} of the disk with {{ $labels.dir }} is left on {{ $labels.instance }}."
           description: >-
             If old logs are not deleted, set autopurge.purgeInterval=1, and restart. Otherwise use a larger disk, or
@@ -123,7 +147,7 @@ groups:
           finding: overload
           summary: "{{ $labels.instance }} cannot keep up: {{ $value }} requests wait."
           description: >-
-            See the finding slow-disk. Then find out who asks: the word cons.
+            Check its fsync times, then find the busiest clients with the command cons.
 
       - alert: ZooKeeperConnectionsRefused
         expr: increase(connection_rejected[5m]) > 0
@@ -133,7 +157,7 @@ groups:
           finding: connection-limit
           summary: "{{ $labels.instance }} refuses connections: a client has as many as it may have."
           description: >-
-            See the finding leaks first. Behind a proxy all clients are one address: raise maxClientCnxns.
+            Check clients for leaked sessions first. Behind a proxy all clients are one address: raise maxClientCnxns.
 
       - alert: ZooKeeperLargeAnswers
         expr: max_client_response_size > 0.8 * 1048575
@@ -153,14 +177,14 @@ groups:
           finding: descriptors
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
           description: >-
-            Raise LimitNOFILE in its unit, or ulimit -n; see the finding leaks.
+            Raise LimitNOFILE in its unit, or ulimit -n; check clients for leaked connections.
 
       - alert: AviaryCertificateEnds
         expr: aviary_tls_certificate_days_left < 30
         labels: {severity: warning}
         annotations:
           finding: certificates
-          summary: "The certificate of {{ $labels.instance }} ends in {{ $value }} days."
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value }} days."
           description: >-
             Put a new one in its place. Aviary needs no restart.
 

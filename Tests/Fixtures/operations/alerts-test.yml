@@ -16,6 +16,7 @@ tests:
       - {series: 'leader_uptime{job="zookeeper", instance="zk3"}', values: '0+60000x120'}
       - {series: 'quorum_size{job="zookeeper", instance="zk3"}', values: '3x120'}
       - {series: 'synced_followers{job="zookeeper", instance="zk3"}', values: '2x60 1x2 2x60'}
+      - {series: 'synced_non_voting_followers{job="zookeeper", instance="zk3"}', values: '0x120'}
       - {series: 'looking_count{job="zookeeper", instance="zk1"}', values: '1x60 _ 1x60'}
       - {series: 'fsynctime_sum{job="zookeeper", instance="zk3"}', values: '0+120x120'}
       - {series: 'fsynctime_count{job="zookeeper", instance="zk3"}', values: '0+60x120'}
@@ -37,14 +38,70 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="zookeeper", instance="zk1"}', values: '1x5 0x20'}
+      - {series: 'up{job="zookeeper", instance="zk3"}', values: '1x25'}
+      - {series: 'znode_count{job="zookeeper", instance="zk3"}', values: '5x25'}
       - {series: 'quorum_size{job="zookeeper", instance="zk3"}', values: '3x25'}
       - {series: 'synced_followers{job="zookeeper", instance="zk3"}', values: '2x5 1x20'}
+      - {series: 'synced_non_voting_followers{job="zookeeper", instance="zk3"}', values: '0x25'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="ZooKeeperMemberGone", instance="zk1"}', value: 1}
           - {labels: '{alertname="ZooKeeperNoSpare", instance="zk3"}', value: 1}
+
+  - name: every member is down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zookeeper", instance="zk1"}', values: '1x5 0x20'}
+      - {series: 'up{job="zookeeper", instance="zk2"}', values: '1x5 0x20'}
+      - {series: 'up{job="zookeeper", instance="zk3"}', values: '1x5 0x20'}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="ZooKeeperEnsembleDown", severity="critical"}', value: 1}
+          - {labels: '{alertname="ZooKeeperMemberGone", severity="warning"}', value: 3}
+
+  - name: a rolling restart, with a transfer before each restart
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zookeeper", instance="zk1"}', values: '1x11 0 1x110'}
+      - {series: 'znode_count{job="zookeeper", instance="zk1"}', values: '5x11 stale 5x110'}
+      - {series: 'process_start_time_seconds{job="zookeeper", instance="zk1"}', values: '100x11 stale 901x110'}
+      - {series: 'looking_count{job="zookeeper", instance="zk1"}', values: '1x9 3 3 stale 1 1 2 2 2 2 2 3x100'}
+      - {series: 'up{job="zookeeper", instance="zk2"}', values: '1x16 0 1x110'}
+      - {series: 'znode_count{job="zookeeper", instance="zk2"}', values: '5x16 stale 5x110'}
+      - {series: 'process_start_time_seconds{job="zookeeper", instance="zk2"}', values: '100x16 stale 902x110'}
+      - {series: 'looking_count{job="zookeeper", instance="zk2"}', values: '1x9 2 2 2 2 2 4 4 stale 1 1 2x100'}
+      - {series: 'up{job="zookeeper", instance="zk3"}', values: '1x21 0 1x110'}
+      - {series: 'znode_count{job="zookeeper", instance="zk3"}', values: '5x21 stale 5x110'}
+      - {series: 'process_start_time_seconds{job="zookeeper", instance="zk3"}', values: '100x21 stale 903x110'}
+      - {series: 'looking_count{job="zookeeper", instance="zk3"}', values: '1x9 2 2 2 2 2 3 3 3 3 3 5 5 stale 1x100'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 2h, exp_samples: []}
+
+  - name: a member keeps crashing
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="zookeeper", instance="zk1"}', values: '100x4 400x4 700x4 1000x4 1300x4'}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - {labels: '{alertname="ZooKeeperRestartLoop", severity="warning"}', value: 1}
+
+  - name: a removed member still follows while a voter is gone
+    interval: 1m
+    input_series:
+      - {series: 'quorum_size{job="zookeeper", instance="zk3"}', values: '3x25'}
+      - {series: 'synced_followers{job="zookeeper", instance="zk3"}', values: '3x5 2x20'}
+      - {series: 'synced_non_voting_followers{job="zookeeper", instance="zk3"}', values: '1x25'}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="ZooKeeperNoSpare", severity="critical"}', value: 1}
 
   - name: a member without a leader has no gauges
     interval: 1m
@@ -106,5 +163,5 @@ tests:
           - exp_labels: {severity: warning, job: zookeeper, instance: zk1}
             exp_annotations:
               finding: slow-disk
-              summary: 'A sync takes zk1 25 ms on average: every write waits for that.'
+              summary: 'fsync takes 25 ms on average on zk1: every write waits for that.'
               description: Give the log a disk of its own (dataLogDir), not shared and not over a network.
