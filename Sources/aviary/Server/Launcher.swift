@@ -90,12 +90,23 @@ private struct ServerService: Service {
             "Aviary \(AviaryVersion.number) listens on \(places(of: server)), data in "
                 + configuration.dataDir)
         server.announceAdminServer()
+        // Not only with a quorum: the first member of an ensemble has to start without one.
+        notify("READY=1")
         for await failure in failures.cancelOnGracefulShutdown() {
             await server.stop()
             throw failure
         }
         logger.info("stopping")
+        notify("STOPPING=1")
         await server.stop()
+    }
+
+    private func notify(_ state: String) {
+        do {
+            try ServiceManager.notify(state)
+        } catch {
+            logger.warning("cannot notify systemd", metadata: ["error": "\(error)"])
+        }
     }
 
     /// Where clients connect, without TLS and with it.
