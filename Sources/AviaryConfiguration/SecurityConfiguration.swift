@@ -21,6 +21,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package var saslSuperPassword: Secret<String>?
     /// The name in a certificate, as Java writes it, that bypasses all checks.
     package var x509SuperUser: String?
+    package var initialTree = InitialTree()
     package var letAnySaslUserDoX: String?
     package var allowSaslFailedClients = false
     package var sessionRequireClientSASLAuth = false

@@ -79,6 +79,7 @@ package struct Server: Sendable {
                 ? HandshakeTrial(host: host, own: configuration.core.server, loop: loop) : nil,
             on: loop, logger)
         do throws(LaunchError) {
+            await InitialTreeWriter(words.monitor, on: loop, logger)?.start()
             let socket = try await clients.open()
             let admin = try await adminService?.start(words.monitor, clients: tls?.context, logger)
             auditLog?.write(server: "serverStart", result: "success")

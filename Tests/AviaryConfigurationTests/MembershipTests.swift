@@ -168,8 +168,8 @@ func refusalOfMember(
         let four = threeMembers + ["server.4=d:1:2"]
         #expect(
             try parseMember(four).warnings == [
-                "zoo.cfg:6: server is written for 4 voters, of which no more may fail than of 3: "
-                    + "list one less or one more"
+                "zoo.cfg:6: server lists 4 voters, which tolerate no more failures than 3; "
+                    + "use 3 or 5"
             ])
         #expect(try parseMember(Array(threeMembers.dropLast())).warnings.count == 1)
         #expect(try parseMember(four + ["group.1=1:2:3:4"]).warnings.isEmpty)

@@ -59,7 +59,7 @@ import X509
             "zk1.example", hosts: ["zk1.example", "::1"], roles: [.server, .client])
         let old = try authority.issue(request)
         let path = try folder.write(old, to: "old.pem")
-        let renewed = try entry(try authority.renewal(of: path)).certificate
+        let renewed = try entry(try authority.renewal(of: .first(in: path))).certificate
         #expect(try CertificateFacts(renewed) == CertificateFacts(entry(old).certificate))
         let new = try Certificate(derEncoded: renewed.der)
         let before = try Certificate(derEncoded: entry(old).certificate.der)
@@ -67,11 +67,13 @@ import X509
         #expect(new.serialNumber != before.serialNumber)
     }
 
-    @Test func `a certificate of somebody else is not renewed`() throws {
+    @Test func `a CA does not own the certificates of another with the same name`() throws {
         let other = try CertificateAuthority("orders clients CA", organization: "orders")
         let path = try folder.write(
             other.issue(CertificateRequest("app", roles: [.client])), to: "app.pem")
-        #expect(throws: TLSFileError.self) { try authority.renewal(of: path) }
+        let issued = try IssuedCertificate.first(in: path)
+        #expect(!authority.hasIssued(issued))
+        #expect(other.hasIssued(issued))
     }
 
     @Test func `an authority is read back, with its own key only`() throws {
@@ -80,7 +82,8 @@ import X509
         let again = try CertificateAuthority(certificateFile: certificate, keyFile: key)
         #expect(again.organization == "orders")
         let issued = try again.issue(CertificateRequest("app", roles: [.client]))
-        #expect(authority.hasIssued(try Certificate(derEncoded: entry(issued).certificate.der)))
+        let read = try IssuedCertificate.first(in: try folder.write(issued, to: "app.pem"))
+        #expect(authority.hasIssued(read))
 
         let other = try CertificateAuthority("orders clients CA", organization: "orders")
         let wrong = try folder.write(other.keyText, to: "other-key.pem")

@@ -64,7 +64,7 @@ package struct EncryptionReview: Sendable {
         add(side, .right, "TLS \(versions.joined(separator: " and ")) \(place)")
         if let own = context.certificate, let file = context.settings.keyStore {
             let hosts = own.hosts.hostList
-            add(side, .right, "\(file.path): \(own.name), for \(hosts); ends \(own.lastDay)")
+            add(side, .right, "\(file.path): \(own.name), for \(hosts); expires \(own.lastDay)")
         }
         let all =
             CertificateChecks(configuration, side, clients: clients).findings(of: context)

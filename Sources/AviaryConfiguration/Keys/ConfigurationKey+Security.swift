@@ -78,6 +78,14 @@ extension ConfigurationKey {
             "The superuser, by the name in its certificate.",
             example: "CN=admin,O=orders")
         ConfigurationKey(
+            "initialTree.closeRoot", .boolean(\.security.initialTree.closesRoot),
+            "Whether a new ensemble lets only that client change `/` and create nodes in it.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
+            "initialTree.subtrees", .optionalText(\.security.initialTree.subtreesText),
+            "Top-level nodes of such an ensemble, each private to one certificate, with semicolons.",
+            example: "/app:CN=app,O=orders", note: "Aviary's own key.")
+        ConfigurationKey(
             "enableEagerACLCheck", .none("the leader checks every write", unless: "false"),
             "Whether a server checks ACLs before it forwards a write.", default: "false")
     }

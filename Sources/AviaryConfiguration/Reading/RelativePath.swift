@@ -3,10 +3,13 @@ extension String {
     /// directory, as Apache does, or else from beside the `zoo.cfg`, so that a server can be started from
     /// anywhere.
     func located(beside file: String?, exists: (String) -> Bool) -> String {
-        guard !hasPrefix("/"), !exists(self), let file, let slash = file.lastIndex(of: "/") else {
-            return self
-        }
-        let beside = String(file[...slash]) + self
+        guard let beside = placed(beside: file), !exists(self) else { return self }
         return exists(beside) ? beside : self
+    }
+
+    /// This relative path, taken from the directory of a file; nil if that changes nothing.
+    func placed(beside file: String?) -> String? {
+        guard !hasPrefix("/"), let file, let slash = file.lastIndex(of: "/") else { return nil }
+        return String(file[...slash]) + self
     }
 }

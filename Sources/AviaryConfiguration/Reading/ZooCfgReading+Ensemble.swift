@@ -14,6 +14,14 @@ extension ZooCfgReading {
                 warn("peerType", "has no effect on a standalone server")
             }
             if !members.members.isEmpty { configuration.listedEnsemble = members }
+            if members.members.isEmpty, file != self.file, configuration.clientPort == -1,
+                configuration.encryption.secureClientPort < 0
+            {
+                throw ConfigurationError(
+                    file: file, line: nil,
+                    reason: "lists no server; write a line as server.1=host:2888:3888;2181 for each"
+                )
+            }
             restoreLimits()
             return try finishClientAddress(members.members.first?.clientAddress)
         }
@@ -270,8 +278,8 @@ extension ZooCfgReading {
         } else if voters.isMultiple(of: 2) {
             warn(
                 "server",
-                "is written for \(voters) voters, of which no more may fail than of "
-                    + "\(voters - 1): list one less or one more", line: line)
+                "lists \(voters) voters, which tolerate no more failures than \(voters - 1); "
+                    + "use \(voters - 1) or \(voters + 1)", line: line)
         }
     }
 

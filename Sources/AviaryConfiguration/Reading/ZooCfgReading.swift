@@ -1,5 +1,6 @@
 import AviaryCore
 import AviarySystem
+import AviaryWire
 import Zab
 
 /// A configuration in the making. Until it is finished, -1 stands for "not set", as in ZooKeeper, and 0
@@ -108,10 +109,8 @@ extension ZooCfgReading {
             throw missing("dataDir", example: "/var/lib/aviary")
         }
         if configuration.dataLogDir.isEmpty { configuration.dataLogDir = configuration.dataDir }
-        for directory in [\ServerConfiguration.dataDir, \.dataLogDir] {
-            let path = configuration[keyPath: directory]
-            configuration[keyPath: directory] = path.located(beside: file, exists: exists)
-        }
+        configuration.dataDir = try locate("dataDir", configuration.dataDir, exists)
+        configuration.dataLogDir = try locate("dataLogDir", configuration.dataLogDir, exists)
         try finishEnsemble(readFile: readFile)
         try finishSessionTimeouts()
         finishEncryption()
@@ -120,6 +119,10 @@ extension ZooCfgReading {
             throw ConfigurationError(file: file, line: nil, reason: mistake)
         }
         if let mistake = configuration.security.mistakeInRequiredSchemes {
+            throw ConfigurationError(file: file, line: nil, reason: mistake)
+        }
+        let hasSuperuser = configuration.security.x509SuperUser != nil
+        if let mistake = configuration.security.initialTree.finish(hasSuperuser: hasSuperuser) {
             throw ConfigurationError(file: file, line: nil, reason: mistake)
         }
         if configuration.security.shutsEveryoneOut {
@@ -132,6 +135,21 @@ extension ZooCfgReading {
         if let advice = configuration.security.mistakeInSuperDigest {
             warn("DigestAuthenticationProvider.superDigest", advice)
         }
+    }
+
+    /// Choosing between two directories could serve an empty tree in place of the real one.
+    private func locate(
+        _ key: String, _ path: String, _ exists: (String) -> Bool
+    ) throws(ConfigurationError) -> String {
+        if let beside = path.placed(beside: file), exists(path),
+            let first = Files.canonical(path), let second = Files.canonical(beside), first != second
+        {
+            throw ConfigurationError(
+                file: file, line: lines[key],
+                reason: "\(key)=\(path.onOneLine) is ambiguous: both \(first) and \(second) exist; "
+                    + "write the absolute path of the one with this server's data")
+        }
+        return path.located(beside: file, exists: exists)
     }
 
     private mutating func finishSessionTimeouts() throws(ConfigurationError) {

@@ -121,7 +121,8 @@ struct DataDirectory: ~Copyable {
             return files
         } catch {
             notes.append(
-                "\(error.message); reconfigurations are stored with the data only")
+                "cannot rewrite \(file) (\(error.cause ?? error.message)); reconfigurations are stored with the data only"
+            )
             return nil
         }
     }

@@ -29,6 +29,11 @@ extension TLSContext {
                     guard isNew else { return }
                     logger.notice("reloaded the certificates", metadata: self.metadata)
                     for notice in self.notices { logger.warning("\(notice)") }
+                    for (name, all) in Dictionary(grouping: self.closeRevoked(), by: \.self) {
+                        logger.notice(
+                            "closed the connections of a revoked certificate",
+                            metadata: ["certificate": "\(name)", "connections": "\(all.count)"])
+                    }
                 } catch {
                     logger.error(
                         "certificate reload failed; keeping the old certificates",

@@ -5,12 +5,16 @@ import NIOSSL
 final class PeerVerification {
     private let verifier: CertificateVerifier
     private var expectation: TLSExpectation
-    private var leaf: TLSCertificate?
+    /// The context whose trust store has decided.
+    private var owner: TLSContext
+    private var chain: [TLSCertificate] = []
+    private var leaf: TLSCertificate? { chain.first }
     /// Whether the peer's certificates have arrived.
     private(set) var hasBegun = false
     private(set) var refusal: CertificateRefusal?
 
-    init(_ verifier: CertificateVerifier, _ expectation: TLSExpectation) {
+    init(_ verifier: CertificateVerifier, of owner: TLSContext, _ expectation: TLSExpectation) {
+        self.owner = owner
         self.verifier = verifier
         self.expectation = expectation
     }
@@ -49,17 +53,22 @@ final class PeerVerification {
         return leaf.map { TLSPeer($0, isPinned: verifier.trust.contains($0)) }
     }
 
-    private func check(_ chain: [TLSCertificate], isResumed: Bool) {
+    /// Lets a later revocation close the connection of an accepted peer.
+    func track(_ channel: any Channel) {
+        guard refusal == nil, let leaf, !owner.track(channel, chain: chain) else { return }
+        refusal = CertificateRefusal(leaf, .certificate, "is revoked")
+    }
+
+    private func check(_ shown: [TLSCertificate], isResumed: Bool) {
         func verdict(of verifier: CertificateVerifier) -> CertificateRefusal? {
-            verifier.refusal(
-                of: chain + (isResumed ? verifier.knownIntermediates : []), as: expectation.roles,
-                names: expectation.names)
+            chain = shown + (isResumed ? verifier.knownIntermediates : [])
+            return verifier.refusal(of: chain, as: expectation.roles, names: expectation.names)
         }
-        leaf = chain.first
         refusal = verdict(of: verifier)
         if refusal?.cause == .issuer, let (name, context) = expectation.guest,
             leaf?.shownName == name
         {
+            owner = context
             refusal = verdict(of: context.verifier)
         }
     }

@@ -4,7 +4,7 @@ import NIOSSL
 import Synchronization
 
 /// One side's keys and certificates, ready for connections. Files that change are read again by `refresh`;
-/// connections that are up stay so.
+/// established connections stay open unless their certificate is revoked.
 package final class TLSContext: Sendable {
     private struct Material {
         let contexts: [TLSRole: NIOSSLContext]
@@ -20,6 +20,7 @@ package final class TLSContext: Sendable {
     package let settings: TLSSettings
     let roles: Set<TLSRole>
     private let material: Mutex<Material>
+    private let connections = OpenConnections()
 
     /// How long the other side may take to answer that a connection ends.
     private static let closingLimit = TimeAmount.seconds(1)
@@ -70,6 +71,20 @@ package final class TLSContext: Sendable {
             }
             throw error
         }
+    }
+
+    /// Closes the connections whose peer's certificate the current revocation lists name.
+    ///
+    /// - Returns: the subject of each closed connection's certificate.
+    package func closeRevoked() -> [String] { connections.close(revokedBy: verifier) }
+
+    /// Remembers an established connection for `closeRevoked`.
+    ///
+    /// - Returns: false if a reload during its handshake has revoked the certificate.
+    func track(_ channel: any Channel, chain: [TLSCertificate]) -> Bool {
+        guard settings.revocationFile != nil else { return true }
+        connections.add(channel, chain: chain)
+        return !verifier.isRevoked(chain)
     }
 
     /// Together, since a session that the one resumes was verified by the other.

@@ -57,7 +57,7 @@ extension TLSContext {
         within limit: TimeAmount, readsItself: Bool = false, finished: @escaping Finished
     ) throws {
         let (context, verifier) = context(for: .server)
-        let verification = PeerVerification(verifier, expectation)
+        let verification = PeerVerification(verifier, of: self, expectation)
         let callback: NIOSSLCustomVerificationCallback = verification.verify
         let tls = NIOSSLServerHandler(
             context: context,
@@ -78,7 +78,7 @@ extension TLSContext {
         within limit: TimeAmount, finished: @escaping Finished
     ) throws {
         let (context, verifier) = context(for: .client)
-        let verification = PeerVerification(verifier, expectation)
+        let verification = PeerVerification(verifier, of: self, expectation)
         let tls = try NIOSSLClientHandler(
             context: context, serverHostname: Self.indication(host),
             customVerificationCallback: verification.verify)
@@ -153,6 +153,7 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
             return context.fireUserInboundEventTriggered(event)
         }
         let peer = verification?.peer(tls.peerCertificate)
+        verification?.track(context.channel)
         if let refusal = verification?.refusal {
             return end(.failure(TLSFailure(refusal, refusal: refusal)), context.channel)
         }

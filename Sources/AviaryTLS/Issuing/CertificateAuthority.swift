@@ -25,8 +25,8 @@ package struct CertificateRequest: Sendable, Hashable {
 
 /// Issues certificates for one ensemble, with keys on the curve P-256, which every client knows.
 package struct CertificateAuthority: Sendable {
-    private let certificate: Certificate
-    private let key: Certificate.PrivateKey
+    let certificate: Certificate
+    let key: Certificate.PrivateKey
 
     private static let day: TimeInterval = 86_400
     /// In days; 20 years.
@@ -34,7 +34,7 @@ package struct CertificateAuthority: Sendable {
     /// In days; Apple's systems refuse longer ones.
     private static let longestDays = 825.0
     /// Clocks of other machines may be behind.
-    private static let leeway: TimeInterval = 3600
+    static let leeway: TimeInterval = 3600
 
     /// A new authority that vouches for itself.
     package init(_ name: String, organization: String) throws {
@@ -92,9 +92,12 @@ package struct CertificateAuthority: Sendable {
             ?? ""
     }
 
-    /// Whether this authority has issued a certificate.
-    func hasIssued(_ other: Certificate) -> Bool {
-        other.issuer == certificate.subject
+    /// The subject, as it stands in messages.
+    package var name: String { "\(certificate.subject)" }
+
+    package func hasIssued(_ issued: IssuedCertificate) -> Bool {
+        let other = issued.certificate
+        return other.issuer == certificate.subject
             && certificate.publicKey.isValidSignature(other.signature, for: other)
     }
 
@@ -115,24 +118,14 @@ package struct CertificateAuthority: Sendable {
             try ExtendedKeyUsage(request.roles.map { $0 == .client ? .clientAuth : .serverAuth }))
     }
 
-    /// Makes a key and a certificate for it, which says the same as another and ends later.
+    /// Makes a key, and a certificate with the subject, hosts and purposes of another. Whether the other one
+    /// deserves it is for the caller to check.
     ///
-    /// - Parameter path: a PEM file with the other certificate.
     /// - Returns: both, as one PEM file.
-    package func renewal(of path: String) throws(TLSFileError) -> String {
-        let der = try KeyStore(StoreFile(path)).entries[0].certificate.der
-        guard let old = try? Certificate(derEncoded: der), hasIssued(old) else {
-            throw TLSFileError(
-                path,
-                "was not issued by \(certificate.subject) with this key, so this authority cannot renew it"
-            )
-        }
-        do {
-            let hosts = try old.extensions.subjectAlternativeNames.map { Array($0) } ?? []
-            return try issue(old.subject, hosts, try old.extensions.extendedKeyUsage)
-        } catch {
-            throw TLSFileError(path, "cannot be renewed: \(error)")
-        }
+    package func renewal(of issued: IssuedCertificate) throws -> String {
+        let old = issued.certificate
+        let hosts = try old.extensions.subjectAlternativeNames.map { Array($0) } ?? []
+        return try issue(old.subject, hosts, try old.extensions.extendedKeyUsage)
     }
 
     private func issue(

@@ -84,6 +84,19 @@ final class CertificateVerifier: Sendable {
 
     var knownIntermediates: [TLSCertificate] { intermediates.withLock { Array($0) } }
 
+    /// Whether a chain that was accepted earlier has a revoked certificate now. Checks no signature.
+    func isRevoked(_ chain: [TLSCertificate]) -> Bool {
+        var path = Array(chain.prefix(1))
+        while let last = path.last, !trust.contains(last),
+            let issuer = (trust.issuers(of: last) + chain).first(where: {
+                last.names(issuer: $0) && !path.contains($0)
+            })
+        {
+            path.append(issuer)
+        }
+        return firstRevoked(in: path) != nil
+    }
+
     // MARK: Paths
 
     /// A valid path from the first certificate to one in the trust store, shortest first.

@@ -12,7 +12,7 @@ package struct TLSFinding: Sendable, Hashable {
         case right
         /// It works, and something is worth to know.
         case note
-        /// Aviary can do with it, and Apache's servers or clients cannot.
+        /// It works with Aviary only.
         case apache
         /// Somebody is refused, or the wrong ones are let in.
         case wrong
@@ -113,7 +113,8 @@ extension TLSContext {
             let others = role == .client ? "servers" : "clients"
             let trusting =
                 areEqual
-                ? "add that authority to it" : "\(others) need that authority in their trust store"
+                ? "use a certificate from the members' CA; trust another CA only if it issues to members alone"
+                : "\(others) need that CA in their trust store"
             let way = error.cause == .issuer ? trusting : "replace it"
             findings.append(
                 TLSFinding(areEqual ? .wrong : .note, "\(ownPath) \(error.reason); \(way)"))

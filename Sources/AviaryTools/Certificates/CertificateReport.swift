@@ -43,22 +43,20 @@ struct CertificateReport {
                 reason: "this directory was not made by aviary init; name the zoo.cfg in it")
         }
         let ensemble = try SecuredEnsemble(existing: path)
-        let folders = ensemble.clients.map {
-            "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: $0))"
-        }
-        let certificates = zip(folders, ensemble.clients).map { "\($0)/\($1).pem" }
-        for folder in ensemble.serverFolders {
-            let file = "\(ensemble.path)/\(folder)/zoo.cfg"
-            // Beside an existing configuration there is none.
-            guard FileKind(file) == .file else { continue }
-            let others = ensemble.serverFolders.filter { $0 != folder }.map {
-                "\(ensemble.path)/\($0)/member.pem"
-            }
+        let active = ensemble.certificateFiles.filter(\.isActive)
+        let clients = active.filter { $0.holder.contains("/") }
+        // Beside an existing configuration there is no zoo.cfg.
+        for folder in try ensemble.servers() where !folder.isRevoked && folder.configuration != nil
+        {
+            let others = active.filter { $0.side == .members && $0.holder != folder.server.folder }
             try addFile(
-                file, clients: certificates + (client.map { [$0] } ?? []),
-                members: others.filter { FileKind($0) == .file })
+                "\(folder.path)/zoo.cfg",
+                clients: clients.map(\.path) + (client.map { [$0] } ?? []),
+                members: others.map(\.path))
         }
-        for folder in folders { try addFile("\(folder)/client.properties", clients: []) }
+        for file in clients {
+            try addFile("\(ensemble.path)/\(file.holder)/client.properties", clients: [])
+        }
         let administrator =
             "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: SecuredEnsemble.administrator))"
         asker.keyStore = StoreFile("\(administrator)/\(SecuredEnsemble.administrator).pem")

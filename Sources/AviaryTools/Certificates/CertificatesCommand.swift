@@ -3,13 +3,22 @@ import ArgumentParser
 package struct CertificatesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "certificates",
-        abstract: "Check and renew the certificates of an encrypted ensemble.",
+        abstract: "Check, renew and revoke TLS certificates, and rotate their CAs.",
         discussion: """
             Examples:
               aviary certificates check /etc/zookeeper/conf/zoo.cfg
-                  Say what is right with its certificates, and what is not.
+                  Find mistakes in its keys and certificates.
               aviary certificates renew orders
-                  Replace what ends soon in a directory made by aviary init.
+                  Replace the certificates that expire soon, in a directory made by aviary init.
+              aviary certificates revoke orders app
+                  Lock a client out, and close its connections.
+              aviary certificates rotate-ca orders add
+                  Begin to replace the CAs.
+              aviary init orders --servers zk4.example --clients jobs
+                  Issue certificates for one more server and client.
             """,
-        subcommands: [CheckCertificatesCommand.self, RenewCommand.self])
+        subcommands: [
+            CheckCertificatesCommand.self, RenewCommand.self, RevokeCommand.self,
+            RotateCACommand.self,
+        ])
 }

@@ -2,12 +2,14 @@ import ArgumentParser
 import AviaryClient
 import AviaryCommandLine
 import AviaryConfiguration
+import AviaryStorage
 import AviaryTLS
 
 struct CheckCertificatesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check",
-        abstract: "Say what is right with the encryption of servers and clients, and what is not.",
+        abstract:
+            "Find mistakes in the TLS settings, keys and certificates of servers and clients.",
         discussion: """
             Reads a zoo.cfg (Aviary's or Apache's), a client.properties, or a directory made by \
             aviary init, and the keys and certificates that they name. Nothing is started or \
@@ -15,8 +17,8 @@ struct CheckCertificatesCommand: AsyncParsableCommand {
 
             Each line begins with the side, and one of these:
               ok      it is right
-              note    it works, and is worth to know
-              apache  Aviary can do with it, Apache cannot
+              note    it works, but is worth knowing
+              apache  works with Aviary only
               wrong   somebody will be refused, or let in who should not be
 
             Examples:
@@ -82,6 +84,8 @@ struct CheckCertificatesCommand: AsyncParsableCommand {
             if let host { try await report.ask(host) }
         } catch let error as ConfigurationError {
             throw ToolExit.unusable(error.description)
+        } catch let error as StorageError {
+            throw ToolExit.unusable(error.message)
         } catch let error as TLSFileError {
             throw ToolExit.unusable(error.description)
         }

@@ -4,6 +4,8 @@ struct ClientTexts {
     let ensemble: String
     /// As clients take them: hosts with ports and commas.
     let servers: String
+    /// The node that it owns under a closed root.
+    let subtree: String?
 
     /// Settings for clients in Java.
     var properties: String {
@@ -25,7 +27,7 @@ struct ClientTexts {
         # \(client), a client of \(ensemble)
 
         `\(client).pem` is the certificate with its private key: anyone who has this file can act as `\(client)`. `ca.pem`
-        is the authority of the servers. Keep both where the client runs, and name them with their whole paths.
+        has the CA of the servers. Keep both where the client runs, and name them with their whole paths.
 
         Servers: `\(servers)`
 
@@ -62,7 +64,17 @@ struct ClientTexts {
 
         In access control lists the client is `x509:CN=\(client),O=\(ensemble)`. Nodes that it creates are open to every
         client with a certificate, unless it creates them with `auth` (`CREATOR_ALL_ACL` in Java and kazoo).
-
+        \(ownership)
         """
+    }
+
+    private var ownership: String {
+        guard let subtree else { return "" }
+        return """
+
+            It can create nodes only below `\(subtree)`. Append that to the servers as a chroot, and the program
+            needs no change: `\(servers)\(subtree)`.
+
+            """
     }
 }

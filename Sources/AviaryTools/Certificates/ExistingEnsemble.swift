@@ -44,8 +44,10 @@ enum ForeignConfiguration {
             throw ConfigurationError(file: path, line: nil, reason: error.reason)
         }
         var members = text
+        // The server will not run in this working directory, so only what is beside the file counts.
+        let folder = path.lastIndex(of: "/").map { path[...$0] } ?? ""
         var (configuration, warnings) = try ZooCfg.parse(
-            text, file: path, exists: Files.exists,
+            text, file: path, exists: { $0.hasPrefix(folder) && Files.exists($0) },
             readFile: { file throws(TextFileError) in
                 do throws(TextFileError) {
                     let content = try readTextFile(file)

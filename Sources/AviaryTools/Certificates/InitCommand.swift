@@ -1,7 +1,5 @@
 import ArgumentParser
 import AviaryCommandLine
-import AviaryStorage
-import AviaryTLS
 import AviaryText
 import Zab
 
@@ -28,19 +26,24 @@ package struct InitCommand: ParsableCommand {
             everything.
               aviary init orders --servers zk1.example=10.0.0.5,zk2.example=10.0.0.6
                   With addresses for the certificates, where this machine cannot look them up.
-              aviary init orders --clients reports
-                  One more client, later.
+              aviary init orders --servers zk1,zk2,zk3 --at /etc/aviary --data-dir /var/lib/aviary
+                  For the Debian package and its systemd unit.
+              aviary init orders --servers zk4.example --clients reports
+                  One more server and client, later.
               aviary init orders --for /etc/zookeeper/conf/zoo.cfg --clients app
                   Certificates for an ensemble that there is, Apache's too, and the way to TLS \
             without a stop.
 
             The directory's name is part of every identity, as in CN=app,O=orders. Certificates are \
-            valid for 825 days: aviary certificates renew.
+            valid for 825 days: see aviary certificates. Each client owns the node with its name, \
+            such as /app, and only admin can create other top-level nodes.
 
             Exit status: 0 it is done; 2 wrong use, or something could not be written.
             """)
 
-    @Argument(help: "A new directory, or one made before to add clients.", completion: .directory)
+    @Argument(
+        help: "A new directory, or one made before, to add servers or clients.",
+        completion: .directory)
     var directory: String
 
     @Option(help: "Hosts of the servers, with commas; localhost if none are given.")
@@ -68,6 +71,26 @@ package struct InitCommand: ParsableCommand {
                 + "Apache's servers too can be started anywhere.", valueName: "directory"))
     var at: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "Where each server keeps its data; by default in its folder.", valueName: "directory"))
+    var dataDir: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Where each server keeps its transaction log, ideally on a disk of its own.",
+            valueName: "directory"))
+    var logDir: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Serve /metrics to a remote Prometheus on this port, without TLS or a login.",
+            valueName: "port"))
+    var metricsPort: Int?
+
+    @Flag(help: "Let every client create and change top-level nodes, as Apache does.")
+    var openRoot = false
+
     @Flag(help: "One JSON object for scripts.")
     var json = false
 
@@ -94,114 +117,126 @@ package struct InitCommand: ParsableCommand {
                 "--port takes \(Self.ports.lowerBound) to \(Self.ports.upperBound), so that the ports "
                     + "beside it exist as well.")
         }
-        if let at, !at.hasPrefix("/") {
-            throw ValidationError("--at needs an absolute path, as in --at /etc/aviary.")
+        if let metricsPort, !Self.ports.contains(metricsPort) {
+            throw ValidationError(
+                "--metrics-port takes \(Self.ports.lowerBound) to \(Self.ports.upperBound).")
+        }
+        if existing != nil, let option = optionsOfNewServers.first {
+            throw ValidationError("--for writes no zoo.cfg; leave \(option) out.")
+        }
+        let paths = [
+            ("--at", at, "/etc/aviary"), ("--data-dir", dataDir, "/var/lib/aviary"),
+            ("--log-dir", logDir, "/srv/aviary-log"),
+        ]
+        for case (let option, let path?, let example) in paths
+        where !path.hasPrefix("/") || path.contains(where: { $0.isNewline || $0 == "\\" }) {
+            throw ValidationError(
+                "\(option) needs an absolute path without backslashes, as in \(option) \(example).")
         }
     }
 
+    /// Those of the given options that only a new `zoo.cfg` can follow.
+    private var optionsOfNewServers: [String] {
+        let options = [
+            ("--data-dir", dataDir != nil), ("--log-dir", logDir != nil),
+            ("--metrics-port", metricsPort != nil), ("--open-root", openRoot),
+        ]
+        return options.filter(\.1).map(\.0)
+    }
+
     func run() throws {
-        do {
+        try SecuredEnsemble.runCommand { output in
             let report = try make()
-            let output = Output()
             if json { output.json { report.write(to: &$0) } } else { report.print(to: output) }
-            try output.finish()
-        } catch let error as UsageError {
-            throw ToolExit.unusable(error.reason)
-        } catch let error as StorageError {
-            throw ToolExit.unusable(error.message)
-        } catch let error as TLSFileError {
-            throw ToolExit.unusable(error.description)
         }
     }
 
     private func make() throws -> InitReport {
-        if SecuredEnsemble.exists(at: directory) { return try addClients() }
+        if SecuredEnsemble.exists(at: directory) { return try grow() }
         let ensemble = try SecuredEnsemble(new: directory)
         if let existing {
             return try secure(ExistingEnsemble(existing), of: ensemble)
         }
         let names = try ServerNames(servers ?? "localhost", firstPort: port)
-        let place = at.map { $0.hasSuffix("/") ? $0 : $0 + "/" } ?? ""
+        var report = InitReport(
+            kind: .new, ensemble: ensemble, connect: names.servers.connectString)
+        report.servers = names.servers
+        report.layout = ServerLayout(at: at, dataDirectory: dataDir, logDirectory: logDir)
+        report.isRootClosed = !openRoot
+        report.notes = names.notes
+        try report.layout.checkIsShared(by: names.servers)
+        if report.layout.place == ServerLayout.packagePlace && dataDir == nil {
+            report.notes.append(
+                "the packaged service cannot write to /etc/aviary/data; for it, start over with "
+                    + "--data-dir /var/lib/aviary")
+        }
+        let subtrees = clientNames.withoutRepetitions.compactMap { client in
+            SecuredEnsemble.subtree(of: client).map { "\($0):\(ensemble.subject(of: client))" }
+        }
         var folder = NewFolder()
         let password = SuperPassword()
         folder.add(SuperPassword.file, password.text + "\n", isSecret: true)
         for server in names.servers {
             let texts = ServerTexts(
                 server: server, all: names.servers, ensemble: ensemble.name,
-                superDigest: password.digest, place: place)
+                superDigest: password.digest, layout: report.layout,
+                subtrees: openRoot ? nil : subtrees, metricsPort: metricsPort)
             folder.add("\(server.folder)/zoo.cfg", texts.configuration)
             // It also shows a server where its dataDir is.
             folder.add("\(server.folder)/data/myid", "\(server.id)\n")
-            try ensemble.addCertificates(of: server, isMember: texts.isMember, to: &folder)
         }
-        let connect = names.servers.connectString
-        let clients = try finish(&folder, ensemble, connect)
-        return InitReport(
-            kind: .new, ensemble: ensemble, servers: names.servers, connect: connect,
-            clients: clients, notes: names.notes, place: at)
+        try finish(&folder, &report)
+        return report
     }
 
-    /// Adds what every new ensemble has, and writes it all.
-    ///
-    /// - Returns: the clients that there are now.
-    private func finish(
-        _ folder: inout NewFolder, _ ensemble: SecuredEnsemble, _ connect: String
-    ) throws -> [String] {
-        var clients = [SecuredEnsemble.administrator]
-        for name in clientNames where !clients.contains(name) { clients.append(name) }
-        for client in clients {
+    /// Adds the certificates, and writes it all.
+    private func finish(_ folder: inout NewFolder, _ report: inout InitReport) throws {
+        let ensemble = report.ensemble
+        for server in report.servers {
+            try ensemble.addCertificates(
+                of: server, isMember: report.servers.count > 1, to: &folder,
+                under: "\(server.folder)/")
+        }
+        report.clients = ([SecuredEnsemble.administrator] + clientNames).withoutRepetitions
+        for client in report.clients {
             try ensemble.addClient(
-                client, servers: connect, to: &folder,
+                client, servers: report.connect, isRootClosed: report.isRootClosed, to: &folder,
                 under: SecuredEnsemble.folder(ofClient: client) + "/")
         }
         try ensemble.addAuthorities(to: &folder)
-        folder.add(SecuredEnsemble.connectFile, connect + "\n")
+        folder.add(SecuredEnsemble.connectFile, report.connect + "\n")
         try folder.write(to: ensemble.path)
-        return clients
     }
 
     private func secure(
         _ existing: ExistingEnsemble, of ensemble: SecuredEnsemble
     ) throws -> InitReport {
-        var folder = NewFolder()
         let servers = existing.names.servers
-        let isMember = servers.count > 1
-        for server in servers {
-            try ensemble.addCertificates(of: server, isMember: isMember, to: &folder)
-        }
-        let place = at ?? existing.directory
+        var report = InitReport(kind: .existing, ensemble: ensemble, connect: servers.connectString)
+        report.servers = servers
+        report.layout = ServerLayout(at: at ?? existing.directory)
+        report.notes = existing.names.notes
         let texts = RestartTexts(
-            ensemble: ensemble.name, place: place.hasSuffix("/") ? place : place + "/",
-            isMember: isMember, securePort: servers[0].securePort)
-        folder.add("RESTARTS.md", texts.manual)
-        let connect = servers.connectString
-        let clients = try finish(&folder, ensemble, connect)
-        return InitReport(
-            kind: .existing, ensemble: ensemble, servers: servers, connect: connect,
-            clients: clients, notes: existing.names.notes, place: place)
+            ensemble: ensemble.name, place: report.layout.place, isMember: servers.count > 1,
+            securePort: servers[0].securePort)
+        var folder = NewFolder()
+        folder.add(RestartTexts.file, texts.manual)
+        try finish(&folder, &report)
+        return report
     }
 
-    private func addClients() throws -> InitReport {
-        let ensemble = try SecuredEnsemble(existing: directory)
-        let present = ensemble.clients
-        let missing = clientNames.filter { !present.contains($0) }
-        if clientNames.isEmpty || servers != nil || existing != nil {
+    private func grow() throws -> InitReport {
+        let movesServers = servers != nil && (at != nil || port != SecuredServer.firstSecurePort)
+        if clientNames.isEmpty && servers == nil || existing != nil || movesServers
+            || !optionsOfNewServers.isEmpty
+        {
             throw UsageError(
-                "\(directory) is there already, and is not changed; only clients can be added: "
-                    + "aviary init \(Words.forShell(directory)) --clients NAME")
+                "\(directory) is there already, and is not changed; servers and clients can be added, "
+                    + "with the settings of the others: aviary init \(Words.forShell(directory)) "
+                    + "--servers HOST --clients NAME")
         }
-        let connect = try ensemble.connectString()
-        for client in missing {
-            var folder = NewFolder()
-            try ensemble.addClient(client, servers: connect, to: &folder)
-            try folder.write(to: "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))")
-        }
-        let notes = clientNames.filter(present.contains).map {
-            "\($0) is there already, and keeps its certificate"
-        }
-        return InitReport(
-            kind: .moreClients, ensemble: ensemble, servers: [], connect: connect,
-            clients: missing, notes: notes, place: nil)
+        return try EnsembleGrowth(SecuredEnsemble(existing: directory))
+            .add(servers: servers, clients: clientNames)
     }
 }
 

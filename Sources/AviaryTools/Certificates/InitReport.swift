@@ -9,18 +9,23 @@ struct InitReport {
         /// Certificates for servers that there were already.
         case existing
         case moreClients
+        case moreServers
+        /// For further servers of a directory made with `--for`, which has no `zoo.cfg`.
+        case moreCertificates
     }
 
-    let kind: Kind
+    var kind: Kind
     let ensemble: SecuredEnsemble
-    let servers: [SecuredServer]
     /// As clients take it.
-    let connect: String
-    /// Those that were made now.
-    let clients: [String]
-    let notes: [String]
-    /// Where each server will have its folder, if that was said.
-    let place: String?
+    var connect: String
+    /// Those that were made now, as are the clients.
+    var servers: [SecuredServer] = []
+    var clients: [String] = []
+    var layout = ServerLayout(at: nil)
+    var isRootClosed = false
+    var notes: [String] = []
+    /// Lines that the existing members need before a server can join.
+    var missingSettings: [String] = []
 
     private var root: String { Words.forShell(ensemble.path) }
 
@@ -32,7 +37,7 @@ struct InitReport {
         writer.beginArray("servers")
         for server in servers {
             writer.beginObject()
-            writer.add("id", server.id)
+            if kind != .moreCertificates { writer.add("id", server.id) }
             writer.add("host", server.host)
             writer.add("folder", "\(ensemble.path)/\(server.folder)")
             writer.endObject()
@@ -44,14 +49,20 @@ struct InitReport {
             writer.add("name", client)
             writer.add("identity", identity(of: client))
             writer.add("folder", folder(of: client))
+            if let path = subtree(of: client) { writer.add("subtree", path) }
             writer.endObject()
         }
         writer.endArray()
         writer.add("notes", notes)
+        writer.add("missingSettings", missingSettings)
         writer.endObject()
     }
 
-    private func identity(of client: String) -> String { "x509:CN=\(client),O=\(ensemble.name)" }
+    private func identity(of client: String) -> String { "x509:\(ensemble.subject(of: client))" }
+
+    private func subtree(of client: String) -> String? {
+        isRootClosed ? SecuredEnsemble.subtree(of: client) : nil
+    }
 
     private func folder(of client: String) -> String {
         "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))"
@@ -62,39 +73,74 @@ struct InitReport {
     func print(to output: Output) {
         for note in notes { output.line("note: \(note)") }
         if !notes.isEmpty { output.line("") }
-        if kind != .moreClients {
-            let counts = [
-                Words.count(servers.count, "server"), Words.count(clients.count, "client"),
-            ]
-            output.line("\(root) has certificates for \(counts.joined(separator: " and ")).")
-            output.line("")
-            kind == .new ? printStart(output) : printRestarts(output)
-            output.line("")
-            if kind == .new { printPages(output) }
+        switch kind {
+        case .new, .existing: printNew(output)
+        case .moreServers: printJoining(output)
+        case .moreCertificates: printCopies("Copy to each new server its files", output)
+        case .moreClients: break
         }
+        if kind == .new || kind == .existing { return }
         printClients(output)
-        if kind == .moreClients { return }
+        let grants = clients.compactMap { client in
+            subtree(of: client).map { ($0, identity(of: client)) }
+        }
+        if !grants.isEmpty { output.line(output.bold("Give each its subtree")) }
+        for (path, owner) in grants {
+            output.line("  aviary shell \(asAdministrator) create \(path) '' \(owner):cdrwa")
+        }
+    }
+
+    private var asAdministrator: String {
+        let own = Words.forShell(folder(of: SecuredEnsemble.administrator))
+        return "--ca \(own)/ca.pem --cert \(own)/admin.pem --server \(Words.forShell(connect))"
+    }
+
+    private func printNew(_ output: Output) {
+        let counts = [Words.count(servers.count, "server"), Words.count(clients.count, "client")]
+        output.line("\(root) has certificates for \(counts.joined(separator: " and ")).")
         output.line("")
-        output.line(output.bold("Keep \(root)/authority off the servers"))
-        output.line("  Anyone with its keys can act as any client or server. They are needed to:")
-        output.line("  aviary init \(root) --clients NAME       add a client")
+        kind == .new ? printStart(output) : printRestarts(output)
+        output.line("")
+        if kind == .new { printPages(output) }
+        printClients(output)
+        output.line("")
+        output.line(output.bold("Keep \(root)/authority off the servers, and back it up"))
+        output.line("  Anyone with the CAs' keys can act as any client or server. You need them to")
+        output.line("  add a server or client    aviary init \(root) --servers HOST --clients NAME")
+        output.line("  renew or revoke           aviary certificates --help")
+    }
+
+    private func printJoining(_ output: Output) {
+        if !missingSettings.isEmpty {
+            output.line(
+                output.bold(
+                    "First add to each existing zoo.cfg, and restart the members one at a time"))
+            for line in missingSettings { output.line("  \(line)") }
+        }
+        printStart(output)
         output.line(
-            "  aviary certificates renew \(root)        replace certificates before they end")
+            output.bold("Add \(servers.count == 1 ? "it" : "each of them") to the ensemble"))
+        for server in servers {
+            output.line(
+                "  aviary ensemble add \(Words.forShell(server.joiningLine)) \(asAdministrator)")
+        }
     }
 
     private func printStart(_ output: Output) {
-        if servers.allSatisfy(\.isLocal) {
+        if servers.allSatisfy(layout.runsInPlace) {
             output.line(output.bold("Start \(servers.count == 1 ? "it" : "each of them")"))
             for server in servers {
-                output.line("  aviary server \(root)/\(Words.forShell(server.folder))/zoo.cfg")
+                let commands = layout.startCommands(
+                    from: "\(root)/\(Words.forShell(server.folder))")
+                for command in commands { output.line("  \(command)") }
             }
             return
         }
-        let target = place.map(Words.forShell) ?? Words.forShell(ensemble.name)
-        output.line(output.bold("Copy to each server its folder"))
-        printCopies(to: target, output)
+        printCopies("Copy to each server its folder", output)
         output.line(output.bold("Start each server"))
-        output.line("  aviary server \(target)/zoo.cfg")
+        for command in layout.startCommands(from: layout.target(in: ensemble.name)) {
+            output.line("  \(command)")
+        }
     }
 
     private func printPages(_ output: Output) {
@@ -111,20 +157,21 @@ struct InitReport {
     }
 
     private func printRestarts(_ output: Output) {
-        output.line(output.bold("Copy to each server its files"))
-        printCopies(to: Words.forShell(place ?? ""), output)
+        printCopies("Copy to each server its files", output)
         let steps = servers.count > 1 ? "three" : "two"
         output.line(output.bold("Add the lines of \(root)/RESTARTS.md to each zoo.cfg"))
         output.line("  in \(steps) steps, with a restart of one server after the other in each")
     }
 
-    private func printCopies(to target: String, _ output: Output) {
+    private func printCopies(_ title: String, _ output: Output) {
+        output.line(output.bold(title))
+        let target = layout.target(in: ensemble.name)
         for server in servers {
-            let host = server.host.contains(":") ? "[\(server.host)]" : server.host
+            let host = server.scpHost
             let folder = Words.forShell(server.folder)
             // With the dot it does not matter whether the target is there already.
             output.line(
-                kind == .new
+                kind == .new || kind == .moreServers
                     ? "  scp -pr \(root)/\(folder)/. \(host):\(target)"
                     : "  scp -p \(root)/\(folder)/*.pem \(host):\(target)/")
         }
@@ -136,7 +183,8 @@ struct InitReport {
         let width = clients.map(\.count).max() ?? 0
         for client in clients {
             let space = client.padding(to: width)
-            let role = client == SecuredEnsemble.administrator ? "; may do everything" : ""
+            let owned = subtree(of: client).map { "; owns \($0)" } ?? ""
+            let role = client == SecuredEnsemble.administrator ? "; may do everything" : owned
             output.line(
                 "  \(Words.forShell(folder(of: client)))\(space)  \(identity(of: client))\(role)")
         }

@@ -28,7 +28,8 @@ struct JavaClientSettings {
         do {
             let context = try TLSContext(try settings(), as: [.client])
             if let own = context.certificate {
-                findings.append(TLSFinding(.right, "connects as \(own.name); ends \(own.lastDay)"))
+                findings.append(
+                    TLSFinding(.right, "connects as \(own.name); expires \(own.lastDay)"))
             }
             findings += context.checkOwnCertificates(
                 as: [.client], names: [], areEqual: false)

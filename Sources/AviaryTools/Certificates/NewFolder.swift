@@ -6,7 +6,7 @@ struct NewFolder {
     private struct File {
         let path: String
         let text: String
-        let mode: UInt32
+        let isSecret: Bool
     }
 
     private var files: [File] = []
@@ -15,7 +15,7 @@ struct NewFolder {
     ///   - path: below the directory.
     ///   - isSecret: only this user may read it.
     mutating func add(_ path: String, _ text: String, isSecret: Bool = false) {
-        files.append(File(path: path, text: text, mode: isSecret ? 0o600 : 0o644))
+        files.append(File(path: path, text: text, isSecret: isSecret))
     }
 
     /// - Parameter path: what is there already is not touched, and this throws.
@@ -30,7 +30,7 @@ struct NewFolder {
             for folder in folders { try make("\(place.temporaryPath)/\(folder)") }
             for file in files {
                 try FileText.write(
-                    file.text, to: "\(place.temporaryPath)/\(file.path)", mode: file.mode)
+                    file.text, to: "\(place.temporaryPath)/\(file.path)", isSecret: file.isSecret)
             }
             try place.complete()
         } catch {
@@ -60,32 +60,5 @@ struct NewFolder {
         for path in files.map(\.path) + folders.reversed() + [""] {
             try? Files.remove("\(root)/\(path)")
         }
-    }
-}
-
-enum FileText {
-    /// Makes a file, durably; one that is there is an error.
-    static func write(_ text: String, to path: String, mode: UInt32) throws(StorageError) {
-        let file = try attempt("make \(path)") {
-            try Descriptor.open(path, .createNew, permissions: mode)
-        }
-        defer { file.close() }
-        try attempt("write \(path)") {
-            try file.write(Array(text.utf8))
-            try file.sync()
-        }
-    }
-
-    /// Puts a new text in a file's place at once, for this user only.
-    static func replaceSecret(_ path: String, with text: String) throws(StorageError) {
-        let temporary = "\(path).unfinished-\(OwnProcess.id)"
-        do throws(StorageError) {
-            try write(text, to: temporary, mode: 0o600)
-            try attempt("rename \(temporary) to \(path)") { try Files.rename(temporary, to: path) }
-        } catch {
-            try? Files.remove(temporary)
-            throw error
-        }
-        try NewDirectory.syncParent(of: path)
     }
 }

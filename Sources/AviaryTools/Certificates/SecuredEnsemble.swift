@@ -1,43 +1,49 @@
+import AviaryStorage
 import AviarySystem
 import AviaryTLS
 
-/// A directory that `aviary init` has made: the keys of the authorities, and a folder for each server and
-/// each client.
+/// A directory that `aviary init` has made: the keys of the CAs, and a folder for each server and each client.
 struct SecuredEnsemble {
     let path: String
     /// What all subjects have in common, as in `CN=app,O=orders`.
     let name: String
-    let clientAuthority: CertificateAuthority
-    let memberAuthority: CertificateAuthority
+    /// Two, because a client's certificate must not open the ports between members.
+    private(set) var authorities: [EnsembleCA]
 
     static let administrator = "admin"
-    private static let authorityFolder = "authority"
-    private static let clientsFolder = "clients"
+    static let clientsFolder = "clients"
+    static let clientTrustFile = "ca.pem"
     /// Where clients connect, for those that are added later.
     static let connectFile = "\(clientsFolder)/servers.txt"
+    private static let authorityFolder = "authority"
 
-    /// Two new authorities: a client's certificate must not open the ports between members.
     init(new path: String) throws {
-        self.path = NewDirectory(path).path
-        name = String(self.path.split(separator: "/").last ?? "")
+        let path = NewDirectory(path).path
+        let name = String(path.split(separator: "/").last ?? "")
         guard Self.isName(name) else {
             throw UsageError(
                 "\"\(path)\" cannot name an ensemble; write a directory such as orders, with letters, "
                     + "digits, dots, - and _")
         }
-        clientAuthority = try CertificateAuthority("\(name) clients CA", organization: name)
-        memberAuthority = try CertificateAuthority("\(name) members CA", organization: name)
+        self.path = path
+        self.name = name
+        authorities = try EnsembleCA.Side.allCases.map {
+            try EnsembleCA($0, of: name, in: "\(path)/\(Self.authorityFolder)")
+        }
     }
 
-    /// One that was made before.
     init(existing path: String) throws(TLSFileError) {
-        self.path = NewDirectory(path).path
-        let folder = "\(self.path)/\(Self.authorityFolder)"
-        clientAuthority = try CertificateAuthority(
-            certificateFile: "\(folder)/clients-ca.pem", keyFile: "\(folder)/clients-ca-key.pem")
-        memberAuthority = try CertificateAuthority(
-            certificateFile: "\(folder)/members-ca.pem", keyFile: "\(folder)/members-ca-key.pem")
-        name = clientAuthority.organization
+        let path = NewDirectory(path).path
+        self.path = path
+        authorities = try EnsembleCA.Side.allCases.map { side throws(TLSFileError) in
+            try EnsembleCA(side, readingFrom: "\(path)/\(Self.authorityFolder)")
+        }
+        name = authorities[0].issuer.organization
+    }
+
+    subscript(side: EnsembleCA.Side) -> EnsembleCA {
+        get { authorities[side == .clients ? 0 : 1] }
+        set { authorities[side == .clients ? 0 : 1] = newValue }
     }
 
     static func exists(at path: String) -> Bool {
@@ -52,47 +58,64 @@ struct SecuredEnsemble {
         return isPlain && text.first.map { $0 != "." && $0 != "-" } == true && text.count <= 60
     }
 
-    // MARK: Files
+    /// Whether a folder of this name would collide with the directory's own.
+    static func isReserved(_ folder: String) -> Bool {
+        [authorityFolder, clientsFolder].contains(folder)
+    }
+
+    func subject(of client: String) -> String { "CN=\(client),O=\(name)" }
+
+    /// The node that a client owns under a closed root; the administrator needs none.
+    static func subtree(of client: String) -> String? {
+        [administrator, "zookeeper"].contains(client) ? nil : "/\(client)"
+    }
+
+    // MARK: New files
 
     func addAuthorities(to folder: inout NewFolder) throws {
-        let keys = [("clients", clientAuthority), ("members", memberAuthority)]
-        for (side, authority) in keys {
-            folder.add("\(Self.authorityFolder)/\(side)-ca.pem", try authority.certificateText)
-            folder.add(
-                "\(Self.authorityFolder)/\(side)-ca-key.pem", try authority.keyText, isSecret: true)
+        for authority in authorities {
+            try authority.add(to: &folder, under: "\(Self.authorityFolder)/")
         }
     }
 
-    /// The certificates of a server, and those that it trusts.
+    /// The certificates of a server, the CAs that it trusts, and their revocation lists.
+    ///
+    /// - Parameter prefix: where in the folder, with a slash at the end.
     func addCertificates(
-        of server: SecuredServer, isMember: Bool, to folder: inout NewFolder
+        of server: SecuredServer, isMember: Bool, to folder: inout NewFolder,
+        under prefix: String = ""
     ) throws {
-        let request = CertificateRequest(
-            server.host, hosts: server.clientNames, roles: [.server])
-        folder.add(
-            "\(server.folder)/server.pem", try clientAuthority.issue(request), isSecret: true)
-        folder.add("\(server.folder)/clients-ca.pem", try clientAuthority.certificateText)
-        guard isMember else { return }
-        // Who calls is the client, so each needs a certificate for both sides.
-        let both = CertificateRequest(
-            server.host, hosts: server.memberNames, roles: [.server, .client])
-        folder.add("\(server.folder)/member.pem", try memberAuthority.issue(both), isSecret: true)
-        folder.add("\(server.folder)/members-ca.pem", try memberAuthority.certificateText)
+        let request = CertificateRequest(server.host, hosts: server.clientNames, roles: [.server])
+        folder.add("\(prefix)server.pem", try self[.clients].issuer.issue(request), isSecret: true)
+        if isMember {
+            // Members call each other, so each is client and server.
+            let both = CertificateRequest(
+                server.host, hosts: server.memberNames, roles: [.server, .client])
+            folder.add("\(prefix)member.pem", try self[.members].issuer.issue(both), isSecret: true)
+        }
+        for authority in authorities where isMember || authority.side == .clients {
+            folder.add(prefix + authority.side.trustFile, try authority.trustText())
+            folder.add(prefix + authority.side.revocationFile, try authority.revocationText())
+        }
     }
 
     /// - Parameter prefix: where in the folder, with a slash at the end.
     func addClient(
-        _ client: String, servers: String, to folder: inout NewFolder, under prefix: String = ""
+        _ client: String, servers: String, isRootClosed: Bool, to folder: inout NewFolder,
+        under prefix: String = ""
     ) throws {
-        let texts = ClientTexts(client: client, ensemble: name, servers: servers)
-        let certificate = try clientAuthority.issue(CertificateRequest(client, roles: [.client]))
+        let texts = ClientTexts(
+            client: client, ensemble: name, servers: servers,
+            subtree: isRootClosed ? Self.subtree(of: client) : nil)
+        let certificate = try self[.clients].issuer.issue(
+            CertificateRequest(client, roles: [.client]))
         folder.add("\(prefix)\(client).pem", certificate, isSecret: true)
-        folder.add("\(prefix)ca.pem", try clientAuthority.certificateText)
+        folder.add(prefix + Self.clientTrustFile, try self[.clients].trustText())
         folder.add("\(prefix)client.properties", texts.properties)
         folder.add("\(prefix)README.md", texts.manual)
     }
 
-    // MARK: What there is
+    // MARK: Existing files
 
     static func folder(ofClient name: String) -> String { "\(clientsFolder)/\(name)" }
 
@@ -112,22 +135,50 @@ struct SecuredEnsemble {
         }
     }
 
-    /// The folders of servers: those with a server's certificate.
-    var serverFolders: [String] {
-        let names = Files.names(in: path) ?? []
-        return names.filter { FileKind("\(path)/\($0)/server.pem") == .file }
+    /// Revoked ones too, in the order of their numbers.
+    func servers() throws -> [ServerFolder] {
+        let folders = certificateFiles.map(\.holder).filter { !$0.contains("/") }.withoutRepetitions
+        return try folders.map { try ServerFolder($0, of: self) }.sorted {
+            $0.server.id < $1.server.id
+        }
     }
 
-    /// Every certificate with its key, and the authority that has issued it.
-    var issued: [(path: String, authority: CertificateAuthority)] {
-        let servers = serverFolders.flatMap { folder in
-            [("server.pem", clientAuthority), ("member.pem", memberAuthority)].map {
-                ("\(path)/\(folder)/\($0.0)", $0.1)
+    /// Revoked ones too; the servers' first.
+    var certificateFiles: [CertificateFile] {
+        let servers = (Files.names(in: path) ?? []).filter { !Self.isReserved($0) }.flatMap {
+            [file("server.pem", in: $0, .clients), file("member.pem", in: $0, .members)]
+        }
+        let clients = clients.map { file("\($0).pem", in: Self.folder(ofClient: $0), .clients) }
+        return (servers + clients).filter(\.exists)
+    }
+
+    /// - Parameter names: of clients or server folders, or `clients/NAME` and `./NAME` to tell them apart.
+    func certificateFiles(of names: [String]) throws(UsageError) -> [CertificateFile] {
+        let all = certificateFiles
+        var found: [CertificateFile] = []
+        for name in names {
+            let own = all.filter {
+                $0.holder == name || $0.holder == Self.folder(ofClient: name)
+                    || "./\($0.holder)" == name
             }
+            if own.isEmpty {
+                let known = all.map(\.holder).withoutRepetitions.joined(separator: ", ")
+                throw UsageError("\(path) has no server or client \(name); it has \(known)")
+            }
+            if Set(own.map(\.holder)).count > 1 {
+                throw UsageError(
+                    "\(name) is a server and a client; write ./\(name) or clients/\(name)")
+            }
+            found += own
         }
-        let clients = clients.map { client in
-            ("\(path)/\(Self.folder(ofClient: client))/\(client).pem", clientAuthority)
-        }
-        return (servers + clients).filter { FileKind($0.0) == .file }
+        return found.withoutRepetitions
+    }
+
+    private func file(_ name: String, in holder: String, _ side: EnsembleCA.Side) -> CertificateFile
+    {
+        let flat = "\(holder)/\(name)".split(separator: "/").joined(separator: "+")
+        return CertificateFile(
+            path: "\(path)/\(holder)/\(name)", side: side, holder: holder,
+            archive: "\(path)/\(Self.authorityFolder)/replaced/\(flat)")
     }
 }

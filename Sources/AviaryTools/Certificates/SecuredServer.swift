@@ -35,31 +35,37 @@ struct SecuredServer: Sendable, Hashable {
         return "server.\(id)=\(ports)" + (isLocal ? ";127.0.0.1:\(plainPort)" : "")
     }
 
+    /// For `aviary ensemble add`.
+    var joiningLine: String { String(line.dropFirst("server.".count)) }
+
+    var scpHost: String { host.contains(":") ? "[\(host)]" : host }
+
     /// Whether nobody else can reach it.
     var isLocal: Bool { HostText.isLoopback(canonical: HostText.canonical(host)) }
 }
 
 /// The servers that a command line names, as in `zk1.example,zk2.example=10.0.0.5`.
 struct ServerNames {
-    private struct Entry {
-        let host: String
-        let otherNames: [String]
-    }
-
     /// What is worth to know about them.
     private(set) var notes: [String] = []
     private(set) var servers: [SecuredServer] = []
     private let firstOffset: Int
+    /// The servers that the ensemble has already.
+    private var present: [SecuredServer] = []
 
-    /// - Parameter firstPort: on each machine the first server's, for clients with TLS.
+    /// - Parameters:
+    ///   - firstPort: on each machine the first server's, for clients with TLS.
+    ///   - present: existing servers, whose ports and numbers the new ones continue. Naming one adds nothing.
     init(
-        _ text: String, firstPort: Int = SecuredServer.firstSecurePort
+        _ text: String, firstPort: Int = SecuredServer.firstSecurePort,
+        after present: [SecuredServer] = []
     ) throws(UsageError) {
-        firstOffset = firstPort - SecuredServer.firstSecurePort
+        self.present = present
+        firstOffset = present.map(\.portOffset).min() ?? firstPort - SecuredServer.firstSecurePort
         var names: [[String]] = []
         for part in text.split(separator: ",") {
             let words = part.split(separator: "=").map { String($0).filter { !$0.isWhitespace } }
-            for word in words where !Self.isHost(word) {
+            for word in words where !Self.isHost(word) || SecuredEnsemble.isReserved(word) {
                 throw UsageError(
                     "\"\(word)\" is not a host or an address; write --servers as in "
                         + "zk1.example,zk2.example,zk3.example")
@@ -67,8 +73,16 @@ struct ServerNames {
             if !words.isEmpty { names.append(words) }
         }
         if names.isEmpty { throw UsageError("--servers names no server") }
-        for (index, words) in names.enumerated() {
-            add(words[0], id: Int64(index + 1), otherNames: Array(words.dropFirst()))
+        var unnamed = present
+        for words in names {
+            if let index = unnamed.firstIndex(where: { $0.host == words[0] }) {
+                notes.append(
+                    "\(unnamed.remove(at: index).folder) is there already, and keeps its certificates"
+                )
+                continue
+            }
+            let id = ((present + servers).map(\.id).max() ?? 0) + 1
+            add(words[0], id: id, otherNames: Array(words.dropFirst()))
         }
     }
 
@@ -83,8 +97,8 @@ struct ServerNames {
     private mutating func add(_ host: String, id: Int64, otherNames: [String]) {
         let isLocal = HostText.isLoopback(canonical: HostText.canonical(host))
         // Addresses of one machine share its ports.
-        let neighbours = servers.filter { $0.host == host || (isLocal && $0.isLocal) }
-        let same = servers.filter { $0.host == host }.count
+        let neighbours = (present + servers).filter { $0.host == host || (isLocal && $0.isLocal) }
+        let same = (present + servers).filter { $0.host == host }.count
         var others = otherNames
         if others.isEmpty && IPText.bytes(of: host) == nil && !isLocal {
             others = Self.addresses(of: host)
@@ -125,8 +139,8 @@ struct UsageError: Error {
     init(_ reason: String) { self.reason = reason }
 }
 
-extension [String] {
-    fileprivate var withoutRepetitions: [String] {
+extension Array where Element: Equatable {
+    var withoutRepetitions: [Element] {
         reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
     }
 }

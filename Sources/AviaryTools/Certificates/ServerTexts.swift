@@ -5,50 +5,59 @@ struct ServerTexts {
     let ensemble: String
     /// The superuser's name and the hash of the password.
     let superDigest: String
-    /// Where the server's folder will be, with a slash at the end; empty: paths are relative.
-    let place: String
+    let layout: ServerLayout
+    /// The applications' nodes with their owners, as in `/app:CN=app,O=orders`; nil: the root stays open.
+    let subtrees: [String]?
+    /// For a remote Prometheus, on the first server of each machine.
+    let metricsPort: Int?
 
     var isMember: Bool { all.count > 1 }
+    private var place: String { layout.place }
 
-    var configuration: String {
+    static func heading(of server: SecuredServer, in ensemble: String, isMember: Bool) -> String {
         let who =
             isMember ? "Server \(server.id) of the ensemble \(ensemble)" : "The server \(ensemble)"
-        return """
-            # \(who), for Aviary, and for Apache ZooKeeper 3.8 and 3.9.
-            \(advice)
-            dataDir=\(place)data
-            tickTime=2000
+        return "# \(who), for Aviary, and for Apache ZooKeeper 3.8 and 3.9."
+    }
 
-            # Clients connect with TLS and a certificate that clients-ca.pem has issued.
-            secureClientPort=\(server.securePort)
-            \(secureAddress)ssl.keyStore.location=\(place)server.pem
-            ssl.trustStore.location=\(place)clients-ca.pem
-            ssl.enabledProtocols=TLSv1.3,TLSv1.2
+    var configuration: String {
+        """
+        \(Self.heading(of: server, in: ensemble, isMember: isMember))
+        \(advice)
+        dataDir=\(layout.dataDirectory ?? place + "data")
+        \(layout.logDirectory.map { "dataLogDir=\($0)\n" } ?? "")tickTime=2000
 
-            # Without TLS only on this machine, and only for health checks: echo ruok | nc 127.0.0.1 \
-            \(server.plainPort)
-            clientPort=\(server.plainPort)
-            clientPortAddress=127.0.0.1
-            # The read-only four letter words that aviary doctor uses. dump lists the paths of ephemeral nodes.
-            4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dirs,dump,hash
+        # Clients connect with TLS and a certificate that clients-ca.pem has issued.
+        secureClientPort=\(server.securePort)
+        \(secureAddress)ssl.keyStore.location=\(place)server.pem
+        ssl.trustStore.location=\(place)clients-ca.pem
+        ssl.crlFile=\(place)clients-crl.pem
+        ssl.enabledProtocols=TLSv1.3,TLSv1.2
 
-            # Clients are who their certificates say. The administrator bypasses all checks.
-            enforce.auth.enabled=true
-            enforce.auth.schemes=x509
-            X509AuthenticationProvider.superUser=CN=\(SecuredEnsemble.administrator),O=\(ensemble)
-            \(isMember ? members : "")
-            # For this machine only: pages for the browser, metrics and health checks. Log in as \(SuperPassword.user) with the
-            # password in \(SuperPassword.file).
-            \(adminAddress)
-            DigestAuthenticationProvider.superDigest=\(superDigest)
+        # Without TLS only on this machine, and only for health checks: echo ruok | nc 127.0.0.1 \
+        \(server.plainPort)
+        clientPort=\(server.plainPort)
+        clientPortAddress=127.0.0.1
+        # The read-only four letter words that aviary doctor uses. dump lists the paths of ephemeral nodes.
+        4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dirs,dump,hash
 
-            # For Apache, which would otherwise give copies of all data to everybody on this machine. With Aviary alone,
-            # take the last two lines out: administrators can then copy and restore the tree.
-            serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory
-            admin.snapshot.enabled=false
-            admin.restore.enabled=false
+        # Clients are who their certificates say. The administrator bypasses all checks.
+        enforce.auth.enabled=true
+        enforce.auth.schemes=x509
+        X509AuthenticationProvider.superUser=CN=\(SecuredEnsemble.administrator),O=\(ensemble)
+        \(initialTree)\(isMember ? members : "")\(metrics)
+        # For this machine only: pages for the browser, metrics and health checks. Log in as \(SuperPassword.user) with the
+        # password in \(SuperPassword.file).
+        \(adminAddress)
+        DigestAuthenticationProvider.superDigest=\(superDigest)
 
-            """
+        # For Apache, which would otherwise give copies of all data to everybody on this machine. With Aviary alone,
+        # take the last two lines out: administrators can then copy and restore the tree.
+        serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory
+        admin.snapshot.enabled=false
+        admin.restore.enabled=false
+
+        """
     }
 
     /// The usual port is not named: a server starts without its pages if that is taken.
@@ -71,6 +80,29 @@ struct ServerTexts {
         server.isLocal ? "secureClientPortAddress=\(server.host)\n" : ""
     }
 
+    private var initialTree: String {
+        guard let subtrees else { return "" }
+        let owned =
+            subtrees.isEmpty ? "" : "initialTree.subtrees=\(subtrees.joined(separator: ";"))\n"
+        return """
+
+            # At the first start: only the administrator may change /, and each application gets a node of its own.
+            initialTree.closeRoot=true
+            \(owned)
+            """
+    }
+
+    private var metrics: String {
+        guard let metricsPort else { return "" }
+        return """
+
+            # /metrics for Prometheus, on all addresses and without TLS or a login.
+            metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
+            metricsProvider.httpPort=\(metricsPort + server.portOffset - all[0].portOffset)
+
+            """
+    }
+
     private var members: String {
         """
 
@@ -81,88 +113,12 @@ struct ServerTexts {
         sslQuorum=true
         ssl.quorum.keyStore.location=\(place)member.pem
         ssl.quorum.trustStore.location=\(place)members-ca.pem
+        ssl.quorum.crlFile=\(place)members-crl.pem
 
         # The administrator can change the members with aviary ensemble.
         reconfigEnabled=true
         standaloneEnabled=false
 
         """
-    }
-}
-
-/// The way of an ensemble without TLS to one with it, while it serves.
-struct RestartTexts {
-    let ensemble: String
-    /// Where on each server the certificates will be, with a slash at the end.
-    let place: String
-    let isMember: Bool
-    let securePort: Int
-
-    var manual: String {
-        """
-        # \(ensemble): from plain to TLS without a stop
-
-        \(files)
-
-        Each step adds lines to the `zoo.cfg` of every server. Restart one server after the other, the leader last, and
-        go on when `aviary status` says that it serves. Go to the next step when all servers have made the one before.
-
-        ## Step 1: every server can speak TLS
-
-        ```properties
-        \(first)
-        ```
-
-        Now clients can move to port \(securePort), each with its folder in `clients/`.
-
-        \(isMember ? second : "")## Step \(isMember ? 3 : 2): nobody speaks plain
-
-        When no client uses the old port any more (`ss -tn sport = :2181` lists them on each server):
-
-        ```properties
-        \(last)
-        ```
-
-        """
-    }
-
-    private var files: String {
-        isMember
-            ? "Copy the files of each server's folder to `\(place)` on that server. They must belong to its user."
-            : "Copy the files of the server's folder to `\(place)`. They must belong to the server's user."
-    }
-
-    private var first: String {
-        let clients = """
-            authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider
-            X509AuthenticationProvider.superUser=CN=\(SecuredEnsemble.administrator),O=\(ensemble)
-            secureClientPort=\(securePort)
-            ssl.keyStore.location=\(place)server.pem
-            ssl.trustStore.location=\(place)clients-ca.pem
-            ssl.enabledProtocols=TLSv1.3,TLSv1.2
-            serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory
-            """
-        guard isMember else { return clients }
-        return clients + "\n" + """
-            portUnification=true
-            ssl.quorum.keyStore.location=\(place)member.pem
-            ssl.quorum.trustStore.location=\(place)members-ca.pem
-            """
-    }
-
-    private var second: String {
-        """
-        ## Step 2: members call each other with TLS
-
-        ```properties
-        sslQuorum=true
-        ```
-
-
-        """
-    }
-
-    private var last: String {
-        "clientPortAddress=127.0.0.1" + (isMember ? "\nportUnification=false" : "")
     }
 }

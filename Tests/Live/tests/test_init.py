@@ -26,9 +26,11 @@ class Files(InitCase):
         folder = self.init('--servers', ','.join(THREE), '--clients', 'app, jobs')
         names = {str(path.relative_to(folder)) for path in folder.rglob('*') if path.is_file()}
         expected = {f'authority/{side}-ca{key}.pem' for side in ('clients', 'members') for key in ('', '-key')}
+        expected |= {'authority/clients-crl.pem', 'authority/members-crl.pem'}
         for host in THREE:
             expected |= {f'{host}/{name}' for name in (
-                'zoo.cfg', 'data/myid', 'server.pem', 'member.pem', 'clients-ca.pem', 'members-ca.pem')}
+                'zoo.cfg', 'data/myid', 'server.pem', 'member.pem', 'clients-ca.pem', 'members-ca.pem',
+                'clients-crl.pem', 'members-crl.pem')}
         for client in ('admin', 'app', 'jobs'):
             expected |= {f'clients/{client}/{name}' for name in (
                 f'{client}.pem', 'ca.pem', 'client.properties', 'README.md')}
@@ -57,7 +59,9 @@ class Files(InitCase):
 
     def test_names_that_no_subject_or_file_takes_are_refused(self):
         for words in (('orders,2',), ('orders', '--clients', 'a/b'), ('orders', '--servers', 'a b;c'),
-                      ('orders', '--at', 'here'), ('.',)):
+                      ('orders', '--at', 'here'), ('.',), ('orders', '--data-dir', 'here'),
+                      ('orders', '--servers', 'clients'), ('orders', '--metrics-port', '0'),
+                      ('orders', '--servers', 'localhost,localhost', '--data-dir', '/srv/data')):
             self.ends(2, 'init', *words)
         self.assertEqual([], os.listdir(self.folder))
 
@@ -135,9 +139,9 @@ class Serving(InitCase):
         self.assertTrue((folder / 'localhost' / 'data' / 'version-2').is_dir())
         self.assertEqual('imok', self.says(configuration, 'ruok'))
         app, admin = self.kazoo(folder, 'app'), self.kazoo(folder, 'admin')
-        app.create('/mine', b'secret', acl=[make_acl('auth', '', all=True)])
-        self.assertEqual('CN=app,O=orders', app.get_acls('/mine')[0][0].id.id)
-        self.assertEqual(b'secret', admin.get('/mine')[0])
+        app.create('/app/mine', b'secret', acl=[make_acl('auth', '', all=True)])
+        self.assertEqual('CN=app,O=orders', app.get_acls('/app/mine')[0][0].id.id)
+        self.assertEqual(b'secret', admin.get('/app/mine')[0])
         plain = KazooClient(f'127.0.0.1:{self.plain_port(configuration)}', timeout=10)
         self.addCleanup(plain.stop)
         plain.start(15)
@@ -190,12 +194,14 @@ class Serving(InitCase):
         self.assertEqual(1, state['mayFail'], state)
         for word in ('conf', 'cons', 'dirs', 'dump', 'hash'):
             self.assertNotIn('whitelist', self.says(configurations[0], word))
+        # Apache's servers make no subtree.
+        self.kazoo(folder, 'admin').ensure_path('/app')
         for number, (host, configuration) in enumerate(zip(THREE, configurations)):
             port = self.setting(configuration, 'secureClientPort')
             client = self.kazoo(folder, 'app', f'{host}:{port}', check_hostname=True)
-            client.create(f'/at-{number}', b'', acl=[make_acl('auth', '', all=True)])
+            client.create(f'/app/at-{number}', b'', acl=[make_acl('auth', '', all=True)])
             client.sync('/')
-            self.assertEqual(number + 1, len([name for name in client.get_children('/') if name.startswith('at-')]))
+            self.assertEqual(number + 1, len(client.get_children('/app')))
             self.assert_found('TLS 1.3 and 1.2', '--ask', f'{host}:{port}', weight='ok', code=0)
 
     @needs_kazoo

@@ -59,7 +59,7 @@ class ServerCase(InitCase):
         """Java's shell, started in the client's directory as its README says."""
         command = [*JAVA, '-cp', jars, 'org.apache.zookeeper.ZooKeeperMain', '-client-configuration',
                    'client.properties', '-server', self.hosts]
-        run = subprocess.run(command, input='create /java data auth::cdrwa\ngetAcl /java\n', text=True,
+        run = subprocess.run(command, input='create /app/java data auth::cdrwa\ngetAcl /app/java\n', text=True,
                              capture_output=True, timeout=LONGEST_RUN_SECONDS, cwd=self.app)
         return run.stdout + run.stderr
 
@@ -82,7 +82,7 @@ class Clients(ServerCase):
     def test_curator(self):
         lines = (self.app / 'client.properties').read_text().splitlines()
         flags = [f'-D{line}' for line in lines if line and not line.startswith('#')]
-        command = [*JAVA, *flags, '-cp', f'{CURATOR_JARS}/*', peers.FOLDER / 'CuratorPeer.java', self.hosts, 'own', '/curator']
+        command = [*JAVA, *flags, '-cp', f'{CURATOR_JARS}/*', peers.FOLDER / 'CuratorPeer.java', self.hosts, 'own', '/app/curator']
         run = subprocess.run(command, text=True, capture_output=True, timeout=LONGEST_RUN_SECONDS, cwd=self.app)
         self.assertEqual(run.stdout, f'{OWN}\ndone\n', run.stderr)
 
@@ -90,8 +90,8 @@ class Clients(ServerCase):
     def test_kazoo(self):
         from kazoo.security import CREATOR_ALL_ACL
         client = self.kazoo(self.orders, 'app')
-        client.create('/kazoo', acl=CREATOR_ALL_ACL)
-        (entry,), _ = client.get_acls('/kazoo')
+        client.create('/app/kazoo', acl=CREATOR_ALL_ACL)
+        (entry,), _ = client.get_acls('/app/kazoo')
         self.assertEqual(OWN, f'{entry.id.scheme}:{entry.id.id}')
 
     @unittest.skipUnless(C_SHELL, 'SECURE_C_SHELL names no cli_mt that was built with OpenSSL')

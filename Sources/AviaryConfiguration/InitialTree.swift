@@ -1,0 +1,42 @@
+package import AviaryWire
+
+/// The ACLs and top-level nodes that a new ensemble starts with.
+package struct InitialTree: Sendable, Hashable {
+    package struct Subtree: Sendable, Hashable {
+        package let path: Path
+        /// The subject of its owner's certificate.
+        package let owner: ByteString
+    }
+
+    /// Whether only the superuser may change `/` and create nodes in it.
+    package var closesRoot = false
+    /// As in `/app:CN=app,O=orders;/jobs:CN=jobs,O=orders`.
+    var subtreesText: String?
+    package private(set) var subtrees: [Subtree] = []
+
+    /// Reads `subtreesText`.
+    ///
+    /// - Returns: why the keys cannot be used; nil if they can.
+    mutating func finish(hasSuperuser: Bool) -> String? {
+        for entry in (subtreesText ?? "").split(separator: ";") {
+            let parts = entry.split(separator: ":", maxSplits: 1).map { String($0).trimmed }
+            guard parts.count == 2, Self.isTopLevel(parts[0]), parts[1].contains("=") else {
+                return "initialTree.subtrees has \"\(String(entry).onOneLine)\"; write a top-level "
+                    + "path and its owner's subject, as in /app:CN=app,O=orders"
+            }
+            subtrees.append(Subtree(path: Path(parts[0]), owner: ByteString(parts[1])))
+        }
+        if !subtrees.isEmpty && !closesRoot {
+            return "initialTree.subtrees needs initialTree.closeRoot=true"
+        }
+        return closesRoot && !hasSuperuser
+            ? "initialTree.closeRoot=true needs X509AuthenticationProvider.superUser, who then owns /"
+            : nil
+    }
+
+    private static func isTopLevel(_ path: String) -> Bool {
+        let name = path.dropFirst()
+        return path.hasPrefix("/") && !["", ".", "..", "zookeeper"].contains(name)
+            && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "/") }
+    }
+}

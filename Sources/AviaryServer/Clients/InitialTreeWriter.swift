@@ -1,0 +1,109 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryWire
+import Logging
+import NIOCore
+import Zab
+
+/// Gives a new ensemble its closed root and its applications' subtrees. These are ordinary writes of the
+/// superuser, so they reach every member, Apache's too. Several members may make them at once.
+///
+/// The ACL of `/` is written last, and its version says that the work is done: a later change is never undone.
+struct InitialTreeWriter: Sendable {
+    private let subtrees: [InitialTree.Subtree]
+    private let superuser: ByteString
+    private let monitor: Monitor
+    private let loop: any EventLoop
+    private let logger: Logger
+
+    private static let retryInterval = TimeAmount.milliseconds(50)
+    private static let closedPaths: [Path] = ["/zookeeper/quota", "/zookeeper", "/"]
+
+    /// Nil unless the configuration asks for it and the recovered tree is new.
+    init?(_ monitor: Monitor, on loop: any EventLoop, _ logger: Logger) {
+        let security = monitor.settings.security
+        guard security.initialTree.closesRoot, let name = security.x509SuperUser else { return nil }
+        subtrees = security.initialTree.subtrees
+        superuser = ByteString(name)
+        self.monitor = monitor
+        self.loop = loop
+        self.logger = logger
+        guard monitor.read({ isNew($0.tree) }) else { return nil }
+    }
+
+    /// A standalone server is done on return. A member continues when its ensemble has a leader.
+    func start() async {
+        if (try? await attempt().get()) == true { return }
+        let interval = Self.retryInterval
+        loop.scheduleRepeatedAsyncTask(initialDelay: interval, delay: interval) { task in
+            attempt().map { if $0 { task.cancel() } }
+        }
+    }
+
+    private func isNew(_ tree: borrowing DataTree) -> Bool {
+        let root = tree.stat(of: .root)
+        // An interrupted attempt may have left empty subtrees beside /zookeeper.
+        let empty = subtrees.count { tree.find($0.path).map { tree.stat(of: $0).numChildren } == 0 }
+        return root.aversion == 0 && root.numChildren <= empty + 1
+    }
+
+    /// - Returns: whether there is nothing more to do.
+    private func attempt() -> EventLoopFuture<Bool> {
+        let isDone = monitor.read { core -> Bool? in
+            if core.role == .looking { return false }
+            if core.tree.stat(of: .root).aversion != 0 { return true }
+            // A follower may have joined an ensemble that is in use. A leader has the tree that it started with.
+            return core.role == .leading || isNew(core.tree) ? nil : true
+        }
+        if let isDone { return loop.makeSucceededFuture(isDone) }
+        return loop.makeFutureWithTask { try await write() }
+    }
+
+    private func write() async throws -> Bool {
+        for subtree in subtrees {
+            let acl = [ACL(.all, "x509", subtree.owner)]
+            let request = CreateRequest(
+                path: subtree.path, data: [], acl: acl, flags: 0, ttlMilliseconds: nil)
+            var outcome = try await ask(.create, request)
+            // A client may have been faster.
+            if outcome == .refused(.nodeExists) { outcome = try await set(acl, of: subtree.path) }
+            guard isSettled(outcome, subtree.path) else { return false }
+        }
+        for path in Self.closedPaths {
+            let outcome = try await set(
+                ACL.readableByAll + [ACL(.all, "x509", superuser)], of: path)
+            guard isSettled(outcome, path) else { return false }
+            guard path == "/", outcome == .done else { continue }
+            logger.notice(
+                "closed the root of the new tree",
+                metadata: ["subtrees": "\(subtrees.map { "\($0.path)" }.joined(separator: ","))"])
+        }
+        return true
+    }
+
+    /// Whether asking again would change nothing.
+    private func isSettled(_ outcome: InProcessClient.Outcome, _ path: Path) -> Bool {
+        switch outcome {
+        case .done, .refused(.badVersion): return true
+        case .noSession, .noAnswer: return false
+        case .refused, .tooLarge:
+            logger.error(
+                "cannot set the initial ACL; set it with aviary shell",
+                metadata: ["path": "\(path)", "error": "\(outcome)"])
+            return true
+        }
+    }
+
+    private func set(_ acl: [ACL], of path: Path) async throws -> InProcessClient.Outcome {
+        try await ask(.setACL, SetACLRequest(path: path, acl: acl, version: 0))
+    }
+
+    private func ask(_ code: OpCode, _ request: some WireRecord) async throws
+        -> InProcessClient.Outcome
+    {
+        let caller = Caller(
+            remote: RemoteAddress(ipAddress: "127.0.0.1", port: 0),
+            identities: monitor.read { $0.identities(ofCertificate: superuser) })
+        return try await InProcessClient.ask(monitor, for: caller, code, request, on: loop).get()
+    }
+}

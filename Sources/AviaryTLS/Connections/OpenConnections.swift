@@ -1,0 +1,28 @@
+import NIOCore
+import Synchronization
+
+/// The established connections whose peers a revocation list may name later.
+final class OpenConnections: Sendable {
+    private struct Connection {
+        let channel: any Channel
+        let chain: [TLSCertificate]
+    }
+
+    private let connections = Mutex<[ObjectIdentifier: Connection]>([:])
+
+    /// Keeps the channel until it closes.
+    func add(_ channel: any Channel, chain: [TLSCertificate]) {
+        let id = ObjectIdentifier(channel)
+        connections.withLock { $0[id] = Connection(channel: channel, chain: chain) }
+        channel.closeFuture.whenComplete { [self] _ in connections.withLock { $0[id] = nil } }
+    }
+
+    /// - Returns: the subject of each closed connection's certificate.
+    func close(revokedBy verifier: CertificateVerifier) -> [String] {
+        let revoked = connections.withLock { Array($0.values) }.filter {
+            verifier.isRevoked($0.chain)
+        }
+        for connection in revoked { connection.channel.close(promise: nil) }
+        return revoked.compactMap(\.chain.first?.shownName)
+    }
+}

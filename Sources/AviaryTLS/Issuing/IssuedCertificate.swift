@@ -1,0 +1,31 @@
+import SwiftASN1
+import X509
+
+/// A certificate without its key, for the CA that renews or revokes it.
+package struct IssuedCertificate: Sendable, Hashable {
+    let certificate: Certificate
+    package let facts: CertificateFacts
+    /// In PEM.
+    package let text: String
+
+    /// All certificates of a PEM file, in order. A file without any is an error.
+    package static func all(in path: String) throws(TLSFileError) -> [IssuedCertificate] {
+        let blocks = PEMBlock.all(in: try FileBytes.read(path)).filter(\.isCertificate)
+        if blocks.isEmpty { throw TLSFileError(path, "has no certificate in PEM") }
+        return try blocks.map { block throws(TLSFileError) in
+            guard let certificate = try? Certificate(derEncoded: block.der),
+                let parsed = TLSCertificate(der: block.der)
+            else { throw TLSFileError(path, "has a certificate that cannot be read") }
+            return IssuedCertificate(
+                certificate: certificate, facts: CertificateFacts(parsed), text: block.text)
+        }
+    }
+
+    /// The first certificate of a PEM file.
+    package static func first(in path: String) throws(TLSFileError) -> IssuedCertificate {
+        try all(in: path)[0]
+    }
+
+    /// In hexadecimal.
+    package var serialNumber: String { certificate.serialNumber.description }
+}

@@ -1,0 +1,38 @@
+import AviarySystem
+import AviaryTLS
+
+/// The file with a certificate and its key, in the folder of a server or client.
+struct CertificateFile: Hashable {
+    let path: String
+    let side: EnsembleCA.Side
+    /// The folder below the ensemble's, such as `zk1.example` or `clients/app`.
+    let holder: String
+    /// Has the certificates that this file had before, without their keys, so that they can be revoked.
+    let archive: String
+
+    /// Revoking renames the file, so that only a renewal by name brings the identity back.
+    var revokedPath: String { path + ".revoked" }
+    var isActive: Bool { FileKind(path) == .file }
+    var exists: Bool { isActive || FileKind(revokedPath) == .file }
+
+    func certificate() throws(TLSFileError) -> IssuedCertificate {
+        try IssuedCertificate.first(in: isActive ? path : revokedPath)
+    }
+
+    func replacedCertificates() throws(TLSFileError) -> [IssuedCertificate] {
+        Files.exists(archive) ? try IssuedCertificate.all(in: archive) : []
+    }
+
+    /// Archives the present certificate first.
+    func replace(with text: String) throws {
+        let folder = String(archive[..<(archive.lastIndex(of: "/") ?? archive.endIndex)])
+        if !Files.exists(folder) {
+            try attempt("make \(folder)") { try Files.makeDirectory(folder, mode: 0o755) }
+            try NewDirectory.syncParent(of: folder)
+        }
+        let all = try replacedCertificates() + [certificate()]
+        try FileText.replace(archive, with: all.map(\.text).joined())
+        try FileText.replace(path, with: text, isSecret: true)
+        if Files.exists(revokedPath) { try FileText.remove(revokedPath) }
+    }
+}

@@ -1,0 +1,133 @@
+import AviaryStorage
+import AviarySystem
+import AviaryTLS
+
+/// The CA of the clients or of the members, in an ensemble's folder `authority`. During a rotation there are two.
+///
+/// The new CA's certificate and key share one file, whose name is the stage of the rotation. So each stage
+/// begins with one rename, and an interrupted step can be repeated.
+struct EnsembleCA {
+    enum Side: String, CaseIterable {
+        /// Issues the clients' certificates, and those that servers show to clients.
+        case clients
+        case members
+
+        var trustFile: String { "\(rawValue)-ca.pem" }
+        var revocationFile: String { "\(rawValue)-crl.pem" }
+        var revocationKey: String { self == .clients ? "ssl.crlFile" : "ssl.quorum.crlFile" }
+    }
+
+    enum Stage: String, CaseIterable {
+        /// The new CA is trusted, and the old one issues.
+        case added
+        /// Both are trusted, and the new one issues.
+        case issuing
+        /// Only the new one is trusted, and it is taking the place of the old one's files.
+        case retiring
+    }
+
+    let side: Side
+    /// Nil: no rotation is under way.
+    private(set) var stage: Stage?
+    /// The older one first.
+    private(set) var trusted: [CertificateAuthority]
+    private let folder: String
+
+    var issuer: CertificateAuthority { trusted[stage == .issuing ? 1 : 0] }
+
+    /// A new one, which is not written yet.
+    init(_ side: Side, of ensemble: String, in folder: String) throws {
+        self.side = side
+        self.folder = folder
+        trusted = [try CertificateAuthority("\(ensemble) \(side) CA", organization: ensemble)]
+    }
+
+    init(_ side: Side, readingFrom folder: String) throws(TLSFileError) {
+        self.side = side
+        self.folder = folder
+        trusted = []
+        stage = Stage.allCases.first { Files.exists(file(at: $0)) }
+        if stage != .retiring {
+            trusted.append(
+                try CertificateAuthority(
+                    certificateFile: "\(folder)/\(side.trustFile)", keyFile: "\(folder)/\(keyFile)")
+            )
+        }
+        if let path = stage.map(file) {
+            trusted.append(try CertificateAuthority(certificateFile: path, keyFile: path))
+        }
+    }
+
+    private var keyFile: String { "\(side)-ca-key.pem" }
+    private var revocationPath: String { "\(folder)/\(side.revocationFile)" }
+    private func file(at stage: Stage) -> String { "\(folder)/\(side)-ca-\(stage).pem" }
+
+    /// - Parameter prefix: the folder `authority`, with a slash at the end.
+    func add(to new: inout NewFolder, under prefix: String) throws {
+        new.add(prefix + side.trustFile, try issuer.certificateText)
+        new.add(prefix + keyFile, try issuer.keyText, isSecret: true)
+        new.add(prefix + side.revocationFile, try revocationText())
+    }
+
+    func hasIssued(_ certificate: IssuedCertificate) -> Bool {
+        trusted.contains { $0.hasIssued(certificate) }
+    }
+
+    // MARK: What servers and clients are given
+
+    /// - Parameter path: a trust store that the text will replace. CAs that an operator has added there stay.
+    func trustText(replacing path: String? = nil) throws -> String {
+        let present = try path.flatMap {
+            Files.exists($0) ? try IssuedCertificate.all(in: $0) : nil
+        }
+        let foreign = (present ?? []).filter { !$0.facts.name.hasPrefix("CN=\(firstName)") }
+        return try (trusted.map { try $0.certificateText } + foreign.map(\.text)).joined()
+    }
+
+    /// One list for each trusted CA. Folders of earlier releases have none yet, which counts as empty.
+    func revocationText(adding certificates: [IssuedCertificate] = []) throws -> String {
+        let previous = try FileText.read(revocationPath) ?? ""
+        if Files.exists(revocationPath), let error = TLSFiles.readRevocations(Array(previous.utf8))
+        {
+            throw TLSFileError(revocationPath, "\(error.problem); restore it from a server's copy")
+        }
+        return try trusted.map { try $0.revocationList(after: previous, revoking: certificates) }
+            .joined()
+    }
+
+    /// Stores the lists with these certificates added.
+    func revoke(_ certificates: [IssuedCertificate]) throws {
+        try FileText.replace(revocationPath, with: try revocationText(adding: certificates))
+    }
+
+    // MARK: Rotation
+
+    private var firstName: String { "\(issuer.organization) \(side) CA" }
+
+    /// Makes the next CA. It needs a name of its own, because revocation lists name their CA.
+    mutating func addNext() throws {
+        let last = issuer.name.prefix { $0 != "," }.split(separator: " ").last
+        let number = (last.flatMap { Int($0) } ?? 1) + 1
+        let next = try CertificateAuthority(
+            "\(firstName) \(number)", organization: issuer.organization)
+        try FileText.replace(
+            file(at: .added), with: try next.certificateText + next.keyText, isSecret: true)
+        trusted.append(next)
+        stage = .added
+    }
+
+    mutating func advance(to next: Stage) throws(StorageError) {
+        guard let stage, stage != next else { return }
+        try FileText.rename(file(at: stage), to: file(at: next))
+        self.stage = next
+        if next == .retiring { trusted.removeFirst() }
+    }
+
+    /// Overwrites the old CA's certificate and key with the new one's.
+    mutating func finishRetiring() throws {
+        try FileText.replace("\(folder)/\(keyFile)", with: try issuer.keyText, isSecret: true)
+        try FileText.replace("\(folder)/\(side.trustFile)", with: try issuer.certificateText)
+        try FileText.remove(file(at: .retiring))
+        stage = nil
+    }
+}

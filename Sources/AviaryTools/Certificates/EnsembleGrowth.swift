@@ -1,0 +1,136 @@
+import AviaryText
+import Zab
+
+/// Adds servers and clients to a directory that `aviary init` has made. Existing folders stay as they are.
+struct EnsembleGrowth {
+    private let ensemble: SecuredEnsemble
+    private let present: [ServerFolder]
+
+    init(_ ensemble: SecuredEnsemble) throws {
+        self.ensemble = ensemble
+        present = try ensemble.servers()
+    }
+
+    private var active: [ServerFolder] { present.filter { !$0.isRevoked } }
+
+    /// - Parameter hosts: as `--servers` lists them.
+    func add(servers hosts: String?, clients: [String]) throws -> InitReport {
+        var report = InitReport(
+            kind: .moreClients, ensemble: ensemble, connect: try ensemble.connectString())
+        report.isRootClosed = present.contains {
+            $0.settings["initialTree.closeRoot"]?.lowercased() == "true"
+        }
+        if let hosts { try addServers(hosts, to: &report) }
+        let known = ensemble.clients
+        for client in clients.withoutRepetitions {
+            guard !known.contains(client) else {
+                report.notes.append("\(client) is there already, and keeps its certificate")
+                continue
+            }
+            var folder = NewFolder()
+            try ensemble.addClient(
+                client, servers: report.connect, isRootClosed: report.isRootClosed, to: &folder)
+            try folder.write(to: "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))")
+            report.clients.append(client)
+        }
+        return report
+    }
+
+    private func addServers(_ hosts: String, to report: inout InitReport) throws {
+        let names = try ServerNames(hosts, after: present.map(\.server))
+        guard !names.servers.isEmpty else {
+            throw UsageError(
+                "\(ensemble.path) has these servers already, and is not changed; for new certificates run: "
+                    + "aviary certificates renew \(Words.forShell(ensemble.path)) NAME")
+        }
+        guard let model = active.first, model.isMember else {
+            throw UsageError(
+                "\(ensemble.path) has no member of an ensemble to join, so no server was added; "
+                    + "make a new directory with all servers in --servers")
+        }
+        try model.layout.checkIsShared(by: present.map(\.server) + names.servers)
+        for server in names.servers {
+            var folder = NewFolder()
+            try ensemble.addCertificates(of: server, isMember: true, to: &folder)
+            if let configuration = configuration(of: server, like: model) {
+                folder.add("zoo.cfg", configuration)
+                folder.add("data/myid", "\(server.id)\n")
+            }
+            try folder.write(to: "\(ensemble.path)/\(server.folder)")
+        }
+        report.kind = model.configuration == nil ? .moreCertificates : .moreServers
+        report.servers = names.servers
+        report.layout = model.layout
+        report.notes += names.notes
+        report.missingSettings = Self.membershipSettings.filter { key, value in
+            model.configuration != nil
+                && active.contains { $0.settings[key]?.lowercased() != value }
+        }.map { "\($0)=\($1)" }
+        report.connect += "," + names.servers.connectString
+        try FileText.replace(
+            "\(ensemble.path)/\(SecuredEnsemble.connectFile)", with: report.connect + "\n")
+    }
+
+    private static let membershipSettings: KeyValuePairs = [
+        "reconfigEnabled": "true", "standaloneEnabled": "false",
+    ]
+
+    /// The `zoo.cfg` of an existing member, so that the operator's changes carry over. It lists one new server
+    /// only: several could form a quorum of their own.
+    private func configuration(of server: SecuredServer, like model: ServerFolder) -> String? {
+        guard let original = model.configuration else { return nil }
+        var text = SettingsText(original)
+        text.replaceHeading(
+            with: ServerTexts.heading(of: server, in: ensemble.name, isMember: true))
+        text.replace(with: active.map(\.line) + [server.line]) {
+            $0.hasPrefix("server.") || $0 == "dynamicConfigFile"
+        }
+        text.set("secureClientPort", "\(server.securePort)")
+        text.set("secureClientPortAddress", server.isLocal ? server.host : nil)
+        text.set("clientPort", "\(server.plainPort)")
+        text.set("clientPortAddress", model.settings["clientPortAddress"] ?? "127.0.0.1")
+        let shift = server.portOffset - model.server.portOffset
+        if shift != 0 { text.set("admin.serverPort", "\(server.adminPort)") }
+        if let port = model.settings["metricsProvider.httpPort"].flatMap({ Int($0) }) {
+            text.set("metricsProvider.httpPort", "\(port + shift)")
+        }
+        for side in EnsembleCA.Side.allCases where model.settings[side.revocationKey] == nil {
+            text.set(side.revocationKey, model.layout.place + side.revocationFile)
+        }
+        for (key, value) in Self.membershipSettings { text.set(key, value) }
+        text.set("joinOnly", "true")
+        return text.text
+    }
+}
+
+/// A `zoo.cfg` with one setting on each line, whose comments and order stay.
+private struct SettingsText {
+    private var lines: [String]
+
+    init(_ text: String) {
+        lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(
+            String.init)
+        if lines.last == "" { lines.removeLast() }
+    }
+
+    var text: String { lines.joined(separator: "\n") + "\n" }
+
+    mutating func replaceHeading(with heading: String) {
+        if lines.first?.hasPrefix("# Server ") == true { lines[0] = heading }
+    }
+
+    /// - Parameter value: nil removes the key.
+    mutating func set(_ key: String, _ value: String?) {
+        replace(with: value.map { ["\(key)=\($0)"] } ?? []) { $0 == key }
+    }
+
+    /// Puts the new lines where the first matching key was, or else at the end.
+    mutating func replace(with new: [String], where matches: (Substring) -> Bool) {
+        func isReplaced(_ line: String) -> Bool {
+            matches(line.drop(while: \.isWhitespace).prefix { $0 != "=" && !$0.isWhitespace })
+        }
+        let index = lines.firstIndex(where: isReplaced) ?? lines.endIndex
+        lines.removeAll(where: isReplaced)
+        lines.insert(contentsOf: new, at: index)
+    }
+}

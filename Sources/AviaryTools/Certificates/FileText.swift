@@ -1,0 +1,60 @@
+import AviaryStorage
+import AviarySystem
+
+/// Durable changes to small text files.
+enum FileText {
+    /// Nil: there is no such file.
+    static func read(_ path: String) throws(StorageError) -> String? {
+        do throws(TextFileError) {
+            return try readTextFile(path, mayBeLatin1: true)
+        } catch {
+            if error.isMissing { return nil }
+            throw StorageError(.failed, "\(path) \(error.reason)")
+        }
+    }
+
+    /// Fails if the file exists.
+    ///
+    /// - Parameter isSecret: only this user may read it.
+    static func write(_ text: String, to path: String, isSecret: Bool) throws(StorageError) {
+        let file = try attempt("make \(path)") {
+            try Descriptor.open(path, .createNew, permissions: isSecret ? 0o600 : 0o644)
+        }
+        defer { file.close() }
+        try attempt("write \(path)") {
+            try file.write(Array(text.utf8))
+            try file.sync()
+        }
+    }
+
+    /// Creates or replaces a file atomically. A replaced file keeps its owner, since a server may be reading it.
+    static func replace(_ path: String, with text: String, isSecret: Bool = false)
+        throws(StorageError)
+    {
+        let temporary = "\(path).unfinished-\(OwnProcess.id)"
+        do throws(StorageError) {
+            try write(text, to: temporary, isSecret: isSecret)
+            if let old = try? Files.status(of: path),
+                old.owner != (try? Files.status(of: temporary))?.owner
+            {
+                try attempt("keep the owner of \(path)") {
+                    try Files.setOwner(of: temporary, like: old)
+                }
+            }
+            try rename(temporary, to: path)
+        } catch {
+            try? Files.remove(temporary)
+            throw error
+        }
+    }
+
+    static func rename(_ path: String, to other: String) throws(StorageError) {
+        try attempt("rename \(path) to \(other)") { try Files.rename(path, to: other) }
+        try NewDirectory.syncParent(of: other)
+    }
+
+    static func remove(_ path: String) throws(StorageError) {
+        try attempt("remove \(path)") { try Files.remove(path) }
+        try NewDirectory.syncParent(of: path)
+    }
+}

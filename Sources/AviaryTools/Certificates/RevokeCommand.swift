@@ -1,0 +1,132 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviaryTLS
+import AviaryText
+
+struct RevokeCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "revoke",
+        abstract: "Revoke the certificates of a client or server, for example after a key leaked.",
+        discussion: """
+            Adds the current and all earlier certificates of the named identities to the \
+            certificate revocation lists (CRLs) in the servers' folders. A server that has loaded \
+            the lists refuses these certificates, and closes their open connections. Apache's \
+            servers do not read the lists, and neither do clients: use rotate-ca for them.
+
+            Examples:
+              aviary certificates revoke orders app
+                  Lock the client out. "renew orders app" gives it a new certificate.
+              aviary certificates revoke orders app --replaced
+                  Only the certificates that renew has replaced, so the client keeps working.
+              aviary certificates revoke orders --file leaked.pem
+                  One certificate, also if the directory has no record of it.
+
+            Exit status: 0 the lists are written, and remain to be copied; 2 wrong usage, or a \
+            file could not be read or written.
+            """)
+
+    @Argument(help: "A directory made by aviary init.", completion: .directory)
+    var directory: String
+
+    @Argument(help: "Servers and clients to revoke, by the names of their folders.")
+    var names: [String] = []
+
+    @Flag(help: "Keep the current certificates valid, and revoke only the earlier ones.")
+    var replaced = false
+
+    @Option(help: "A PEM file with a certificate to revoke.", completion: .file())
+    var file: String?
+
+    @Flag(help: "One JSON object for scripts.")
+    var json = false
+
+    func validate() throws {
+        if names.isEmpty == (file == nil) || replaced && file != nil {
+            throw ValidationError("Name the servers and clients to revoke, or pass only --file.")
+        }
+    }
+
+    func run() throws {
+        try SecuredEnsemble.change(at: directory) { ensemble, output in
+            let revoked = try certificates(in: ensemble)
+            let paths = try ensemble.revoke(revoked)
+            let sides = EnsembleCA.Side.allCases.filter {
+                revoked.contains(where: ensemble[$0].hasIssued)
+            }
+            let missing = try ensemble.servers().filter { !$0.isRevoked }
+                .flatMap { $0.missingRevocationSettings(sides) }.withoutRepetitions
+            if json { return output.json { write(revoked, paths, missing, to: &$0) } }
+            for certificate in revoked {
+                output.line("Revoked \(certificate.facts.name), serial \(certificate.serialNumber)")
+            }
+            output.line("")
+            try Delivery(ensemble: ensemble, paths: paths).print(to: output)
+            printRemarks(revoked, missing, ensemble, to: output)
+        }
+    }
+
+    /// Those of a retired CA are left out: no server accepts them.
+    private func certificates(in ensemble: SecuredEnsemble) throws -> [IssuedCertificate] {
+        var found = try file.map { [try IssuedCertificate.first(in: $0)] } ?? []
+        for own in try ensemble.certificateFiles(of: names) {
+            found += try own.replacedCertificates() + (replaced ? [] : [own.certificate()])
+        }
+        let issued = found.filter { certificate in
+            ensemble.authorities.contains { $0.hasIssued(certificate) }
+        }
+        guard issued.isEmpty else { return issued.withoutRepetitions }
+        let subject = file ?? names.joined(separator: ", ")
+        throw UsageError(
+            replaced
+                ? "\(directory) has no record of an earlier certificate of \(subject) from its current CAs; "
+                    + "nothing was revoked"
+                : "\(subject) has no certificate from the current CAs of \(directory); nothing was revoked"
+        )
+    }
+
+    private func printRemarks(
+        _ revoked: [IssuedCertificate], _ missing: [String], _ ensemble: SecuredEnsemble,
+        to output: Output
+    ) {
+        if !missing.isEmpty {
+            output.line("")
+            output.line(output.bold("Not in effect yet: the servers do not read the lists"))
+            output.line(
+                "Add to each zoo.cfg, here and on the servers, and restart them one at a time:")
+            for line in missing { output.line("  \(line)") }
+            output.line(
+                "Certificates that an earlier release has replaced are unknown here: revoke them with --file."
+            )
+        }
+        if revoked.contains(where: {
+            $0.facts.name == ensemble.subject(of: SecuredEnsemble.administrator)
+        }) {
+            output.line(
+                "The password in \(SuperPassword.file) stays valid until you change "
+                    + "DigestAuthenticationProvider.superDigest.")
+        }
+        if revoked.contains(where: { $0.facts.roles == [.server] }) {
+            output.line(
+                "Clients do not read the lists. If a server's key has leaked, also run: "
+                    + "aviary certificates rotate-ca \(Words.forShell(ensemble.path)) add")
+        }
+    }
+
+    private func write(
+        _ revoked: [IssuedCertificate], _ paths: [String], _ missing: [String],
+        to writer: inout JSONWriter
+    ) {
+        writer.beginObject()
+        writer.beginArray("revoked")
+        for certificate in revoked {
+            writer.beginObject()
+            writer.add("subject", certificate.facts.name)
+            writer.add("serial", certificate.serialNumber)
+            writer.endObject()
+        }
+        writer.endArray()
+        writer.add("files", paths)
+        writer.add("missingSettings", missing)
+        writer.endObject()
+    }
+}

@@ -1,0 +1,103 @@
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryStorage
+import AviarySystem
+import AviaryTLS
+
+/// Renewing, revoking, and handing out what the CAs say.
+extension SecuredEnsemble {
+    /// Runs a command on an existing directory.
+    static func change(at directory: String, _ body: (inout SecuredEnsemble, Output) throws -> Void)
+        throws
+    {
+        guard exists(at: directory) else {
+            throw ToolExit.unusable(
+                "\(directory) was not made by aviary init: it has no folder authority; certificates "
+                    + "of another CA are renewed and revoked there")
+        }
+        try runCommand { output in
+            var ensemble = try SecuredEnsemble(existing: directory)
+            try body(&ensemble, output)
+        }
+    }
+
+    /// Turns the errors of a command into its message and exit status.
+    static func runCommand(_ body: (Output) throws -> Void) throws {
+        let output = Output()
+        do {
+            try body(output)
+        } catch let error as UsageError {
+            throw ToolExit.unusable(error.reason)
+        } catch let error as StorageError {
+            throw ToolExit.unusable(error.message)
+        } catch let error as TLSFileError {
+            throw ToolExit.unusable(error.description)
+        } catch let error as ConfigurationError {
+            throw ToolExit.unusable(error.description)
+        }
+        try output.finish()
+    }
+
+    /// Issues all certificates before it changes the first file.
+    func renew(_ files: [CertificateFile]) throws {
+        let texts = try files.map { file in
+            let (authority, old) = (self[file.side], try file.certificate())
+            // A revoked certificate may have outlived its CA.
+            guard authority.hasIssued(old) || !file.isActive else {
+                throw TLSFileError(
+                    file.path,
+                    "was not issued by \(authority.issuer.name) with this key, so this CA cannot renew it"
+                )
+            }
+            return try authority.issuer.renewal(of: old)
+        }
+        for (file, text) in zip(files, texts) { try file.replace(with: text) }
+    }
+
+    /// - Returns: the revocation lists to copy.
+    func revoke(_ certificates: [IssuedCertificate]) throws -> [String] {
+        let concerned = authorities.filter { certificates.contains(where: $0.hasIssued) }
+        for authority in concerned { try authority.revoke(certificates) }
+        for file in certificateFiles where file.isActive {
+            guard certificates.contains(try file.certificate()) else { continue }
+            try FileText.rename(file.path, to: file.revokedPath)
+        }
+        return try concerned.flatMap { try publishRevocations($0.side) }
+    }
+
+    /// Writes the trust stores and revocation lists of one side into all folders.
+    ///
+    /// - Returns: the files to copy.
+    func publishTrust(_ side: EnsembleCA.Side) throws -> [String] {
+        try self[side].revoke([])
+        let stores = try publish(side) { file in
+            let store =
+                "\(path)/\(file.holder)/\(isClient(file) ? Self.clientTrustFile : side.trustFile)"
+            return (store, try self[side].trustText(replacing: store))
+        }
+        return stores + (try publishRevocations(side))
+    }
+
+    private func publishRevocations(_ side: EnsembleCA.Side) throws -> [String] {
+        let text = try self[side].revocationText()
+        return try publish(side) { file in
+            isClient(file) ? nil : ("\(path)/\(file.holder)/\(side.revocationFile)", text)
+        }
+    }
+
+    /// The folders of revoked identities are kept current too, for a later renewal, but are not returned.
+    private func publish(
+        _ side: EnsembleCA.Side,
+        _ content: (CertificateFile) throws -> (path: String, text: String)?
+    ) throws -> [String] {
+        try certificateFiles.filter { $0.side == side }.compactMap { file in
+            guard let (path, text) = try content(file) else { return nil }
+            if try FileText.read(path) != text { try FileText.replace(path, with: text) }
+            return file.isActive ? path : nil
+        }
+    }
+
+    private func isClient(_ file: CertificateFile) -> Bool {
+        file.holder.hasPrefix(Self.clientsFolder + "/")
+    }
+}

@@ -1,0 +1,48 @@
+import AviaryConfiguration
+import AviarySystem
+import AviaryTLS
+import AviaryText
+
+/// The folder of a server in a directory that `aviary init` has made.
+struct ServerFolder {
+    let path: String
+    /// Its number is 0 if the folder has no `myid`.
+    let server: SecuredServer
+    /// The text of its `zoo.cfg`; nil in a directory made with `--for`.
+    let configuration: String?
+    /// From the `zoo.cfg`, or else from `RESTARTS.md`.
+    let settings: [String: String]
+    let isMember: Bool
+    let isRevoked: Bool
+
+    init(_ name: String, of ensemble: SecuredEnsemble) throws {
+        path = "\(ensemble.path)/\(name)"
+        let files = ensemble.certificateFiles.filter { $0.holder == name }
+        isMember = files.contains { $0.side == .members }
+        isRevoked = !files.allSatisfy(\.isActive)
+        configuration = try FileText.read("\(path)/zoo.cfg")
+        let lines = try configuration ?? FileText.read("\(ensemble.path)/\(RestartTexts.file)")
+        settings = try ZooCfg.values(of: lines ?? "", file: "\(path)/zoo.cfg")
+        let number = try FileText.read("\(path)/data/myid")?.prefix(while: \.isNumber)
+        let port = settings["secureClientPort"].flatMap { Int($0) } ?? SecuredServer.firstSecurePort
+        server = SecuredServer(
+            id: number.flatMap { Int64($0) } ?? 0,
+            host: try files.first?.certificate().facts.hosts.first ?? name, folder: name,
+            otherNames: [], portOffset: port - SecuredServer.firstSecurePort)
+    }
+
+    var layout: ServerLayout { ServerLayout(settings) }
+
+    /// The line that lists it as a member.
+    var line: String {
+        let key = "server.\(server.id)"
+        return settings[key].map { "\(key)=\($0)" } ?? server.line
+    }
+
+    /// The lines that make it read the revocation lists, as far as it lacks them.
+    func missingRevocationSettings(_ sides: [EnsembleCA.Side]) -> [String] {
+        sides.filter { $0 == .clients || isMember }
+            .filter { settings[$0.revocationKey]?.hasSuffix($0.revocationFile) != true }
+            .map { "\($0.revocationKey)=\(layout.place)\($0.revocationFile)" }
+    }
+}

@@ -1,0 +1,259 @@
+"""What `aviary certificates` and a later `aviary init` do to a directory, and what a server makes of its settings."""
+import os
+import re
+import shutil
+import socket
+import subprocess
+import urllib.request
+
+import harness
+from harness import rawclient
+from harness.initialized import InitCase
+from harness.marks import needs_kazoo, needs_openssl
+
+if harness.optional('kazoo'):
+    from kazoo.exceptions import NoAuthError
+    from kazoo.security import OPEN_ACL_UNSAFE
+
+THREE = '192.0.2.1,192.0.2.2,192.0.2.3'
+
+
+class DirectoryCase(InitCase):
+
+    def setUp(self):
+        super().setUp()
+        self.ends(0, 'init', 'orders', '--servers', THREE, '--clients', 'app,jobs')
+        self.orders = self.folder / 'orders'
+
+    def files(self):
+        return {path: path.read_bytes() for path in self.orders.rglob('*') if path.is_file()}
+
+    def keep(self, name, copy):
+        return shutil.copy(self.orders / name, self.folder / copy)
+
+    def verdict(self, certificate):
+        """What the first server says of a client's certificate."""
+        run = self.run_tool('certificates', 'check', 'orders/192.0.2.1/zoo.cfg', '--client', certificate)
+        return re.search(f'{re.escape(str(certificate))} is (.*)', run.stdout)[1]
+
+    def refused(self, *words):
+        """Runs a command that must fail and change nothing, and returns its message."""
+        before = self.files()
+        run = self.run_tool(*words)
+        self.assertEqual((2, before), (run.returncode, self.files()), run.stderr)
+        return run.stderr
+
+
+class Revoking(DirectoryCase):
+    APP = 'orders/clients/app/app.pem'
+
+    def test_an_identity_loses_all_its_certificates_until_it_is_renewed_by_name(self):
+        first = self.keep('clients/app/app.pem', 'first.pem')
+        self.assertEqual([self.APP], self.value('certificates', 'renew', 'orders', 'app')['renewed'])
+        second = self.keep('clients/app/app.pem', 'second.pem')
+        self.assertEqual('accepted', self.verdict(first))
+        report = self.value('certificates', 'revoke', 'orders', 'app')
+        self.assertEqual((2, []), (len(report['revoked']), report['missingSettings']))
+        self.assertEqual([f'orders/{host}/clients-crl.pem' for host in THREE.split(',')], report['files'])
+        self.assertEqual(report, self.value('certificates', 'revoke', 'orders', 'app'))
+        self.assertNotIn(self.APP, self.value('certificates', 'renew', 'orders', '--all')['renewed'])
+        self.ends(0, 'certificates', 'renew', 'orders', 'app')
+        self.ends(0, 'certificates', 'revoke', 'orders', 'jobs')
+        self.assertEqual('accepted', self.verdict(self.APP))
+        for certificate in (first, second):
+            self.assertIn('is revoked', self.verdict(certificate))
+        self.findings('orders', code=0)
+
+    def test_only_replaced_certificates_or_one_file_can_be_revoked(self):
+        self.assertIn('no record', self.refused('certificates', 'revoke', 'orders', 'app', '--replaced'))
+        old, jobs = self.keep('clients/app/app.pem', 'old.pem'), self.keep('clients/jobs/jobs.pem', 'jobs.pem')
+        self.ends(0, 'certificates', 'renew', 'orders', 'app')
+        self.ends(0, 'certificates', 'revoke', 'orders', 'app', '--replaced')
+        self.ends(0, 'certificates', 'revoke', 'orders', '--file', jobs)
+        self.assertEqual('accepted', self.verdict(self.APP))
+        for certificate in (old, jobs):
+            self.assertIn('is revoked', self.verdict(certificate))
+
+    def test_nothing_changes_for_unknown_names_foreign_files_or_a_damaged_list(self):
+        self.ends(0, 'init', 'others')
+        self.assertIn('clients/app', self.refused('certificates', 'revoke', 'orders', 'app', 'nobody'))
+        self.refused('certificates', 'revoke', 'orders')
+        self.refused('certificates', 'revoke', 'orders', '--file', 'others/clients/admin/admin.pem')
+        shutil.copy(self.folder / 'others/clients/admin/admin.pem', self.folder / self.APP)
+        self.assertIn('cannot renew', self.refused('certificates', 'renew', 'orders', '--all'))
+        revocations = self.orders / 'authority/clients-crl.pem'
+        for damaged in (revocations.read_text()[:150], ''):
+            revocations.write_text(damaged)
+            self.assertIn('clients-crl.pem', self.refused('certificates', 'revoke', 'orders', 'jobs'))
+
+    @needs_openssl
+    def test_openssl_agrees_with_the_lists(self):
+        member = self.keep('192.0.2.2/member.pem', 'member.pem')
+        self.ends(0, 'certificates', 'revoke', 'orders', '192.0.2.2')
+        own = self.orders / '192.0.2.1'
+        run = subprocess.run(['openssl', 'verify', '-x509_strict', '-crl_check', '-CAfile', own / 'members-ca.pem',
+                              '-CRLfile', own / 'members-crl.pem', own / 'member.pem', member],
+                             text=True, capture_output=True, timeout=60)
+        self.assertEqual(f'{own}/member.pem: OK\n', run.stdout)
+        self.assertIn('certificate revoked', run.stderr)
+
+
+class Rotating(DirectoryCase):
+
+    def rotate(self, step, *words):
+        return self.value('certificates', 'rotate-ca', 'orders', step, *words)['files']
+
+    def test_steps_keep_their_order_can_be_repeated_and_keep_revocations(self):
+        app, jobs = self.keep('clients/app/app.pem', 'app.pem'), self.keep('clients/jobs/jobs.pem', 'jobs.pem')
+        self.ends(0, 'certificates', 'revoke', 'orders', 'jobs')
+        self.assertIn('orders add', self.refused('certificates', 'rotate-ca', 'orders', 'reissue'))
+        for step, wrong in (('add', 'retire'), ('reissue', 'add')):
+            listed, files = self.rotate(step), self.files()
+            self.assertEqual((listed, files), (self.rotate(step), self.files()))
+            self.assertIn('the next step', self.refused('certificates', 'rotate-ca', 'orders', wrong))
+            self.ends(0, 'init', 'orders', '--clients', f'after-{step}')
+            self.assertEqual('accepted', self.verdict(app))
+            self.assertIn('is revoked', self.verdict(jobs))
+            self.findings('orders', code=0)
+        self.rotate('retire')
+        self.assertIn('which is not in', self.verdict(app))
+        self.assertFalse((self.orders / 'clients/jobs/jobs.pem').exists())
+        self.ends(0, 'certificates', 'renew', 'orders', 'jobs')
+        self.findings('orders', code=0)
+        self.assertIn('clients CA 3', self.ends(0, 'certificates', 'rotate-ca', 'orders', 'add'))
+
+    def test_interrupted_steps_finish_when_they_are_run_again(self):
+        authority = self.orders / 'authority'
+        self.assertFalse([file for file in self.rotate('add', '--only', 'members') if 'clients' in file])
+        (authority / 'members-ca-added.pem').rename(authority / 'members-ca-issuing.pem')
+        self.assertIn('orders reissue', self.refused('certificates', 'rotate-ca', 'orders', 'retire'))
+        self.rotate('reissue')
+        (authority / 'members-ca-issuing.pem').rename(authority / 'members-ca-retiring.pem')
+        shutil.copy(authority / 'members-ca-retiring.pem', authority / 'members-ca-key.pem')
+        self.rotate('retire')
+        self.assertEqual((authority / 'members-ca.pem').read_text(),
+                         (self.orders / '192.0.2.3/members-ca.pem').read_text())
+        self.findings('orders', code=0)
+
+    def test_a_ca_that_the_operator_has_added_stays_trusted(self):
+        self.ends(0, 'init', 'others')
+        with open(self.orders / '192.0.2.1/clients-ca.pem', 'a', encoding='utf-8') as file:
+            file.write((self.folder / 'others/clients/admin/ca.pem').read_text())
+        for step in ('add', 'reissue', 'retire'):
+            self.rotate(step)
+        self.assertEqual('accepted', self.verdict('others/clients/admin/admin.pem'))
+
+
+class Growing(DirectoryCase):
+
+    def test_a_new_server_has_the_settings_of_the_others_and_an_unused_number(self):
+        with open(self.orders / '192.0.2.1/zoo.cfg', 'a', encoding='utf-8') as file:
+            file.write('snapCount=5000\n')
+        self.ends(0, 'certificates', 'revoke', 'orders', '192.0.2.3')
+        self.refused('init', 'orders', '--servers', THREE)
+        self.refused('init', 'orders', '--servers', '192.0.2.4', '--data-dir', '/srv/data')
+        added = self.value('init', 'orders', '--servers', '192.0.2.1,192.0.2.4,192.0.2.5')
+        self.assertEqual([4, 5], [server['id'] for server in added['servers']])
+        text = (self.orders / '192.0.2.5/zoo.cfg').read_text()
+        self.assertEqual(['1', '2', '5'], re.findall(r'(?m)^server\.(\d)=', text))
+        self.assertIn('\nsnapCount=5000\n', text)
+        self.assertEqual((self.orders / 'authority/members-crl.pem').read_text(),
+                         (self.orders / '192.0.2.5/members-crl.pem').read_text())
+        self.findings('orders', code=0)
+
+    def test_a_new_server_on_the_same_machine_has_its_own_ports(self):
+        self.ends(0, 'init', 'trial', '--servers', 'localhost,localhost', '--metrics-port', '7000')
+        self.ends(0, 'init', 'trial', '--servers', 'localhost,localhost,localhost')
+        file = self.folder / 'trial/localhost-3/zoo.cfg'
+        keys = ('secureClientPort', 'clientPort', 'admin.serverPort', 'metricsProvider.httpPort', 'server.3')
+        self.assertEqual(['2283', '2183', '8082', '7002', 'localhost:2890:3890;127.0.0.1:2183'],
+                         [self.setting(file, key) for key in keys])
+
+    def test_a_standalone_server_gets_no_second(self):
+        self.ends(0, 'init', 'single')
+        self.ends(2, 'init', 'single', '--servers', '192.0.2.4')
+
+
+class Starting(InitCase):
+
+    def start(self, folder):
+        configuration = folder / 'localhost/zoo.cfg'
+        server = self.serve(configuration)
+        self.wait_until_serving(configuration)
+        return server
+
+    @needs_kazoo
+    def test_the_root_is_closed_once_and_each_client_owns_a_subtree(self):
+        folder = self.init('--clients', 'app,jobs')
+        server = self.start(folder)
+        app = self.kazoo(folder, 'app')
+        self.assertEqual(['app', 'jobs', 'zookeeper'], sorted(app.get_children('/')))
+        app.create('/app/mine')
+        for path in ('/other', '/jobs/mine', '/zookeeper/mine', '/zookeeper/quota/jobs'):
+            self.assertRaises(NoAuthError, app.create, path)
+        self.assertRaises(NoAuthError, app.set_acls, '/', OPEN_ACL_UNSAFE)
+        self.assertRaises(NoAuthError, app.delete, '/jobs')
+        self.kazoo(folder, 'admin').set_acls('/', OPEN_ACL_UNSAFE)
+        server.kill()
+        server.wait()
+        self.start(folder)
+        self.kazoo(folder, 'app').create('/other')
+
+    @needs_kazoo
+    def test_existing_data_keeps_its_open_root(self):
+        folder = self.init('--clients', 'app')
+        shutil.copytree(harness.FIXTURES / 'releases/d29ff6c/data', folder / 'localhost/data', dirs_exist_ok=True)
+        with open(folder / 'localhost/zoo.cfg', 'a', encoding='utf-8') as file:
+            file.write('extendedTypesEnabled=true\n')
+        self.start(folder)
+        app = self.kazoo(folder, 'app')
+        self.assertEqual([OPEN_ACL_UNSAFE] * 2, [app.get_acls(path)[0] for path in ('/', '/app')])
+        app.create('/other')
+
+    def test_mistakes_in_the_initial_tree_are_refused(self):
+        configuration = self.init() / 'localhost/zoo.cfg'
+        text = configuration.read_text()
+        for value in ('app:CN=a', '/a/b:CN=a', '/zookeeper:CN=a', '/a', '/a:', '/..:CN=a'):
+            configuration.write_text(f'{text}initialTree.subtrees={value}\n')
+            self.assertIn('initialTree.subtrees has', self.run_tool('server', configuration).stderr, value)
+
+    def test_a_second_data_directory_is_refused(self):
+        self.init()
+        (self.folder / 'data').mkdir()
+        run = self.run_tool('server', 'orders/localhost/zoo.cfg')
+        self.assertEqual(2, run.returncode)
+        self.assertRegex(run.stderr, 'dataDir=data is ambiguous: both .*/data and .*/orders/localhost/data exist')
+        self.assertEqual([], os.listdir(self.folder / 'data'))
+        self.findings('orders', code=0)
+
+    def test_an_empty_dynamic_file_is_named(self):
+        (self.folder / 'members').write_text('')
+        (self.folder / 'zoo.cfg').write_text('dataDir=data\ndynamicConfigFile=members\n')
+        self.assertIn('members: lists no server', self.run_tool('server', 'zoo.cfg').stderr)
+
+    def test_the_metrics_port_serves_prometheus_and_no_data(self):
+        port = harness.free_port()
+        self.start(self.init('--metrics-port', port))
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        # An address that the admin port does not listen on.
+        harness.wait_until(lambda: rawclient.try_ask(('127.0.0.2', port), 'GET /metrics HTTP/1.0\r\n\r\n'))
+        self.assertIn(b'aviary_build_info', opener.open(f'http://127.0.0.2:{port}/metrics').read())
+        with self.assertRaisesRegex(OSError, '404'):
+            opener.open(f'http://127.0.0.2:{port}/api/node?path=/')
+
+    def test_systemd_is_notified_when_the_ports_are_open_and_at_the_stop(self):
+        configuration = self.init() / 'localhost/zoo.cfg'
+        for name in (f'{self.folder}/notify', f'@{self.folder}/notify'):
+            with self.subTest(name), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+                manager.bind(name.replace('@', '\0'))
+                manager.settimeout(harness.LONGEST_START_SECONDS)
+                server = self.serve(configuration, f'env NOTIFY_SOCKET={name} {harness.DEFAULT}')
+                self.assertEqual(b'READY=1', manager.recv(100))
+                self.assertEqual('imok', self.says(configuration, 'ruok'))
+                server.terminate()
+                self.assertEqual(b'STOPPING=1', manager.recv(100))
+                self.assertEqual(0, server.wait(30))
+
+
+if __name__ == '__main__':
+    harness.main()
