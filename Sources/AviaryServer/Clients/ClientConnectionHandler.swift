@@ -26,6 +26,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// The port knows no TLS.
     private let isPlain: Bool
     private var id: ConnectionID?
+    /// The name in the client's verified certificate.
+    private var certificate: ByteString?
     private var context: ChannelHandlerContext?
     /// What has come and is not a whole frame yet.
     private var pending = ByteBuffer()
@@ -73,7 +75,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         guard let id, let context else { return }
         switch result {
         case .success(let peer):
-            host.secured(id, certificate: peer.map { ByteString($0.name) })
+            certificate = peer.map { ByteString($0.name) }
+            host.secured(id, certificate: certificate)
         case .failure(let failure):
             let remote = RemoteAddress(context.channel.remoteAddress)
             if failure.isRefusal { host.countRefusedCertificate() }
@@ -232,6 +235,10 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     ///   yet.
     private func takeWord() -> Bool? {
         guard let word = pending.getString(at: pending.readerIndex, length: 4) else { return nil }
+        if word == SnapshotSender.word {
+            sendSnapshot()
+            return true
+        }
         let mask = pending.getInteger(at: pending.readerIndex + 4, as: Int64.self)
         if word == "stmk" && mask == nil && words.allows(word) { return nil }
         guard
@@ -241,6 +248,18 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         else { return false }
         close(after: ByteBuffer(string: answer))
         return true
+    }
+
+    private func sendSnapshot() {
+        guard let context, let id else { return }
+        if let refusal = SnapshotSender.start(on: context.channel, certificate: certificate, words)
+        {
+            return close(after: ByteBuffer(string: refusal))
+        }
+        // The core would close a connection without a session before a large transfer ends.
+        state = .closing(byClient: false)
+        guard self.id.take() != nil else { return }
+        host.disconnect(id, byClient: false, on: context.eventLoop)
     }
 }
 

@@ -57,6 +57,7 @@ struct DataDirectory: ~Copyable {
                 configuration, notes: &notes)
             tree = try recovery.recover(snapshots: &dataFiles, logs: &logFiles)
         }
+        try SelfContainedMark.remove(in: &dataFiles)
         var statistics = DiskStatistics()
         statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)
         statistics.transactionsLoaded.add(Int64(recovery.replayed))

@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem

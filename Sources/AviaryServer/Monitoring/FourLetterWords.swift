@@ -12,6 +12,8 @@ import Zab
 final class FourLetterWords: Sendable {
     private let whitelist: FourLetterWordWhitelist
     let monitor: Monitor
+    /// How many `SnapshotSender`s are running.
+    let snapshotTransfers = Mutex(0)
     private var host: Host { monitor.host }
     private var configuration: ConfigurationText { monitor.configuration }
 

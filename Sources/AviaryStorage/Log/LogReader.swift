@@ -168,9 +168,8 @@ struct LogReader: Sendable {
         return StorageError(
             .corrupt,
             "\(files.directory)/\(window.name) \(what)\(reason), at offset \(place); restore the "
-                + "file from a backup or let another server's data take its place; to discard "
-                + "the transactions from there on, truncate the file at \(place) and move all later "
-                + "logs away",
+                + "file from a backup or let another server's data take its place; on a standalone "
+                + "server, `aviary data repair` truncates the log and lists what it discards",
             file: window.name, offset: place, cause: cause)
     }
 }
@@ -201,6 +200,17 @@ extension LogReader {
             throw damage(files, "has an entry with a corrupt length")
         }
         return .torn
+    }
+
+    /// Moves past an entry that cannot be read; false if no intact one follows.
+    mutating func skipToIntactEntry<Files: FileSystem & ~Copyable>(
+        _ files: borrowing Files
+    ) throws(StorageError) -> Bool {
+        guard let contentEnd = try window.endOfContent(files, from: offset),
+            let intact = try findEntry(files, before: contentEnd)
+        else { return false }
+        offset = intact
+        return true
     }
 
     /// Where behind the entry that cannot be read an intact one begins.

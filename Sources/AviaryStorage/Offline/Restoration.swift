@@ -101,13 +101,7 @@ package struct Restoration: Sendable {
     private mutating func dropEphemerals(of tree: inout DataTree) {
         droppedSessions = tree.sessions.count
         droppedEphemerals = tree.ephemeralCount
-        let sessions = Set(tree.sessions.keys).union(tree.sessionsWithEphemerals).sorted()
-        for session in sessions {
-            let header = TxnHeader(
-                session: session, cxid: 0, zxid: tree.lastProcessedZxid, time: 0,
-                type: .closeSession)
-            tree.apply(header, .closeSession(ephemerals: nil))
-        }
+        tree.closeAllSessions()
     }
 
     // MARK: Targets
@@ -150,6 +144,17 @@ package struct Restoration: Sendable {
             .missing,
             "\(limit) cannot be restored from \(files.directory): \(reason); it leads to "
                 + coverage.description)
+    }
+}
+
+extension DataTree {
+    /// Ends every session, and deletes its ephemeral nodes.
+    mutating func closeAllSessions() {
+        for session in Set(sessions.keys).union(sessionsWithEphemerals).sorted() {
+            let header = TxnHeader(
+                session: session, cxid: 0, zxid: lastProcessedZxid, time: 0, type: .closeSession)
+            apply(header, .closeSession(ephemerals: nil))
+        }
     }
 }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryClient
 import AviaryCommandLine
 import AviaryCore
 import AviaryStorage
@@ -6,39 +7,42 @@ import AviarySystem
 import AviaryText
 import AviaryWire
 
-package struct BackupCommand: ParsableCommand {
+package struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Copy the state of a running or stopped server from its files.",
-        usage: "aviary backup <data-dir> <out> [--log-dir <directory>] [--all] [--json]",
+        abstract: "Back up a server, from its files or over the network.",
+        usage: """
+            aviary backup <zoo.cfg or data-dir> <out> [--log-dir <directory>] [--all] [--json]
+            aviary backup <out> --client-dir <directory> [--server <host:port>] [--json]
+            """,
         discussion: """
-            Copies the newest valid snapshot and the logs from it on, each up to its last whole \
-            transaction, and the epoch files of an ensemble's member. The server may go on: what \
-            it acknowledged before the command began is in the copy, and of what it wrote since, \
-            everything up to one transaction.
+            The backup contains every write that was acknowledged before the command started. It is \
+            built beside OUT, synced, verified by the recovery that a server starts with, and only \
+            then renamed to OUT. OUT is a dataDir without myid, for `aviary restore` and `aviary data \
+            restore-subtree`.
 
-            The copy is made beside OUT, synced, recovered as a start would, and renamed to OUT \
-            only then. OUT is a dataDir: a server can start on it (on a copy of it, if you want \
-            to keep it), and `aviary restore` goes back in it. myid is not copied.
+            From files, it copies the newest valid snapshot, the logs after it, and a member's epoch \
+            files. The server may keep running. --all copies every snapshot and log, so that earlier \
+            transactions can be restored, as far back as autopurge has kept them.
 
-            With --all, every snapshot and log that is still there is copied, so that restore can \
-            go back to earlier transactions. How far that is depends on autopurge.
+            With OUT alone, it downloads a snapshot from an Aviary server's TLS client port. That \
+            needs the superuser's certificate: in an ensemble from `aviary init`, the client admin.
 
             With --json there is one object: out, snapshots, logs (name, bytes), epochs, \
             lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, digest, notes.
 
             Examples:
-              aviary backup /var/lib/aviary /backup/2026-11-21
+              aviary backup /etc/aviary/zoo.cfg /backup/today
               aviary backup /srv/zk /backup/all --log-dir /srv/zklog --all
-              aviary backup /etc/zookeeper/conf/zoo.cfg /backup/today
+              aviary backup /backup/today --client-dir orders/clients/admin
 
-            Exit status: 0 the backup is there; 1 the files are damaged, so that a server would \
-            not start on them; 2 wrong use, the transaction log was not found, or something \
-            could not be read or written. Unless it is 0, there is no OUT.
+            Exit status: 0 the backup is complete and verified; 1 the data is corrupt; 2 wrong \
+            usage, the transaction log was not found, no server sent a snapshot, or a file could \
+            not be read or written. Unless it is 0, there is no OUT.
             """)
 
     @Option(
-        help: ArgumentHelp("The dataDir, if it does not stand before OUT.", valueName: "directory"),
+        help: ArgumentHelp("The dataDir, instead of the first argument.", valueName: "directory"),
         completion: .directory)
     var dataDir: String?
 
@@ -47,129 +51,157 @@ package struct BackupCommand: ParsableCommand {
         completion: .directory)
     var logDir: String?
 
-    @Flag(help: "Every snapshot and log, not only what a start needs.")
+    @Flag(help: "Copy every snapshot and log, not only the newest.")
     var all = false
 
-    @Flag(help: "One JSON object.")
+    @Flag(help: "Print one JSON object.")
     var json = false
+
+    @OptionGroup(title: "Over the network") var connection: AuthenticatedServers
 
     @Argument(
         help: ArgumentHelp(
-            "The dataDir, or the zoo.cfg that names it; then the directory to make, which must be "
-                + "absent or empty.", valueName: "out"), completion: .directory)
+            "The zoo.cfg or dataDir, unless over the network; then the directory to create, which "
+                + "must be absent or empty.", valueName: "out"), completion: .directory)
     var paths: [String]
 
+    /// A backup that was verified.
+    private struct Result {
+        var snapshots: [(name: String, byteCount: Int)] = []
+        var logs: [(name: String, byteCount: Int)] = []
+        var epochs: [String] = []
+        var notes: [String] = []
+        let tree: TreeSnapshot
+    }
+
     private var out: String { paths[paths.count - 1] }
-    private var source: String { dataDir ?? paths[0] }
+    /// Nil for a backup over the network.
+    private var source: String? { dataDir ?? paths.dropLast().first }
+
+    private static let sourceAdvice =
+        "Name what to back up: aviary backup ZOO_CFG OUT, or over the network with TLS: aviary "
+        + "backup OUT --client-dir ENSEMBLE/clients/admin."
 
     func validate() throws {
-        if paths.count != (dataDir == nil ? 2 : 1) {
-            throw ValidationError("Write what to copy and where to: aviary backup DATADIR OUT.")
+        if paths.count > (dataDir == nil ? 2 : 1) { throw ValidationError(Self.sourceAdvice) }
+        if source == nil, all || logDir != nil {
+            throw ValidationError("--all and --log-dir need the server's zoo.cfg or dataDir.")
+        }
+        if source != nil, connection.servers.namedServers != nil {
+            throw ValidationError("Name either --server or a zoo.cfg or dataDir, not both.")
         }
     }
 
-    func run() throws {
-        let output = Output()
-        let progress = Progress()
-        defer { progress.finish() }
-        let target = NewDirectory(out)
+    func run() async throws {
         if let found = NewDirectory.whatIsIn(out) {
             throw ToolExit.unusable("\(out) is not empty (\(found)); name a new directory")
         }
-        var settings = Backup.Settings(recovery: .tools)
-        settings.includesAll = all
-        var backup = Backup(settings)
-        do throws(StorageError) {
-            let directories = try Place.directories(source, logDir: logDir)
-            let files = try Place.open(directories.data, progress)
-            let logs = try Place.open(directories.logs, progress)
-            try requireLog(in: logs)
-            let tree = try copy(files, logs, to: target, &backup)
-            progress.finish()
-            report(backup, tree.snapshot, output)
+        let target = NewDirectory(out)
+        let result: Result
+        do {
+            if let source {
+                result = try copy(source, to: target)
+            } else {
+                result = try await download(to: target)
+            }
+            try target.complete()
         } catch {
-            progress.finish()
-            throw ToolExit.because(error)
+            target.abandon(inner: Recovery.versionDirectory)
+            if error is ExitCode || error is ValidationError { throw error }
+            throw (error as? StorageError).map(ToolExit.because) ?? ToolExit.unusable("\(error)")
         }
+        let output = Output()
+        if json { output.json { write(result, &$0) } } else { report(result, output) }
         try output.finish()
     }
 
-    /// Without a log, a dataDir looks the same whether the server has logged nothing yet or logs elsewhere.
-    /// Only its zoo.cfg or the operator can say which.
-    private func requireLog(in logs: borrowing ServerFiles) throws(StorageError) {
-        guard try LogFile.names(in: logs).isEmpty else { return }
-        let isStated = logDir != nil || FileKind(source) == .file
-        if isStated && logs.directory.hasSuffix("/\(Recovery.versionDirectory)") { return }
-        throw StorageError(
-            .failed,
-            "there is no transaction log in \(logs.directory), so the backup could lack acknowledged "
-                + "writes; pass the server's zoo.cfg instead of its dataDir, or its dataLogDir with "
-                + "--log-dir")
+    private func copy(_ source: String, to target: NewDirectory) throws(StorageError) -> Result {
+        let progress = Progress()
+        defer { progress.finish() }
+        let directories = try ServerDirectories(source, logDir: logDir)
+        try directories.requireLog()
+        let files = try Place.open(try directories.snapshots(), progress)
+        let logs = try Place.open(try directories.logs(), progress)
+        var settings = Backup.Settings(recovery: .tools)
+        settings.includesAll = all
+        var backup = Backup(settings)
+        var copy = try create(target)
+        let tree = try backup.make(of: files, logs: logs, to: &copy) {
+            Clock.sleep(milliseconds: 50)
+        }
+        if backup.logs.isEmpty { try SelfContainedMark.write(in: &copy) }
+        return Result(
+            snapshots: backup.snapshots.map { ($0.name, $0.byteCount) },
+            logs: backup.logs.map { ($0.name, $0.byteCount) }, epochs: backup.epochs,
+            notes: backup.notes, tree: tree.snapshot)
     }
 
-    private func copy(
-        _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles, to target: NewDirectory,
-        _ backup: inout Backup
-    ) throws(StorageError) -> DataTree {
+    private func download(to target: NewDirectory) async throws -> Result {
+        let servers = try connection.options()
+        guard let tls = try servers.encryption.tls() else {
+            throw ValidationError(Self.sourceAdvice)
+        }
+        var copy = try create(target)
+        let name = try await SnapshotFetch.run(servers, tls: tls, into: copy.directory)
+        var recovery = Recovery(.tools)
+        let tree: DataTree
         do throws(StorageError) {
-            var copy = try PosixFiles(
-                directory: "\(target.temporaryPath)/\(Recovery.versionDirectory)")
-            // It has every node, whatever its ACL.
-            copy.creationMode = 0o600
-            for path in [target.temporaryPath, copy.directory] {
-                do throws(Errno) {
-                    try Files.setMode(0o700, of: path)
-                } catch {
-                    writeToStandardError("aviary: cannot make \(path) private: \(error)\n")
-                }
-            }
-            let tree = try backup.make(of: files, logs: logs, to: &copy) {
-                Clock.sleep(milliseconds: 50)
-            }
-            try target.complete()
-            return tree
+            tree = try recovery.loadSnapshot(named: name, in: copy)
         } catch {
-            target.abandon(inner: Recovery.versionDirectory)
-            throw error
+            throw StorageError(.failed, "the download is incomplete (\(error.finding)); try again")
         }
+        if case .differs = recovery.digestVerdict(of: tree) {
+            throw StorageError(.corrupt, "the snapshot's digest does not match; try another server")
+        }
+        try SelfContainedMark.write(in: &copy)
+        let size = try copy.list().first { $0.name == name }?.size ?? 0
+        return Result(snapshots: [(name, size)], notes: recovery.notes, tree: tree.snapshot)
     }
 
-    private func report(_ backup: Backup, _ snapshot: TreeSnapshot, _ output: Output) {
-        let summary = TreeSummary(snapshot)
-        if json {
-            output.json { write(backup, snapshot, summary, &$0) }
-            return
+    /// A backup has every node, whatever its ACL, so only its owner may read it.
+    private func create(_ target: NewDirectory) throws(StorageError) -> PosixFiles {
+        var copy = try PosixFiles(directory: "\(target.temporaryPath)/\(Recovery.versionDirectory)")
+        copy.creationMode = 0o600
+        for path in [target.temporaryPath, copy.directory] {
+            do throws(Errno) {
+                try Files.setMode(0o700, of: path)
+            } catch {
+                writeToStandardError("aviary: cannot make \(path) private: \(error)\n")
+            }
         }
-        output.line(output.good("\(out) holds everything up to \(snapshot.zxid)"))
-        for file in backup.snapshots + backup.logs {
+        return copy
+    }
+
+    // MARK: Output
+
+    private func report(_ result: Result, _ output: Output) {
+        output.line(output.good("\(out) holds everything up to \(result.tree.zxid)"))
+        for file in result.snapshots + result.logs {
             output.line("  copied     \(file.name)  \(Words.count(file.byteCount, "byte"))")
         }
-        for name in backup.epochs { output.line("  copied     \(name)") }
-        output.line("  last zxid  \(snapshot.zxid)")
-        output.line("  tree       \(TreePrinter.words(summary))")
-        output.line("  sessions   \(snapshot.sessions.count)")
-        for note in backup.notes { output.line("  note       \(note)") }
+        for name in result.epochs { output.line("  copied     \(name)") }
+        output.line("  last zxid  \(result.tree.zxid)")
+        output.line("  tree       \(TreePrinter.words(TreeSummary(result.tree)))")
+        output.line("  sessions   \(result.tree.sessions.count)")
+        for note in result.notes { output.line("  note       \(note)") }
     }
 
-    private func write(
-        _ backup: Backup, _ snapshot: TreeSnapshot, _ summary: TreeSummary,
-        _ json: inout JSONWriter
-    ) {
+    private func write(_ result: Result, _ json: inout JSONWriter) {
         json.beginObject()
         json.add("out", out)
-        write("snapshots", backup.snapshots, &json)
-        write("logs", backup.logs, &json)
-        json.add("epochs", backup.epochs)
-        json.add("lastZxid", snapshot.zxid)
-        json.add(summary)
-        json.add("sessions", snapshot.sessions.count)
-        json.add("digest", hexadecimal: snapshot.digest)
-        json.add("notes", backup.notes)
+        write("snapshots", result.snapshots, &json)
+        write("logs", result.logs, &json)
+        json.add("epochs", result.epochs)
+        json.add("lastZxid", result.tree.zxid)
+        json.add(TreeSummary(result.tree))
+        json.add("sessions", result.tree.sessions.count)
+        json.add("digest", hexadecimal: result.tree.digest)
+        json.add("notes", result.notes)
         json.endObject()
     }
 
     private func write(
-        _ key: StaticString, _ files: [Backup.CopiedFile], _ json: inout JSONWriter
+        _ key: StaticString, _ files: [(name: String, byteCount: Int)], _ json: inout JSONWriter
     ) {
         json.beginArray(key)
         for file in files {

@@ -9,8 +9,11 @@ import AviaryWire
 package struct DataCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "data",
-        abstract: "Look at a server's whole data directory, or move its data aside.",
-        subcommands: [VerifyDataCommand.self, SetAsideCommand.self])
+        abstract: "Verify, repair or recover a server's data.",
+        subcommands: [
+            VerifyDataCommand.self, SetAsideCommand.self, RepairCommand.self,
+            RestoreSubtreeCommand.self, RecoverQuorumCommand.self,
+        ])
 }
 
 struct VerifyDataCommand: ParsableCommand {
@@ -19,8 +22,8 @@ struct VerifyDataCommand: ParsableCommand {
         abstract: "Say whether a server would start on a data directory, and with what.",
         discussion: """
             Recovers the directory in memory with the code that a server starts with, and changes \
-            nothing: what a start would put right, such as a torn end of the last log, is said \
-            and not done. A server may be running; then the last log may look torn for a moment.
+            nothing: a repair that a start would make, such as truncating a torn log, is only \
+            reported. A server may be running; then the last log may look torn for a moment.
 
             With --json there is one object: starts, directory, and either snapshot, logs (name, \
             transactions), lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, \
@@ -32,8 +35,7 @@ struct VerifyDataCommand: ParsableCommand {
               aviary data verify /var/lib/aviary --log-dir /var/log/aviary --json
 
             Exit status: 0 a server would start; 1 it would not, or needs a repair from its peers; \
-            2 wrong use, or the files cannot \
-            be read.
+            2 wrong usage, the transaction log was not found, or the files cannot be read.
             """)
 
     @Argument(help: "The dataDir, or the zoo.cfg that names it.", completion: .file())
@@ -44,7 +46,7 @@ struct VerifyDataCommand: ParsableCommand {
         completion: .directory)
     var logDir: String?
 
-    @Flag(help: "One JSON object.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     func run() throws {
@@ -52,16 +54,16 @@ struct VerifyDataCommand: ParsableCommand {
         let progress = Progress()
         defer { progress.finish() }
         do throws(StorageError) {
-            let directories = try Place.directories(dataDir, logDir: logDir)
-            let files = try Place.open(directories.data, progress)
-            let logs = try Place.open(directories.logs, progress)
+            let directories = try ServerDirectories(dataDir, logDir: logDir)
+            let files = try Place.open(try directories.snapshots(), progress)
+            let logs = try Place.open(try directories.logs(), progress)
             var recovery = Recovery(.tools)
             let tree = try rehearse(&recovery, files, logs)
-            let hasLogs = try !LogFile.names(in: logs).isEmpty
+            try directories.requireLog()
             let epoch = try EpochFiles.epoch(EpochFiles.names[0], in: files)
             progress.finish()
             report(
-                recovery, tree.snapshot, notes: notes(epoch, hasLogs ? nil : logs.directory, tree),
+                recovery, tree.snapshot, notes: notes(epoch, tree),
                 output)
         } catch {
             progress.finish()
@@ -103,9 +105,9 @@ struct VerifyDataCommand: ParsableCommand {
 
     /// What this server does not mind, and another or its operator may.
     private func notes(
-        _ epoch: Int64?, _ directoryWithoutLogs: String?, _ tree: borrowing DataTree
+        _ epoch: Int64?, _ tree: borrowing DataTree
     ) -> [String] {
-        var notes = directoryWithoutLogs.map { [LogFile.noteThatNoneIs(in: $0)] } ?? []
+        var notes: [String] = []
         let last = tree.lastProcessedZxid
         if let epoch, epoch < Int64(last.epoch) {
             notes.append(

@@ -10,8 +10,8 @@ package struct LogCommand: ParsableCommand {
         abstract: "Print the transactions of log files, or check the files.",
         discussion: """
             Reads log.<zxid> files of Aviary or ZooKeeper and never changes them; a server may be \
-            running. A directory stands for all logs in it: name a dataLogDir (or dataDir), or \
-            the version-2 in it.
+            running. A directory stands for all logs in it: name a dataLogDir (or dataDir), \
+            the version-2 in it, or the zoo.cfg.
 
             Each transaction is one line: zxid, time (UTC), session, cxid, type, and what it does. \
             The operations of a multi follow, indented. An error, or a multi that is refused, took \
@@ -33,13 +33,13 @@ package struct LogCommand: ParsableCommand {
               aviary log /var/lib/aviary --follow --json | jq .path
                   Each path as it is written to.
               aviary log --verify /var/lib/aviary
-                  Whether the files are whole, and what a start would make of them.
+                  Check the files for corruption.
 
             \(ToolExit.help) --verify finds: damaged, torn, unmarked, empty, gap, order, \
             misnamed. A torn end of the log that a server is writing may be gone a moment later.
             """)
 
-    @Argument(help: "Log files, or directories of them.", completion: .file())
+    @Argument(help: "Log files, directories of them, or a zoo.cfg.", completion: .file())
     var files: [String]
 
     @Option(
@@ -68,10 +68,10 @@ package struct LogCommand: ParsableCommand {
     @Flag(help: "Print the nodes' data too.")
     var data = false
 
-    @Flag(name: .shortAndLong, help: "Go on with what is written next, until interrupted.")
+    @Flag(name: .shortAndLong, help: "Print new transactions until interrupted.")
     var follow = false
 
-    @Flag(help: "Print nothing of what is in the files; check them.")
+    @Flag(help: "Check the files for corruption instead of printing them.")
     var verify = false
 
     @Flag(help: "One JSON object a line.")
@@ -131,7 +131,8 @@ package struct LogCommand: ParsableCommand {
     private func groups() throws(StorageError) -> [Group] {
         var groups: [Group] = []
         for file in files {
-            let place = try Place(file)
+            let place = try Place(
+                Place.isConfiguration(file) ? ServerDirectories(file, logDir: nil).logDir : file)
             let index = groups.firstIndex { $0.directory == place.directory }
             if let index, let name = place.file {
                 groups[index].names?.append(name)

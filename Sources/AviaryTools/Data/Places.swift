@@ -1,6 +1,5 @@
 import ArgumentParser
 import AviaryCommandLine
-import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
@@ -31,8 +30,16 @@ struct Place: Hashable {
             directory = parent.isEmpty ? "/" : parent
             file = slash.map { String(trimmed[trimmed.index(after: $0)...]) } ?? trimmed
         case .absent:
-            throw StorageError(.failed, "\(path) is not there, or may not be looked at")
+            throw StorageError(.failed, "\(path) does not exist, or is not accessible")
         }
+    }
+
+    /// Whether a path names a `zoo.cfg`, rather than a log, a snapshot or a directory.
+    static func isConfiguration(_ path: String) -> Bool {
+        guard FileKind(path) == .file, let name = path.split(separator: "/").last else {
+            return false
+        }
+        return name.hasSuffix(".cfg") || name.hasSuffix(".properties")
     }
 
     /// A dataDir or a dataLogDir.
@@ -40,34 +47,6 @@ struct Place: Hashable {
         let place = try Place(path)
         if place.file != nil { throw StorageError(.failed, "\(path) is not a directory") }
         return place.directory
-    }
-
-    /// Where a server's snapshots and logs are, given its dataDir or its zoo.cfg.
-    ///
-    /// - Parameter logDir: the dataLogDir, if there is one and no zoo.cfg says so.
-    static func directories(
-        _ path: String, logDir: String?
-    ) throws(StorageError) -> (data: String, logs: String) {
-        guard FileKind(path) == .file else {
-            return (try directory(path), try directory(logDir ?? path))
-        }
-        let configuration: ServerConfiguration
-        do {
-            let text = try readTextFile(path, mayBeLatin1: true)
-            configuration = try ZooCfg.parse(
-                text, file: path, exists: Files.exists,
-                readFile: { file throws(TextFileError) in try readTextFile(file) }
-            ).0
-        } catch let error as TextFileError {
-            throw StorageError(.failed, "\(path) \(error.reason)")
-        } catch {
-            throw StorageError(
-                .failed, "\(path) is neither a directory nor a zoo.cfg that can be read: \(error)")
-        }
-        return (
-            try directory(configuration.dataDir),
-            try directory(logDir ?? configuration.dataLogDir)
-        )
     }
 
     func open(_ progress: Progress) throws(StorageError) -> ServerFiles {

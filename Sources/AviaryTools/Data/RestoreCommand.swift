@@ -9,29 +9,25 @@ import AviaryWire
 package struct RestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Make a data directory from a backup, as of any transaction in it.",
+        abstract: "Create a data directory from a backup, as of any transaction in it.",
         discussion: """
-            Recovers the backup up to and including one transaction, the last one unless --to-zxid \
-            or --to-time says otherwise, and writes one new snapshot of it into NEWDIR. The backup \
-            is not changed; any dataDir will do for one. A server then starts on NEWDIR. If it has a \
-            dataLogDir, that must be empty too.
+            Recovers the backup up to its last transaction, or up to --to-zxid or --to-time, and \
+            writes the result as a snapshot into NEWDIR, owned by that directory's owner. The backup \
+            is not changed. Pass a zoo.cfg as NEWDIR to check that its dataLogDir is empty too. To \
+            restore nodes into a running ensemble, use `aviary data restore-subtree`.
 
-            A server turns away clients that have seen later transactions than it has. So what is \
-            restored begins a new epoch, later than all before: clients that ran on are served, or \
-            hear that their session is over. The epoch follows from the time; to restore several \
-            members one by one, give each the --epoch that the first one printed. With --keep-zxid \
-            transactions go on where they were, for data that is only looked at.
+            A server rejects clients that have seen later transactions than it has, so the restored \
+            data starts a new epoch, derived from the time. To restore several members, give each the \
+            --epoch that the first one printed. --keep-zxid is for data that is only inspected.
 
-            --to-time takes the state before the first transaction, in the order of zxids, that \
-            is later. `aviary log BACKUP` shows zxids and times. Only a backup made with --all \
-            goes back behind its newest snapshot. Snapshots of ZooKeeper may hold transactions \
-            later than their name; then an older one is taken, and if there is none, what is \
-            between cannot be restored.
+            --to-time selects the state before the first transaction, in zxid order, with a later \
+            time. `aviary log BACKUP` shows zxids and times. Only a backup made with --all goes back \
+            before its newest snapshot. Apache's snapshots are fuzzy: if one holds transactions after \
+            the target, an older one is needed.
 
-            Sessions and ephemeral nodes are kept, and expire unless their clients come back; \
-            with --drop-ephemerals they end at once. Do that when transactions are lost: clients \
-            that go on are not told which of the nodes they watch went back. A subtree never keeps \
-            any.
+            Sessions and ephemeral nodes are kept, and expire unless their clients reconnect. Use \
+            --drop-ephemerals when transactions are lost: clients whose sessions continue are not \
+            notified that watched nodes went back. A subtree never keeps sessions.
 
             With --json there is one object: directory, written, snapshot (what it began with), \
             replayed, lastZxid, lastTime (if a log has it), toTime (as it was understood), epoch (null with --keep-zxid), nodes, ephemerals, containers, ttls, \
@@ -43,24 +39,19 @@ package struct RestoreCommand: ParsableCommand {
               aviary restore /backup/all /tmp/before --to-time 2026-11-21T04:46:00Z --dry-run
               aviary restore /backup/all /tmp/app --subtree /app --as /restored/app
 
-            Exit status: 0 restored; 1 the backup is damaged or does not lead to what was asked \
-            for; 2 wrong use, or something could not be read or written.
+            Exit status: 0 restored; 1 the backup is corrupt or does not contain the requested state; \
+            2 wrong usage, the transaction log was not found, or a file could not be read or written.
             """)
 
-    @Argument(help: "A backup, or any dataDir.", completion: .directory)
+    @Argument(help: "A backup, or a server's zoo.cfg or dataDir.", completion: .file())
     var backup: String
 
     @Argument(
-        help: "The dataDir to fill; absent or empty (a myid may be in it).", completion: .directory)
+        help: "The dataDir to fill, absent or empty but for myid; or the zoo.cfg that names it.",
+        completion: .file())
     var newDir: String
 
-    @Option(help: ArgumentHelp("The last transaction to have.", valueName: "zxid"))
-    var toZxid: IDArgument?
-
-    @Option(
-        help: ArgumentHelp(
-            "Nothing later, \(TimeArgument.help).", valueName: "time"))
-    var toTime: TimeArgument?
+    @OptionGroup var point: RestorePoint
 
     @Option(
         help: ArgumentHelp(
@@ -72,25 +63,20 @@ package struct RestoreCommand: ParsableCommand {
     var newPath: PathArgument?
 
     @Option(
-        help: ArgumentHelp("Where the logs are, if not in the backup.", valueName: "directory"),
-        completion: .directory)
-    var logDir: String?
-
-    @Option(
         help: ArgumentHelp(
             "The epoch to begin, to have the same on several members.", valueName: "number"))
     var epoch: Int64?
 
-    @Flag(help: "Begin no new epoch: servers will turn away clients that have seen more.")
+    @Flag(help: "Start no new epoch; servers will reject clients that have seen later zxids.")
     var keepZxid = false
 
     @Flag(help: "End all sessions, as if each had been closed.")
     var dropEphemerals = false
 
-    @Flag(help: "Say what would be done, and write nothing.")
+    @Flag(help: "Print the result, and write nothing.")
     var dryRun = false
 
-    @Flag(help: "One JSON object.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     /// What may be in a dataDir before there is data: a member's number, a mark that it may begin
@@ -100,9 +86,6 @@ package struct RestoreCommand: ParsableCommand {
     ]
 
     func validate() throws {
-        if toZxid != nil && toTime != nil {
-            throw ValidationError("Only one of --to-zxid and --to-time.")
-        }
         if epoch != nil && keepZxid {
             throw ValidationError("Only one of --epoch and --keep-zxid.")
         }
@@ -116,8 +99,7 @@ package struct RestoreCommand: ParsableCommand {
 
     private func settings() throws(StorageError) -> Restoration.Settings {
         var settings = Restoration.Settings(recovery: .tools)
-        if let toZxid { settings.target = .zxid(toZxid.zxid) }
-        if let toTime { settings.target = .time(toTime.milliseconds) }
+        settings.target = point.target
         if let subtree {
             settings.subtree = try Subtree(path: subtree.path, newPath: newPath?.path)
         }
@@ -129,32 +111,20 @@ package struct RestoreCommand: ParsableCommand {
         let output = Output()
         let progress = Progress()
         defer { progress.finish() }
-        toZxid?.mentionRadix("--to-zxid")
-        toTime?.mentionZone("--to-time")
-        let inner = "\(newDir)/\(Recovery.versionDirectory)"
-        let allowed = Self.allowedNames + SetAside.names(in: newDir)
-        if let found = NewDirectory.whatIsIn(newDir, besides: allowed)
-            ?? NewDirectory.whatIsIn(inner)
-        {
-            throw ToolExit.unusable(
-                "\(newDir) is not empty (\(found)); name a new directory, or run `aviary data "
-                    + "set-aside` on it")
-        }
+        point.mentionAmbiguities()
         do throws(StorageError) {
-            let directory = try Place.directory(backup)
-            let logDirectory = try Place.directory(logDir ?? backup)
-            let files = try Place.open(directory, progress)
-            let logs = try Place.open(logDirectory, progress)
-            if try LogFile.names(in: logs).isEmpty {
-                writeToStandardError("aviary: \(LogFile.noteThatNoneIs(in: logs.directory))\n")
-            }
+            let target = try emptyTarget()
+            let source = try ServerDirectories(backup, logDir: point.logDir)
+            try source.requireLog()
+            let files = try Place.open(try source.snapshots(), progress)
+            let logs = try Place.open(try source.logs(), progress)
             var restoration = Restoration(try settings())
             var tree = try restoration.prepare(snapshots: files, logs: logs)
             let last = tree.lastProcessedZxid
             let time = try LogCursor.time(of: last, in: logs)
-            let epoch = keepZxid ? nil : try chooseEpoch(files, logs)
+            let epoch = keepZxid ? nil : try target.chooseEpoch(named: epoch, files, logs)
             if let epoch { tree.beginEpoch(epoch) }
-            let epochs = dryRun ? [] : try write(tree, epoch, files)
+            let epochs = dryRun ? [] : try target.write(tree, epoch: epoch, epochsFrom: files)
             progress.finish()
             report(
                 Result(restoration, tree.snapshot, last, time, epoch, epochFiles: epochs), output)
@@ -165,37 +135,21 @@ package struct RestoreCommand: ParsableCommand {
         try output.finish()
     }
 
-    private func chooseEpoch(
-        _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
-    ) throws(StorageError) -> Int64 {
-        let known = max(
-            try NewestZxid.epoch(snapshots: files, logs: logs),
-            try SetAside.latestEpoch(in: newDir))
-        return try RestoredEpoch.choose(
-            named: epoch, after: known, atMilliseconds: Clock.wallMilliseconds)
-    }
-
-    /// Fills `version-2` under another name first: a server never starts on half of it.
-    private func write(
-        _ tree: borrowing DataTree, _ epoch: Int64?, _ files: borrowing ServerFiles
-    ) throws(StorageError) -> [String] {
-        let target = NewDirectory("\(newDir)/\(Recovery.versionDirectory)")
-        do throws(StorageError) {
-            var copy = try PosixFiles(directory: target.temporaryPath)
-            let epochs = try Restoration.write(
-                tree.snapshot, epoch: epoch, epochsFrom: files, to: &copy)
-            var recovery = Recovery(.tools)
-            let written = try recovery.rehearse(snapshots: copy, logs: copy)
-            guard written.digest == tree.digest, written.nodeCount == tree.nodeCount else {
-                throw StorageError(
-                    .corrupt, "what was written to \(newDir) does not read back; check the disk")
-            }
-            try target.complete()
-            return epochs
-        } catch {
-            target.abandon(inner: nil)
-            throw error
+    /// Logs that are left in a dataLogDir would not belong to the restored state.
+    private func emptyTarget() throws(StorageError) -> RestoredDirectory {
+        let target = try ServerDirectories(newDir, logDir: nil)
+        let allowed = Self.allowedNames + SetAside.names(in: target.dataDir)
+        let inner = Recovery.versionDirectory
+        if let found = NewDirectory.whatIsIn(target.dataDir, besides: allowed)
+            ?? NewDirectory.whatIsIn("\(target.dataDir)/\(inner)")
+            ?? NewDirectory.whatIsIn("\(target.logDir)/\(inner)")
+        {
+            throw StorageError(
+                .failed,
+                "\(newDir) is not empty (\(found)); name a new directory, or run `aviary data "
+                    + "set-aside` on it")
         }
+        return RestoredDirectory(dataDir: target.dataDir)
     }
 
     // MARK: Output
@@ -241,7 +195,7 @@ package struct RestoreCommand: ParsableCommand {
                 + "\(Words.count(restoration.recovery.replayed, "transaction")) after it")
         output.line("  last zxid  \(result.last)")
         if let time = result.time { output.line("  written    \(time.text)") }
-        if let toTime { output.line("  asked for  \(toTime.time.text)") }
+        if let toTime = point.toTime { output.line("  asked for  \(toTime.time.text)") }
         if let epoch = result.epoch { output.line("  epoch      \(epoch), a new one") }
         output.line("  tree       \(TreePrinter.words(result.summary))")
         output.line("  sessions   \(result.snapshot.sessions.count)")
@@ -266,7 +220,7 @@ package struct RestoreCommand: ParsableCommand {
         json.add("replayed", restoration.recovery.replayed)
         json.add("lastZxid", result.last)
         if let time = result.time { json.add("lastTime", time.text) }
-        if let toTime { json.add("toTime", toTime.time.text) }
+        if let toTime = point.toTime { json.add("toTime", toTime.time.text) }
         if let epoch = result.epoch { json.add("epoch", epoch) } else { json.addNull("epoch") }
         json.add(result.summary)
         json.add("sessions", result.snapshot.sessions.count)

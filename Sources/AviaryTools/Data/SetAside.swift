@@ -16,13 +16,18 @@ struct SetAside {
     /// Snapshots before logs: no server starts on logs alone, but one would on snapshots that lack them.
     let moves: [Move]
 
+    /// The arguments that name both directories.
+    private let arguments: [String]
+
     /// Changes nothing yet.
     ///
-    /// - Throws: `inUse` if a server has one of the directories.
-    init(dataDir: String, logDir: String?, at time: Timestamp) throws(StorageError) {
-        let data = try Self.directory(dataDir)
-        var logs = data
-        if let logDir { logs = try Self.directory(logDir) }
+    /// - Throws: `inUse` if a server has one of the directories; `failed` if only one was found.
+    init(_ directories: ServerDirectories, at time: Timestamp) throws(StorageError) {
+        arguments =
+            [directories.dataDir]
+            + (directories.logDir == directories.dataDir ? [] : ["--log-dir", directories.logDir])
+        let data = try Self.directory(directories.dataDir)
+        let logs = try Self.directory(directories.logDir)
         var last = Zxid.zero
         if let first = data ?? logs {
             last = try NewestZxid.find(
@@ -34,19 +39,30 @@ struct SetAside {
             .filter { !(Files.names(in: $0) ?? []).isEmpty }
             .map { Move(from: $0, to: "\($0).\(last).\(time.forFileNames)") }
         for move in moves { try Self.checkThatNoneUses(move.from) }
+        guard !directories.isLogDirStated, let data, !Self.hasLogs(in: directories.dataDir) else {
+            return
+        }
+        try directories.requireLog()
+        let files = try PosixFiles(reading: data)
+        if try SnapshotFile.all(in: files).isEmpty, try !LogFile.names(in: files).isEmpty {
+            throw StorageError(
+                .failed,
+                "\(data) has logs and no snapshot, so it may be only the dataLogDir; pass the "
+                    + "server's zoo.cfg, or its dataDir and --log-dir")
+        }
     }
 
     /// The `version-2` of a directory, by its canonical path; nil if there is none.
     private static func directory(_ path: String) throws(StorageError) -> String? {
         guard FileKind(path) == .directory else {
-            throw StorageError(.failed, "\(path) is not a directory, or may not be looked at")
+            throw StorageError(.failed, "\(path) is not a directory, or is not accessible")
         }
         let isInner = path.split(separator: "/").last.map(String.init) == Recovery.versionDirectory
         let inner = isInner ? path : "\(path)/\(Recovery.versionDirectory)"
         return FileKind(inner) == .absent ? nil : try PosixFiles(reading: inner).directory
     }
 
-    private static func checkThatNoneUses(_ directory: String) throws(StorageError) {
+    static func checkThatNoneUses(_ directory: String) throws(StorageError) {
         let files = try PosixFiles(reading: directory)
         do throws(StorageError) { _ = try DirectoryLock(files) } catch {
             guard error.code == .inUse else { throw error }
@@ -90,14 +106,13 @@ struct SetAside {
             try Files.setMode(old.mode & 0o7777, of: move.from)
         } catch {
             writeToStandardError(
-                "aviary: \(move.from) could not be made anew; make it for the server's user\n")
+                "aviary: \(move.from) could not be recreated; create it for the server's user\n")
         }
     }
 
     /// For a shell: what brings the data back, whether or not there is other data by then.
-    func commands(dataDir: String, logDir: String?) -> String {
-        var words = ["aviary", "data", "set-aside", dataDir]
-        if let logDir { words += ["--log-dir", logDir] }
+    var undo: String {
+        let words = ["aviary", "data", "set-aside"] + arguments
         let commands = [words] + moves.map { ["mv", "-T", $0.to, $0.from] }
         return commands.map { $0.map(Words.forShell).joined(separator: " ") }
             .joined(separator: " && ")
@@ -109,6 +124,13 @@ extension SetAside {
     static func names(in dataDir: String) -> [String] {
         (Files.names(in: dataDir) ?? []).filter {
             $0.hasPrefix("\(Recovery.versionDirectory).0x")
+        }
+    }
+
+    /// Whether logs were set aside in a dataDir before, which shows that its server logs there.
+    private static func hasLogs(in dataDir: String) -> Bool {
+        names(in: dataDir).contains {
+            (Files.names(in: "\(dataDir)/\($0)") ?? []).contains(where: LogFile.isLog)
         }
     }
 

@@ -8,7 +8,7 @@ import AviaryWire
 struct SetAsideCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set-aside",
-        abstract: "Move a server's data aside, so that it begins with nothing.",
+        abstract: "Move a server's data aside, so that it starts empty.",
         discussion: """
             Renames version-2 in the dataDir, and in the dataLogDir if there is one, after the last \
             transaction and the time, and leaves an empty one in its place. myid stays. Nothing is \
@@ -23,14 +23,14 @@ struct SetAsideCommand: ParsableCommand {
             nothing), lastZxid, moves (from, to), undo.
 
             Examples:
-              aviary data set-aside /var/lib/aviary
+              aviary data set-aside /etc/aviary/zoo.cfg
               aviary data set-aside /srv/zk --log-dir /srv/zklog --dry-run
 
-            Exit status: 0 the server would begin with nothing; 2 wrong use, a server uses the \
-            directory, or it cannot be renamed.
+            Exit status: 0 the server would start empty; 2 wrong usage, a server uses the directory, \
+            the transaction log was not found, or a directory cannot be renamed.
             """)
 
-    @Argument(help: "The dataDir of zoo.cfg.", completion: .directory)
+    @Argument(help: "The server's zoo.cfg, or its dataDir.", completion: .file())
     var dataDir: String
 
     @Option(
@@ -38,17 +38,17 @@ struct SetAsideCommand: ParsableCommand {
         completion: .directory)
     var logDir: String?
 
-    @Flag(help: "Say what would be done, and do nothing.")
+    @Flag(help: "Print what would be moved, and change nothing.")
     var dryRun = false
 
-    @Flag(help: "One JSON object.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     func run() throws {
         let output = Output()
         do throws(StorageError) {
             let now = Timestamp(milliseconds: Clock.wallMilliseconds)
-            let aside = try SetAside(dataDir: dataDir, logDir: logDir, at: now)
+            let aside = try SetAside(try ServerDirectories(dataDir, logDir: logDir), at: now)
             if !dryRun { try aside.carryOut() }
             report(aside, output)
         } catch {
@@ -58,7 +58,7 @@ struct SetAsideCommand: ParsableCommand {
     }
 
     private func report(_ aside: SetAside, _ output: Output) {
-        let undo = aside.commands(dataDir: dataDir, logDir: logDir)
+        let undo = aside.undo
         if json {
             output.json { write(aside, undo, &$0) }
             return

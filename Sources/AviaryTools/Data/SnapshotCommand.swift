@@ -26,16 +26,16 @@ package struct SnapshotCommand: ParsableCommand {
               aviary snapshot /var/lib/aviary --path /app
                   The tree below /app as of the last snapshot.
               aviary snapshot /var/lib/aviary --replay --largest 10
-                  What takes the room.
+                  The largest nodes and subtrees.
               aviary snapshot old/version-2/snapshot.9a --diff /var/lib/aviary
                   What was deleted (-), created (+) and changed (~) since.
               aviary snapshot --verify /var/lib/aviary
-                  Whether the snapshots are whole.
+                  Check the snapshots for corruption.
 
             \(ToolExit.help)
             """)
 
-    @Argument(help: "A snapshot, or a directory of them.", completion: .file())
+    @Argument(help: "A snapshot, a directory of them, or a zoo.cfg.", completion: .file())
     var file: String
 
     @Option(
@@ -44,7 +44,8 @@ package struct SnapshotCommand: ParsableCommand {
             valueName: "other"), completion: .file())
     var diff: String?
 
-    @Option(help: ArgumentHelp("The largest nodes and subtrees, so many.", valueName: "count"))
+    @Option(
+        help: ArgumentHelp("List this many of the largest nodes and subtrees.", valueName: "count"))
     var largest: Int?
 
     @Option(help: ArgumentHelp("Only this path and what is below it.", valueName: "path"))
@@ -85,15 +86,14 @@ package struct SnapshotCommand: ParsableCommand {
         defer { progress.finish() }
         var isFine = true
         do throws(StorageError) {
-            let place = try Place(file)
             if verify {
-                isFine = try verifyAll(place, output, progress)
+                isFine = try verifyAll(try place(file), output, progress)
             } else {
-                let tree = try load(place, progress)
+                let tree = try load(file, progress)
                 let printer = TreePrinter(
                     output: output, isJSON: json, withData: data, top: path?.path ?? .root)
                 if let diff {
-                    let other = try load(try Place(diff), progress)
+                    let other = try load(diff, progress)
                     progress.finish()
                     isFine = printer.printDifferences(tree.snapshot, other.snapshot)
                 } else if let largest {
@@ -113,16 +113,21 @@ package struct SnapshotCommand: ParsableCommand {
         if !isFine { throw ToolExit.found }
     }
 
-    private func load(_ place: Place, _ progress: Progress) throws(StorageError) -> DataTree {
+    private func place(_ path: String) throws(StorageError) -> Place {
+        try Place(Place.isConfiguration(path) ? ServerDirectories(path, logDir: nil).dataDir : path)
+    }
+
+    private func load(_ path: String, _ progress: Progress) throws(StorageError) -> DataTree {
+        let place = try place(path)
         let files = try place.open(progress)
         var recovery = Recovery(.tools)
         let tree: DataTree
         if let file = place.file {
             tree = try recovery.loadSnapshot(named: file, in: files)
         } else if replay {
-            var directory = place.directory
-            if let logDir { directory = try Place.directory(logDir) }
-            let logs = try Place.open(directory, progress)
+            let directories = try ServerDirectories(path, logDir: logDir)
+            try directories.requireLog()
+            let logs = try Place.open(try directories.logs(), progress)
             tree = try recovery.rehearse(snapshots: files, logs: logs)
         } else {
             tree = try recovery.loadNewestSnapshot(in: files)

@@ -390,7 +390,7 @@ class Backups(ToolCase):
             self.assertEqual(changes[-1][0], last)
             verdict = self.value('data', 'verify', server.data, *where)
             self.assertEqual((hex(last), []), (verdict['lastZxid'], verdict['notes']))
-            self.assertIn('--log-dir', self.value('data', 'verify', server.data)['notes'][0])
+            self.ends(2, 'data', 'verify', server.data)
             self.ends(2, 'backup', '--data-dir', server.data, 'blind')
             self.assertFalse((self.folder / 'blind').exists())
             wanted = self.model(changes, last)

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryCommandLine
 import AviarySystem
 import AviaryText
 
@@ -94,11 +95,30 @@ extension Shell {
             if pending.count == 256 { try await finish(pending.removeFirst()) }
         }
         for answer in pending { try await finish(answer) }
-        try await ChildCounters(records, at: targets).restore(self)
+        try await restoreCounters(of: records, at: targets)
         answer(
             .text(
                 "Created \(Words.count(targets.count - replaced, "node")), replaced \(replaced)",
                 "message"))
+    }
+
+    private func restoreCounters(
+        of records: [ExportedNode], at targets: [Path]
+    ) async throws(ShellError) {
+        var counters = ChildCounters()
+        for (record, target) in zip(records, targets) {
+            counters.add(
+                target, createdChildren: record.createdChildren,
+                isContainer: record.kind == .container)
+        }
+        do throws(ChildCounters.Failure) {
+            for warning in try await counters.restore(client) { console.error(warning) }
+        } catch {
+            throw ShellError(
+                "The nodes were imported, but new sequential ones below \(error.parent.shown) may "
+                    + "fail: \(error.steps) nodes have to be created and deleted there first, and "
+                    + "that is refused (\(ShellError(error.cause).message))")
+        }
     }
 
     private func finish(_ pending: Pending<CreatedNode>) async throws(ShellError) {

@@ -1,39 +1,41 @@
-import AviaryConfiguration
 import AviaryCore
-import AviaryStorage
-import AviarySystem
-import AviaryWire
-import Zab
+package import AviaryStorage
+package import AviarySystem
+package import AviaryWire
+package import Zab
 
 /// The members as the ensemble has decided them, in the file `membership` beside the snapshots. Deployments
 /// replace a `zoo.cfg` or mount it read-only, so only the data can say who the members are.
 ///
 /// The file has four paragraphs: a checksum of the rest, `addresses`, `committed` and `proposed`.
-struct StoredMembership: Hashable, Sendable {
+package struct StoredMembership: Hashable, Sendable {
     /// Where members have ever been listed. A `zoo.cfg` with none of these is for a copy on other hosts.
     private(set) var addresses: Set<String> = []
-    private(set) var committed: EnsembleConfiguration
-    private(set) var proposed: EnsembleConfiguration?
+    package private(set) var committed: EnsembleConfiguration
+    package private(set) var proposed: EnsembleConfiguration?
 
-    private static let name = "membership"
+    package static let name = "membership"
     private static let separator = "\n--\n"
     private static let maximumByteCount = 4 * EnsembleConfiguration.longestText
 
-    init(committed: EnsembleConfiguration, proposed: EnsembleConfiguration? = nil) {
+    package init(committed: EnsembleConfiguration, proposed: EnsembleConfiguration? = nil) {
         self.committed = committed
         update(committed: committed, proposed: proposed)
     }
 
-    mutating func update(committed: EnsembleConfiguration, proposed: EnsembleConfiguration?) {
+    package mutating func update(committed: EnsembleConfiguration, proposed: EnsembleConfiguration?)
+    {
         self.committed = committed
         self.proposed = proposed
         addresses.formUnion(committed.electionAddresses)
     }
 
-    var latest: EnsembleConfiguration { proposed ?? committed }
+    package var latest: EnsembleConfiguration { proposed ?? committed }
 
     /// Nil if the file is missing or damaged.
-    static func load(from files: borrowing PosixFiles) throws(StorageError) -> StoredMembership? {
+    package static func load(from files: borrowing PosixFiles) throws(StorageError)
+        -> StoredMembership?
+    {
         guard let entry = try files.list().first(where: { $0.name == name }) else { return nil }
         let bytes = try files.read(name, at: 0, count: min(entry.size, maximumByteCount))
         let parts = String(decoding: bytes, as: UTF8.self)
@@ -49,7 +51,7 @@ struct StoredMembership: Hashable, Sendable {
         return stored
     }
 
-    func save(to files: inout PosixFiles) throws(StorageError) {
+    package func save(to files: inout PosixFiles) throws(StorageError) {
         let text = [
             addresses.sorted().joined(separator: "\n"), committed.text.description,
             proposed?.text.description ?? "",
@@ -67,7 +69,7 @@ extension StoredMembership {
     ///   - listed: the members in the configuration files.
     ///   - logged: those in `/zookeeper/config`, which stand in for a file that is damaged or was never written.
     ///   - committed: how far the log is known to be committed.
-    static func resolve(
+    package static func resolve(
         listed: StoredMembership, stored: StoredMembership?, logged: EnsembleConfiguration?,
         committed: Zxid, discarding discarded: String?, notes: inout [String]
     ) -> StoredMembership {
@@ -117,7 +119,7 @@ extension StoredMembership {
     }
 
     /// A `zoo.cfg` with one voter means a standalone server, which would write beside the ensemble.
-    func checkStandaloneStart(_ configuration: ServerConfiguration, notes: inout [String])
+    package func checkStandaloneStart(_ configuration: ServerConfiguration, notes: inout [String])
         throws(StorageError)
     {
         guard latest.voters.count > 1 else { return }

@@ -1,0 +1,105 @@
+package import AviaryClient
+import AviaryText
+
+/// Advances the counters of parents whose children were copied in, so that new sequential nodes do not
+/// collide with the copies.
+///
+/// A sequential node's number is how many nodes were ever created below its parent. No request sets that
+/// count: it grows by one with each node that is created, also if it is deleted at once.
+package struct ChildCounters: Sendable {
+    /// The server has refused the creations and deletions that advance a counter.
+    package struct Failure: Error {
+        package let parent: Path
+        package let steps: Int
+        package let cause: ClientError
+    }
+
+    /// More steps would take many minutes and fill the servers' logs.
+    private static let maximumSteps: Int64 = 10_000_000
+    /// Servers take a request of one megabyte by default.
+    private static let requestByteCount = 64 << 10
+    /// Requests in flight.
+    private static let window = 16
+
+    private var wanted: [Path: Int64] = [:]
+
+    package init() {}
+
+    /// - Parameter createdChildren: the original's count of children ever created; 0 if it is unknown.
+    package mutating func add(_ path: Path, createdChildren: Int64, isContainer: Bool) {
+        // The server deletes a container that has had children and has none.
+        if !isContainer { want(createdChildren, below: path) }
+        if let number = path.sequenceNumber, let parent = path.parent {
+            want(number + 1, below: parent)
+        }
+    }
+
+    private mutating func want(_ count: Int64, below parent: Path) {
+        if count > 0 { wanted[parent] = max(count, wanted[parent] ?? 0) }
+    }
+
+    /// To be called once the nodes exist.
+    ///
+    /// - Returns: a warning for each counter that is too far behind to be advanced.
+    package func restore(_ zk: ZooKeeper) async throws(Failure) -> [String] {
+        var warnings: [String] = []
+        var parents = wanted.sorted { $0.key < $1.key }[...]
+        while !parents.isEmpty {
+            let batch = parents.prefix(Self.window).map { ($0, $1, zk.submit(.exists($0))) }
+            parents = parents.dropFirst(batch.count)
+            for (parent, wanted, stat) in batch {
+                var steps = wanted
+                do throws(ClientError) {
+                    guard let current = try await stat.value?.createdChildren else { continue }
+                    steps -= current
+                    if steps > Self.maximumSteps {
+                        warnings.append(
+                            "New sequential nodes below \(parent.shown) are numbered from "
+                                + "\(current) on, not from \(wanted): that is more than "
+                                + "\(Self.maximumSteps) steps away")
+                    } else {
+                        try await advance(parent, by: Int(steps), zk)
+                    }
+                } catch {
+                    throw Failure(parent: parent, steps: Int(steps), cause: error)
+                }
+            }
+        }
+        return warnings
+    }
+
+    private func advance(_ parent: Path, by steps: Int, _ zk: ZooKeeper) async throws(ClientError) {
+        let child = parent / "import-counts-on"
+        let perRequest = max(1, Self.requestByteCount / (2 * child.bytes.count + 100))
+        var left = steps
+        var pending: ArraySlice<Pending<MultiResults>> = []
+        while left > 0 {
+            let count = min(left, perRequest)
+            left -= count
+            var multi = Multi()
+            for _ in 0..<count {
+                multi.create(child, nil)
+                multi.delete(child)
+            }
+            pending.append(zk.submit(.multi(multi)))
+            if pending.count == Self.window { _ = try await pending.removeFirst().value }
+        }
+        for answer in pending { _ = try await answer.value }
+    }
+}
+
+extension Stat {
+    /// How many nodes were ever created below this one. What clients see as `cversion` is twice that,
+    /// less the children there are.
+    package var createdChildren: Int64 { Int64(UInt32(bitPattern: cversion &+ numChildren) / 2) }
+}
+
+extension Path {
+    /// The ten digits that the name of a sequential node ends with; nil if there are more or fewer.
+    fileprivate var sequenceNumber: Int64? {
+        let digits = name.reversed().prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+        guard digits.count == 10 else { return nil }
+        let number = digits.reversed().reduce(Int64(0)) { $0 * 10 + Int64($1 - UInt8(ascii: "0")) }
+        return number < Int64(Int32.max) ? number : nil
+    }
+}

@@ -1,0 +1,72 @@
+import AviaryCore
+import AviaryStorage
+import AviaryWire
+import NIOCore
+import Synchronization
+
+/// Answers the word `snap` on a TLS client port, for `aviary backup`: the line `snapshot ZXID`, and then a
+/// snapshot file of the tree at that transaction. Any other first line is the reason for a refusal.
+///
+/// Only the superuser's certificate gets one, since that identity can read every node anyway. The sender
+/// lives on the connection's loop.
+final class SnapshotSender {
+    static let word = "snap"
+
+    /// Each transfer keeps an old version of the tree in memory.
+    private static let maximumTransfers = 2
+    private static let pieceByteCount = 64 << 10
+    private static let stallLimit = TimeAmount.seconds(60)
+
+    private var content: SnapshotContent
+    private let channel: any Channel
+
+    private init(_ content: SnapshotContent, to channel: any Channel) {
+        self.content = content
+        self.channel = channel
+    }
+
+    /// - Returns: the refusal; nil if the transfer has begun, which closes the channel at its end.
+    static func start(
+        on channel: any Channel, certificate: ByteString?, _ words: FourLetterWords
+    ) -> String? {
+        let monitor = words.monitor
+        let identities = monitor.read { core in
+            certificate.map { core.identities(ofCertificate: $0) } ?? []
+        }
+        let caller = Caller(remote: RemoteAddress(channel.remoteAddress), identities: identities)
+        guard identities.contains(where: { $0.scheme == "super" }) else {
+            monitor.audit(.snapshot, by: caller, isSuccess: false)
+            return
+                "a backup needs TLS and the certificate that X509AuthenticationProvider.superUser names\n"
+        }
+        let snapshot = monitor.read { $0.servesClients && !$0.isReadOnly ? $0.tree.snapshot : nil }
+        guard let snapshot else { return "this server has no quorum\n" }
+        let isAdmitted = words.snapshotTransfers.withLock { count in
+            if count == maximumTransfers { return false }
+            count += 1
+            return true
+        }
+        guard isAdmitted else {
+            return "\(maximumTransfers) backups are already running; try again later\n"
+        }
+        channel.closeFuture.whenComplete { _ in words.snapshotTransfers.withLock { $0 -= 1 } }
+        monitor.audit(.snapshot, by: caller, isSuccess: true)
+        channel.write(ByteBuffer(string: "snapshot \(snapshot.zxid)\n"), promise: nil)
+        SnapshotSender(SnapshotContent(snapshot), to: channel).sendNext()
+        return nil
+    }
+
+    private func sendNext() {
+        var piece = ByteBuffer()
+        piece.reserveCapacity(Self.pieceByteCount + 4096)
+        let hasMore = content.writeNext(to: &piece, atLeast: Self.pieceByteCount)
+        let loop = channel.eventLoop.assumeIsolated()
+        let stall = loop.scheduleTask(in: Self.stallLimit) { self.channel.close(promise: nil) }
+        channel.writeAndFlush(piece).assumeIsolated().whenComplete { result in
+            stall.cancel()
+            guard hasMore, case .success = result else { return self.channel.close(promise: nil) }
+            // A task for now would run before the loop's other sockets are polled.
+            loop.scheduleTask(in: .microseconds(20)) { self.sendNext() }
+        }
+    }
+}

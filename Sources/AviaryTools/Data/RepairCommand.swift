@@ -1,0 +1,176 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryCore
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+import Zab
+
+struct RepairCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "repair",
+        abstract: "Truncate the corrupt log of a stopped standalone server, and list what is lost.",
+        discussion: """
+            Keeps every transaction up to the first corrupt or missing one, and prints the intact \
+            ones after it that it discards. It writes the result as a snapshot in a new epoch, and \
+            closes all sessions, because their clients may have seen discarded writes. The old files \
+            are set aside, not deleted; the output has the command that brings them back.
+
+            A torn last entry needs no repair: it was never acknowledged, and a starting server \
+            truncates it. A member of an ensemble is refused: it repairs itself from its leader.
+
+            With --json there is one object per discarded transaction, as from `aviary log`, and \
+            then one with needed, repaired, and if needed lastZxid, discarded, corruptions (file, \
+            offset), epoch and undo.
+
+            Examples:
+              aviary data repair /etc/aviary/zoo.cfg --dry-run
+              aviary data repair /etc/aviary/zoo.cfg
+
+            Exit status: 0 a server would start, with --dry-run after the repair; 1 no intact \
+            snapshot is left; 2 wrong usage, the server is running or has peers, or a file could \
+            not be read or written.
+            """)
+
+    @Argument(help: "The server's zoo.cfg, or its dataDir.", completion: .file())
+    var server: String
+
+    @Option(
+        help: ArgumentHelp("The dataLogDir of zoo.cfg, if it has one.", valueName: "directory"),
+        completion: .directory)
+    var logDir: String?
+
+    @Flag(help: "Print what would be discarded, and change nothing.")
+    var dryRun = false
+
+    @Flag(help: "Print one JSON object per line.")
+    var json = false
+
+    private struct Result {
+        let salvage: LogSalvage
+        let cause: StorageError
+        let last: Zxid
+        let epoch: Int64
+        let undo: String
+    }
+
+    func run() throws {
+        let output = Output()
+        do throws(StorageError) {
+            let result = try repair(try ServerDirectories(server, logDir: logDir), output)
+            if json { output.json { write(result, &$0) } } else { report(result, output) }
+        } catch {
+            output.flush()
+            throw ToolExit.because(error)
+        }
+        try output.finish()
+    }
+
+    /// Nil if a server would start.
+    private func repair(
+        _ directories: ServerDirectories, _ output: Output
+    ) throws(StorageError) -> Result? {
+        let progress = Progress()
+        defer { progress.finish() }
+        try directories.requireLog()
+        try requireStandalone(directories)
+        let aside = try SetAside(directories, at: Timestamp(milliseconds: Clock.wallMilliseconds))
+        let files = try Place.open(try directories.snapshots(), progress)
+        let logs = try Place.open(try directories.logs(), progress)
+        guard let cause = try damage(files, logs) else { return nil }
+        guard let dataDir = aside.moves.first.map({ String($0.from.dropLast("/version-2".count)) }),
+            aside.moves[0].from == files.directory
+        else { throw StorageError(.missing, "\(cause.finding); restore a backup") }
+        var salvage = LogSalvage()
+        let printer = LogPrinter(output: output, isJSON: json, withData: false)
+        var tree = try salvage.recover(snapshots: files, logs: logs, settings: .tools) {
+            printer.print($0)
+        }
+        let last = tree.lastProcessedZxid
+        let target = RestoredDirectory(dataDir: dataDir)
+        let epoch = try target.chooseEpoch(named: nil, files, logs)
+        tree.beginEpoch(epoch)
+        if !dryRun {
+            _ = try target.write(tree, epoch: epoch, epochsFrom: files, makeRoom: aside.carryOut)
+        }
+        return Result(salvage: salvage, cause: cause, last: last, epoch: epoch, undo: aside.undo)
+    }
+
+    /// Why a server would not start; nil if it would.
+    private func damage(
+        _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+    ) throws(StorageError) -> StorageError? {
+        var recovery = Recovery(.tools)
+        do throws(StorageError) {
+            _ = try recovery.rehearse(snapshots: files, logs: logs)
+            return nil
+        } catch {
+            guard error.isDamage else { throw error }
+            return error
+        }
+    }
+
+    /// A member that truncated its log would vote without transactions that it has acknowledged.
+    private func requireStandalone(_ directories: ServerDirectories) throws(StorageError) {
+        let files = try PosixFiles(reading: try directories.snapshots())
+        guard let configuration = directories.configuration else {
+            guard try EpochFiles.epoch(EpochFiles.names[0], in: files) != nil else { return }
+            throw StorageError(
+                .failed,
+                "\(server) may belong to a member of an ensemble; pass the server's zoo.cfg instead"
+            )
+        }
+        let stored = configuration.ensemble == nil ? nil : try StoredMembership.load(from: files)
+        guard
+            [configuration.ensemble, stored?.latest].contains(where: { $0?.members.count ?? 0 > 1 })
+        else { return }
+        throw StorageError(
+            .failed,
+            "this server is a member of an ensemble, and must not truncate its log; start it, and it "
+                + "repairs itself from the leader. If no other member has the data, restore all of them"
+        )
+    }
+
+    // MARK: Output
+
+    private func report(_ result: Result?, _ output: Output) {
+        guard let result else {
+            return output.line(output.good("nothing to repair: a server would start on \(server)"))
+        }
+        let verb = dryRun ? "would keep" : "keeps"
+        output.line(output.good("the repair \(verb) everything up to \(result.last)"))
+        output.line("  cause      \(result.cause.finding)")
+        for corruption in result.salvage.corruptions {
+            output.line("  corrupt    \(corruption.file) at offset \(corruption.offset)")
+        }
+        let count = result.salvage.discardedCount
+        output.line(
+            "  discards   all sessions, and any unreadable transaction after \(result.last)"
+                + (count > 0
+                    ? ", and \(Words.count(count, "intact transaction")) listed above" : ""))
+        output.line("  epoch      \(result.epoch), a new one")
+        if !dryRun { output.line("  undo       \(result.undo)") }
+    }
+
+    private func write(_ result: Result?, _ json: inout JSONWriter) {
+        json.beginObject()
+        defer { json.endObject() }
+        json.add("needed", result != nil)
+        json.add("repaired", result != nil && !dryRun)
+        guard let result else { return }
+        json.add("lastZxid", result.last)
+        json.add("discarded", result.salvage.discardedCount)
+        json.beginArray("corruptions")
+        for corruption in result.salvage.corruptions {
+            json.beginObject()
+            json.add("file", corruption.file)
+            json.add("offset", corruption.offset)
+            json.endObject()
+        }
+        json.endArray()
+        json.add("epoch", result.epoch)
+        json.add("undo", result.undo)
+    }
+}

@@ -1,0 +1,146 @@
+import ArgumentParser
+import AviaryClient
+import AviaryCommandLine
+import AviaryCore
+import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
+
+struct RestoreSubtreeCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore-subtree",
+        abstract: "Put a subtree from a backup or an earlier time back into a live ensemble.",
+        discussion: """
+            Creates the nodes that are missing, with their data, ACLs and times to live, and reads \
+            them back. Existing nodes that differ are kept, unless --overwrite is given. Nothing is \
+            deleted. Ephemeral nodes and quotas are not restored, and versions and zxids start again. \
+            The change is not atomic: after an interruption, run the same command again.
+
+            It prints a line for each node: + created, ~ overwritten, ! differs and was kept. \
+            --dry-run prints the same lines and changes nothing. With --json there is one object per \
+            line: path, action (create, overwrite, keep).
+
+            Examples:
+              aviary data restore-subtree /backup/today /app --dry-run
+                  Preview.
+              aviary data restore-subtree /etc/aviary/zoo.cfg /app --to-time 2026-11-21T04:46:00Z
+                  Undo a deleteall, from a running server's own files.
+              aviary data restore-subtree /backup/today /app --as /app-yesterday
+                  Beside the current nodes.
+
+            Exit status: 0 restored and verified; 1 the source is corrupt or does not contain the \
+            subtree, or nodes were changed again meanwhile; 2 wrong usage, or the servers failed or \
+            refused.
+            """)
+
+    @Argument(help: "A backup, or a server's zoo.cfg or dataDir.", completion: .file())
+    var source: String
+
+    @Argument(help: "The top node of the subtree.")
+    var path: PathArgument
+
+    @Option(
+        name: .customLong("as"),
+        help: ArgumentHelp("Restore it to this path, whose parent must exist.", valueName: "path"))
+    var newPath: PathArgument?
+
+    @OptionGroup var point: RestorePoint
+
+    @Flag(help: "Replace the data and ACL of existing nodes that differ.")
+    var overwrite = false
+
+    @Flag(help: "Print what would change, and change nothing.")
+    var dryRun = false
+
+    @Flag(help: "Print one JSON object per line.")
+    var json = false
+
+    @OptionGroup(title: "Connection") var connection: AuthenticatedServers
+
+    func validate() throws {
+        do throws(StorageError) { _ = try subtree() } catch { throw ValidationError(error.message) }
+    }
+
+    private func subtree() throws(StorageError) -> Subtree {
+        try Subtree(path: path.path, newPath: newPath?.path)
+    }
+
+    func run() async throws {
+        point.mentionAmbiguities()
+        let servers = try connection.options()
+        let restore: SubtreeRestore
+        do throws(StorageError) {
+            restore = SubtreeRestore(try subtree(), of: try load(), overwrites: overwrite)
+        } catch {
+            throw ToolExit.because(error)
+        }
+        do {
+            try await servers.withSession { zk in try await run(restore, zk) }
+        } catch let error as ExitCode {
+            throw error
+        } catch let error as ClientError where error.refusal == .noAuth {
+            throw ToolExit.unusable(
+                "\(error); run the command again as the superuser, with --client-dir or --auth")
+        } catch {
+            throw ToolExit.unusable("\(error)")
+        }
+    }
+
+    private func load() throws(StorageError) -> TreeSnapshot {
+        let progress = Progress()
+        defer { progress.finish() }
+        let directories = try ServerDirectories(source, logDir: point.logDir)
+        try directories.requireLog()
+        var settings = Restoration.Settings(recovery: .tools)
+        settings.target = point.target
+        settings.subtree = try subtree()
+        var restoration = Restoration(settings)
+        let files = try Place.open(try directories.snapshots(), progress)
+        let logs = try Place.open(try directories.logs(), progress)
+        return try restoration.prepare(snapshots: files, logs: logs).snapshot
+    }
+
+    private func run(_ restore: SubtreeRestore, _ zk: ZooKeeper) async throws {
+        if let problem = try await restore.obstacle(in: zk) { throw ToolExit.unusable(problem) }
+        let changes = try await restore.plan(zk)
+        if !dryRun {
+            for warning in try await restore.apply(changes, zk) {
+                writeToStandardError("aviary: \(warning)\n")
+            }
+            if let left = try await restore.plan(zk).first(where: { $0.action != .keep }) {
+                throw ToolExit.found(
+                    "\(left.node.path.shown) was changed again during the restore; stop the client "
+                        + "that changes it, and run the command again")
+            }
+        }
+        try report(changes, of: restore)
+    }
+
+    private func report(_ changes: [SubtreeRestore.Change], of restore: SubtreeRestore) throws {
+        let output = Output()
+        for change in changes {
+            guard json else {
+                output.line("\(change.action.mark) \(change.node.path.shown)")
+                continue
+            }
+            output.json {
+                $0.beginObject()
+                $0.add("path", change.node.path)
+                $0.add("action", change.action.rawValue)
+                $0.endObject()
+            }
+        }
+        if !json {
+            let count = { action in changes.count { $0.action == action } }
+            let kept = count(.keep)
+            output.line(
+                output.good(
+                    "\(dryRun ? "would restore" : "restored") \(path.path.shown) as of \(restore.zxid): "
+                        + "\(count(.create)) created, \(count(.overwrite)) overwritten, \(kept) kept"
+                ))
+            if kept > 0 { output.line("--overwrite also replaces the nodes marked with !") }
+        }
+        try output.finish()
+    }
+}

@@ -1,0 +1,53 @@
+import AviaryCore
+import AviaryStorage
+import AviarySystem
+
+/// A `dataDir` that gets a recovered tree as its only snapshot.
+struct RestoredDirectory {
+    let dataDir: String
+
+    /// An epoch above all that clients can have seen from the source, or from data set aside here.
+    func chooseEpoch(
+        named: Int64?, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+    ) throws(StorageError) -> Int64 {
+        let known = max(
+            try NewestZxid.epoch(snapshots: files, logs: logs),
+            try SetAside.latestEpoch(in: dataDir))
+        return try RestoredEpoch.choose(
+            named: named, after: known, atMilliseconds: Clock.wallMilliseconds)
+    }
+
+    /// Fills `version-2` under another name first, so that a server never starts on half of it. The
+    /// files get the owner of the directory that they go into.
+    ///
+    /// - Parameter makeRoom: called once the new files are verified, before they get their name.
+    /// - Returns: the names of the epoch files.
+    func write(
+        _ tree: borrowing DataTree, epoch: Int64?, epochsFrom files: borrowing ServerFiles,
+        makeRoom: () throws(StorageError) -> Void = {}
+    ) throws(StorageError) -> [String] {
+        let target = NewDirectory("\(dataDir)/\(Recovery.versionDirectory)")
+        let owner = Owner(of: target.path)
+        do throws(StorageError) {
+            var copy = try PosixFiles(directory: target.temporaryPath)
+            let epochs = try Restoration.write(
+                tree.snapshot, epoch: epoch, epochsFrom: files, to: &copy)
+            try SelfContainedMark.write(in: &copy)
+            var recovery = Recovery(.tools)
+            let written = try recovery.rehearse(snapshots: copy, logs: copy)
+            guard written.digest == tree.digest, written.nodeCount == tree.nodeCount else {
+                throw StorageError(
+                    .corrupt, "the snapshot written to \(dataDir) is corrupt; check the disk")
+            }
+            let paths = try copy.list().map { "\(target.temporaryPath)/\($0.name)" }
+            try owner.take(paths + [target.temporaryPath] + owner.missing.dropFirst())
+            if owner.missing.isEmpty { try owner.copyMode(to: target.temporaryPath) }
+            try makeRoom()
+            try target.complete()
+            return epochs
+        } catch {
+            target.abandon(inner: nil)
+            throw error
+        }
+    }
+}

@@ -1,0 +1,148 @@
+import AviaryClient
+import AviaryCommandLine
+import AviaryCore
+import AviaryStorage
+import AviaryText
+import AviaryWire
+
+/// Compares a recovered subtree with a live ensemble, and writes the difference as a client.
+struct SubtreeRestore: Sendable {
+    struct Node: Sendable {
+        let path: Path
+        let data: [UInt8]?
+        let acl: [ACL]
+        let stat: StatPersisted
+
+        fileprivate var creation: Request<CreatedNode> {
+            if let ttl = stat.owner.ttlMilliseconds {
+                return .create(
+                    path, data, acl: acl, mode: .persistentWithTTL, ttl: .milliseconds(ttl))
+            }
+            return .create(
+                path, data, acl: acl, mode: stat.owner.isContainer ? .container : .persistent)
+        }
+    }
+
+    enum Action: String, Sendable {
+        case create, overwrite
+        /// The live node differs, and stays as it is.
+        case keep
+
+        var mark: String {
+            switch self {
+            case .create: "+"
+            case .overwrite: "~"
+            case .keep: "!"
+            }
+        }
+    }
+
+    struct Change: Sendable {
+        let node: Node
+        let action: Action
+        /// The live node when it was compared; nil if there was none.
+        fileprivate let live: Stat?
+    }
+
+    /// Requests in flight. With nodes of a megabyte they still fit into the client's queue.
+    private static let window = 16
+
+    let zxid: Zxid
+    private let subtree: Subtree
+    private let overwrites: Bool
+    /// Parents first. At its own path, the subtree comes with its ancestors, which may be gone too.
+    private var nodes: [Node] = []
+
+    /// - Parameter tree: as `Subtree.extract` returns it.
+    init(_ subtree: Subtree, of tree: TreeSnapshot, overwrites: Bool) {
+        self.subtree = subtree
+        self.overwrites = overwrites
+        zxid = tree.zxid
+        var walk = tree.sorted
+        while let node = walk.next() {
+            let path = Path(walk.path)
+            guard !walk.path.isEmpty, !ReservedPath.covers(path),
+                path.isWithin(subtree.newPath) || subtree.newPath == subtree.path
+            else { continue }
+            nodes.append(
+                Node(path: path, data: node.data, acl: tree.acls[node.acl], stat: node.stat))
+        }
+    }
+
+    /// Why the subtree cannot be restored there; nil if it can.
+    func obstacle(in zk: ZooKeeper) async throws(ClientError) -> String? {
+        if zk.chroot != nil {
+            return "paths in a backup are absolute; name the servers without a chroot, and use --as"
+        }
+        guard subtree.newPath != subtree.path, let parent = subtree.newPath.parent,
+            try await zk.submit(.exists(parent)).value == nil
+        else { return nil }
+        return "\(parent.shown) does not exist; create it first, with the ACL that it should have"
+    }
+
+    /// The nodes that are missing or differ.
+    func plan(_ zk: ZooKeeper) async throws(ClientError) -> [Change] {
+        try await zk.submit(.sync()).value
+        var changes: [Change] = []
+        for batch in Self.batches(nodes) {
+            let reads = batch.map {
+                ($0, zk.submit(.getData($0.path)), zk.submit(.getACL($0.path)))
+            }
+            for (node, data, acl) in reads {
+                do throws(ClientError) {
+                    let (live, acl) = (try await data.value, try await acl.value.acl)
+                    let isSame = live.data == node.data ?? [] && Set(acl) == Set(node.acl)
+                    if isSame || !node.path.isWithin(subtree.newPath) { continue }
+                    // An ephemeral node belongs to a running client.
+                    let isEphemeral =
+                        NodeOwner(rawValue: live.stat.ephemeralOwner).session(extendedTypes: true)
+                        != nil
+                    let action: Action = overwrites && !isEphemeral ? .overwrite : .keep
+                    changes.append(Change(node: node, action: action, live: live.stat))
+                } catch {
+                    guard error.refusal == .noNode else { throw error }
+                    changes.append(Change(node: node, action: .create, live: nil))
+                }
+            }
+        }
+        return changes
+    }
+
+    /// A node that a client has changed since the plan makes this fail, instead of being overwritten.
+    ///
+    /// - Returns: warnings.
+    func apply(_ changes: [Change], _ zk: ZooKeeper) async throws -> [String] {
+        for batch in Self.batches(changes) {
+            var creations: [Pending<CreatedNode>] = []
+            var updates: [Pending<Stat>] = []
+            for change in batch where change.action != .keep {
+                let node = change.node
+                guard let live = change.live else {
+                    creations.append(zk.submit(node.creation))
+                    continue
+                }
+                updates.append(zk.submit(.setData(node.path, node.data, version: live.version)))
+                updates.append(zk.submit(.setACL(node.path, node.acl, version: live.aversion)))
+            }
+            for creation in creations { _ = try await creation.value }
+            for update in updates { _ = try await update.value }
+        }
+        var counters = ChildCounters()
+        for node in nodes where node.path.isWithin(subtree.newPath) {
+            counters.add(
+                node.path, createdChildren: Int64(node.stat.cversion),
+                isContainer: node.stat.owner.isContainer)
+        }
+        do throws(ChildCounters.Failure) {
+            return try await counters.restore(zk)
+        } catch {
+            throw ToolExit.unusable(
+                "the nodes were restored, but new sequential nodes below \(error.parent.shown) may "
+                    + "collide with them: \(error.cause)")
+        }
+    }
+
+    private static func batches<Item>(_ items: [Item]) -> [ArraySlice<Item>] {
+        stride(from: 0, to: items.count, by: window).map { items[$0...].prefix(window) }
+    }
+}

@@ -1,0 +1,247 @@
+"""The runbooks for lost data: backup, undoing a deleteall, a corrupt log, and the loss of a majority."""
+
+import json
+import os
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import unittest
+
+import harness
+from harness.deployment import DeploymentCase, wait
+from harness.tools import ToolCase
+
+
+class SeparateLogDisk(ToolCase):
+    """A standalone server with a dataLogDir."""
+
+    def setUp(self):
+        super().setUp()
+        self.logs = self.folder / "log"
+        self.server = harness.Server([f"dataLogDir={self.logs}", "extendedTypesEnabled=true"]).start()
+        self.addCleanup(self.server.stop)
+        self.zoo_cfg = self.server.configuration
+
+    def shell(self, *lines):
+        run = subprocess.run([harness.BIN / "aviary", "shell", "-q", "-server", self.server.hosts],
+                             input="\n".join(lines), text=True, capture_output=True, timeout=60, check=False)
+        self.assertEqual(0, run.returncode, run.stderr)
+        return run.stdout
+
+    def test_every_tool_finds_the_log_or_fails(self):
+        self.shell("create /precious x")
+        self.server.kill()
+        data = self.server.data
+        for words in (("data", "verify", data), ("data", "set-aside", data), ("data", "set-aside", self.logs),
+                      ("data", "repair", data), ("backup", data, "out"), ("restore", data, "out"),
+                      ("snapshot", data, "--replay"), ("log", data), ("data", "restore-subtree", data, "/precious")):
+            self.ends(2, *words)
+        self.assertFalse((self.folder / "out").exists())
+        self.assertIn("/precious", self.ends(0, "log", self.zoo_cfg))
+        self.assertIn("precious", self.ends(0, "snapshot", self.zoo_cfg, "--replay"))
+        self.ends(0, "backup", self.zoo_cfg, "out")
+        shutil.rmtree(data / "version-2")
+        self.ends(2, "restore", "out", self.zoo_cfg)
+        self.ends(0, "data", "set-aside", self.zoo_cfg)
+        self.ends(0, "restore", "out", self.zoo_cfg)
+        self.ends(0, "data", "verify", data)
+        self.server.start()
+        self.assertEqual("x\n", self.shell("get /precious"))
+        self.ends(2, "data", "verify", data)
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can give files away")
+    def test_a_restore_by_root_belongs_to_the_owner_of_the_directory(self):
+        self.shell("create /precious x")
+        home = self.folder / "home"
+        home.mkdir()
+        os.chown(home, 1234, 4321)
+        self.ends(0, "restore", self.zoo_cfg, home / "new/data")
+        self.assertEqual({(1234, 4321)}, {(each.stat().st_uid, each.stat().st_gid) for each in home.rglob("*")})
+
+    def test_a_deleteall_is_undone_from_the_running_server(self):
+        self.shell("create /top t", "create /top/app a world:anyone:cdrwa,ip:10.0.0.1:r", "create /top/app/queue",
+                   *["create -s /top/app/queue/n x"] * 40, "create -t 600000 /top/app/ttl", "create /top/other",
+                   "create -e /top/app/ephemeral")
+        before = self.shell("export /top/app")
+        self.shell("deleteall /top")
+        deletion = next(each for each in self.lines("log", self.zoo_cfg) if each["type"] in ("multi", "delete"))
+        command = ("data", "restore-subtree", self.zoo_cfg, "/top/app", "--server", self.server.hosts)
+        self.ends(1, *command)
+        command += ("--to-zxid", hex(int(deletion["zxid"], 16) - 1))
+        self.ends(2, *command, "--as", "/absent/app")
+
+        preview = self.lines(*command, "--dry-run")
+        self.assertEqual("[zookeeper]\n", self.shell("ls /"))
+        self.assertEqual(preview, self.lines(*command))
+        self.assertEqual(before, self.shell("export /top/app"))
+        self.assertEqual("[app]\n", self.shell("ls /top"))
+        self.assertEqual([], self.lines(*command))
+
+        self.shell("set /top mine", "set /top/app new", "create /top/app/added")
+        self.assertEqual([{"path": "/top/app", "action": "keep"}], self.lines(*command))
+        self.assertEqual("new\n", self.shell("get /top/app"))
+        self.assertIn("~ /top/app\n", self.ends(0, *command, "--overwrite"))
+        self.assertEqual("mine\na\n[added, queue, ttl]\n", self.shell("get /top", "get /top/app", "ls /top/app"))
+        self.ends(0, *command, "--as", "/copy")
+        self.assertEqual(before, self.shell("export /copy"))
+
+    def corrupt(self, path):
+        """Flips a bit in the transaction that created the node. Returns it, and its file."""
+        broken = self.value("log", self.zoo_cfg, "--path", path)
+        log = self.logs / "version-2" / broken["file"]
+        content = bytearray(log.read_bytes())
+        content[broken["offset"] + 70] ^= 1
+        log.write_bytes(content)
+        self.assertIn("aviary data repair", self.run_tool("data", "verify", self.zoo_cfg).stderr)
+        return broken, log
+
+    def test_a_repair_loses_nothing_that_a_snapshot_has(self):
+        self.shell(f"create /early {'x' * 50}")
+        self.server.restart()
+        self.shell("create /later")
+        harness.wait_until(lambda: len(list(self.server.data.glob("version-2/snapshot.*"))) > 1, 30, "a snapshot")
+        self.server.kill()
+        self.corrupt("/early")
+        self.assertEqual(0, self.value("data", "repair", self.zoo_cfg)["discarded"])
+        self.server.start()
+        self.assertEqual("[early, later, zookeeper]\n", self.shell("ls /"))
+
+    def test_a_corrupt_log_is_repaired_and_the_loss_is_listed(self):
+        self.shell(*(f"create /n{number} {'x' * 50}" for number in range(5)))
+        self.ends(2, "data", "repair", self.zoo_cfg)
+        self.server.kill()
+        self.assertFalse(self.value("data", "repair", self.zoo_cfg)["needed"])
+        broken, log = self.corrupt("/n2")
+        content = log.read_bytes()
+
+        preview = self.lines("data", "repair", self.zoo_cfg, "--dry-run")
+        self.assertEqual(content, log.read_bytes())
+        *discarded, summary = self.lines("data", "repair", self.zoo_cfg)
+        self.assertEqual(preview[:-1], discarded)
+        self.assertEqual(["/n3", "/n4"], [each["path"] for each in discarded if "path" in each])
+        self.assertEqual([{"file": broken["file"], "offset": broken["offset"]}], summary["corruptions"])
+        self.server.start()
+        self.assertEqual("[n0, n1, zookeeper]\n", self.shell("ls /"))
+        self.assertGreater(int(re.search(r"Zxid: (\w+)", self.server.words("srvr"))[1], 16),
+                           int(discarded[-1]["zxid"], 16))
+        self.server.kill()
+        self.undo(summary)
+        self.assertEqual(content, log.read_bytes())
+
+    def test_a_set_aside_can_be_undone_after_a_start_that_logged_nothing(self):
+        self.server.kill()
+        self.server.write_configuration([])
+        self.server.start()
+        self.shell("create /precious x")
+        self.server.kill()
+        moved = self.value("data", "set-aside", self.server.data)
+        self.server.start().kill()
+        self.undo(moved)
+        self.server.start()
+        self.assertEqual("x\n", self.shell("get /precious"))
+
+    def undo(self, report):
+        path = f"{harness.BIN.resolve()}:{os.environ['PATH']}"
+        subprocess.run(report["undo"], shell=True, check=True, capture_output=True, env=dict(os.environ, PATH=path))
+
+
+class OnSeparateHosts(DeploymentCase, ToolCase):
+    def test_a_secure_ensemble_is_backed_up_and_restored_over_the_network(self):
+        self.ends(0, "init", "orders", "--servers", ",".join(host.ip for host in self.hosts), "--clients", "app")
+        for host in self.hosts:
+            host.directory = self.folder / "orders" / host.ip
+            host.configuration = host.directory / "zoo.cfg"
+            host.spawn()
+        admin, app = (("--client-dir", f"orders/clients/{name}") for name in ("admin", "app"))
+        for host in self.hosts:
+            wait(lambda host=host: self.run_tool("shell", *admin, "--server", host.ip, "sync", "/").returncode == 0,
+                 "a quorum")
+        self.ends(0, "shell", *admin, "create", "/vault", "x", "x509:CN=app,O=orders:cdrwa")
+        # More than the sockets' buffers hold.
+        lines = [json.dumps({"path": f"/n{number}", "data": "x" * 500_000}) for number in range(20)]
+        (self.folder / "large.jsonl").write_text("\n".join(lines))
+        self.ends(0, "shell", *admin, "import", "/vault", "large.jsonl")
+        before = self.ends(0, "shell", "-q", *admin, "export", "/vault")
+
+        for host in self.hosts:
+            backup = self.value("backup", f"backup{host.number}", *admin, "--server", host.ip)
+            self.assertGreater(backup["dataBytes"], 10_000_000)
+        self.assertEqual(backup["digest"], self.value("data", "verify", "backup3")["digest"])
+        self.assertEqual(0o700, (self.folder / "backup3").stat().st_mode & 0o777)
+        self.assertIn("superUser", self.run_tool("backup", "refused", *app).stderr)
+        self.ends(2, "backup", "refused")
+        self.assertEqual([], list(self.folder.glob("refused*")))
+
+        self.ends(0, "shell", *admin, "deleteall", "/vault")
+        self.ends(0, "data", "restore-subtree", "backup3", "/vault", *admin)
+        self.assertEqual(before, self.ends(0, "shell", "-q", *app, "export", "/vault"))
+
+        stalled = [self.begin_backup() for _ in range(2)]
+        command = ("backup", "again", *admin, "--server", self.hosts[0].ip)
+        self.assertIn("already running", self.run_tool(*command).stderr)
+        stalled[0].close()
+        wait(lambda: self.run_tool(*command).returncode == 0, "room for a backup")
+
+    def begin_backup(self):
+        """A client that asks for a snapshot and does not read it."""
+        context = ssl.create_default_context(cafile=self.folder / "orders/clients/admin/ca.pem")
+        context.load_cert_chain(self.folder / "orders/clients/admin/admin.pem")
+        address = self.hosts[0].ip
+        connection = context.wrap_socket(socket.create_connection((address, 2281), 60), server_hostname=address)
+        self.addCleanup(connection.close)
+        connection.sendall(b"snap")
+        self.assertEqual(b"snapshot", connection.recv(8))
+        return connection
+
+    def test_one_member_survives_the_loss_of_the_others(self):
+        leader, survivor, other = self.deploy("skipACL=yes")
+        written = survivor.write(3)
+        self.assertIn("superUser", survivor.words("snap"))
+        command = ("data", "recover-quorum", survivor.configuration)
+        confirmed = (*command, "--lost", f"{other.number},{leader.number}")
+        self.assertIn("stop it first", self.run_tool(*confirmed).stderr)
+        survivor.kill()
+        self.assertIn("member of an ensemble", self.run_tool("data", "repair", survivor.configuration).stderr)
+        leader.write()
+        leader.kill()
+        self.assertIn(f"server {other.number} is running", self.run_tool(*confirmed).stderr)
+        other.kill()
+        files = [survivor.configuration, *(survivor.data / "version-2").iterdir()]
+        before = [file.read_bytes() for file in files]
+        self.ends(2, *command)
+        self.ends(2, *command, "--lost", leader.number)
+        self.assertFalse(self.value(*command, "--dry-run")["changed"])
+        self.assertEqual(before, [file.read_bytes() for file in files])
+
+        for file in (survivor.data / "version-2", *files):
+            os.chown(file, 1234, 1234)
+        self.assertTrue(self.value(*confirmed)["changed"])
+        self.assertEqual({1234}, {file.stat().st_uid for file in files})
+        self.assertFalse(self.value(*confirmed)["changed"])
+        self.start(survivor)
+        self.assertEqual("leader", survivor.mode())
+        written |= survivor.write()
+        # Neither the old zoo.cfg nor a member that returns brings the old membership back.
+        survivor.kill()
+        settings = ("skipACL=yes", "reconfigEnabled=true", "standaloneEnabled=false")
+        survivor.configure(self.hosts, *settings)
+        other.spawn()
+        self.start(survivor)
+        other.wait_for_log("will not follow")
+        self.assertEqual(1, self.ends(0, "shell", "-q", "-server", survivor.hosts, "config").count("server."))
+        self.assertEqual(written, survivor.nodes())
+
+        other.kill()
+        for host in (other, leader):
+            self.ends(0, "data", "set-aside", host.configuration)
+            host.configure([survivor, host], *settings, "joinOnly=true")
+            self.start(host)
+            self.ends(0, "ensemble", "add", host.line.removeprefix("server."), "--server", survivor.hosts)
+        survivor.kill()
+        self.assertEqual(written, self.new_leader(other, leader).nodes())
+
+
+if __name__ == "__main__":
+    harness.main()
