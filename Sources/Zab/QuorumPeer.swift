@@ -127,7 +127,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     /// For how many milliseconds a deposed leader's side may still answer clients.
     package var overlap: Int64 {
-        voterCount == 1 ? 0 : settings.overlap(hasLegacyVoters: election.hasLegacyVoters)
+        if voterCount == 1 || settings.disabled.contains(.expiryGrace) { return 0 }
+        return settings.overlap(hasLegacyVoters: election.hasLegacyVoters)
     }
 
     /// Whether those that have all transactions could decide in a configuration. False unless this

@@ -76,6 +76,7 @@ package struct QuorumSettings: Hashable, Sendable {
 /// A rule of the protocol that `QuorumSettings.disabled` can turn off.
 package enum Safeguard: Hashable, Sendable {
     case stepDown
+    case expiryGrace
     case syncConfirmation
     case candidateCheck
     case diskBypass

@@ -45,6 +45,8 @@ extension Simulator {
     private func establish(_ server: LiveServer) {
         server.leadsSince = now
         server.heard = [:]
+        let hasOtherVoters = server.core.ensemble?.verifier.voters.count ?? 1 > 1
+        server.inherited = hasOtherVoters ? Set(server.core.tree.sessions.keys) : []
         server.expired = []
         statistics[.epochs] += 1
         if server.past?.lineage.epochs.last?.beganInDoubt == true { checker.hadBlankVoter = true }

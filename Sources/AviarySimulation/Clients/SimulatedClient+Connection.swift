@@ -59,6 +59,7 @@ extension SimulatedClient: WireClient {
     func connected(_ simulator: Simulator) {
         guard phase == .connecting else { return }
         phase = .greeting
+        wire?.session = session
         asksForLocal = knobs.localSessions && !simulator.checker.history.model.wasMade(session)
         let request = ConnectRequest(
             lastZxidSeen: lastZxidSeen, timeoutMilliseconds: knobs.sessionTimeoutMilliseconds,

@@ -32,6 +32,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case createsTreesAtOnce = "creates-trees-at-once"
     case decidesInOneQuorum = "decides-in-one-quorum"
     case leadsWithoutQuorum = "leads-without-quorum"
+    case expiresWithoutGrace = "expires-without-grace"
     case skipsSyncConfirmation = "skips-sync-confirmation"
     case backsAnyCandidate = "backs-any-candidate"
     case ignoresGaps = "ignores-gaps"
@@ -43,6 +44,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     var safeguards: Set<Safeguard> {
         switch self {
         case .leadsWithoutQuorum: [.stepDown]
+        case .expiresWithoutGrace: [.expiryGrace]
         case .skipsSyncConfirmation: [.syncConfirmation]
         case .backsAnyCandidate: [.candidateCheck]
         case .waitsForOwnDisk: [.diskBypass]
@@ -78,6 +80,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .decidesInOneQuorum:
             "a server that starts asks only the old members, though new ones are proposed"
         case .leadsWithoutQuorum: "a leader that has lost its quorum serves until syncLimit"
+        case .expiresWithoutGrace: "a new leader expires sessions that the old one may still serve"
         case .skipsSyncConfirmation: "a leader answers syncs without asking a quorum"
         case .backsAnyCandidate: "voters take restored data for none, and back it for its epoch"
         case .ignoresGaps: "a member serves though the middle of its log is missing"

@@ -164,6 +164,8 @@ final class LiveServer {
     /// When sessions were last heard, at a leader.
     var heard: [SessionID: Int64] = [:]
     var leadsSince: Int64 = 0
+    /// Sessions from earlier epochs whose clients have not come to this leader or its learners.
+    var inherited: Set<SessionID> = []
     /// Sessions whose end it has proposed because nothing was heard of them.
     var expired: Set<SessionID> = []
     /// For sabotage: what it says in place of what it has proposed.

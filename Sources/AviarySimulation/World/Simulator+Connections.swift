@@ -25,6 +25,7 @@ extension Simulator {
         guard let id = wire.connection, !wire[.acceptor].isGone, !refusesEarly(wire, server) else {
             return
         }
+        server.inherited.remove(wire.session)
         let before = server.core.statistics.packetsReceived
         var input = wire[.acceptor].input
         wire[.acceptor].input = ByteBuffer()
@@ -83,6 +84,7 @@ extension Simulator {
         case .revalidate(let session, _):
             statistics[.revalidations] += 1
             server.heard[session] = now
+            server.inherited.remove(session)
         case .request(let request) where request.type == OpCode.createSession.rawValue:
             server.heard[request.session] = now
         case .request: statistics[.writesForwarded] += 1
@@ -106,6 +108,15 @@ extension Simulator {
                 .expiredOnlyIfSilent,
                 "\(member.id) ends session \(session), which was heard \(silence / 1000) ms ago and"
                     + " has \(timeout / 1000) ms")
+        }
+        // The previous leader and then its learners may serve on, and their clients notice later still.
+        let grace = 2 * member.quorum.silenceLimit * 1000 + timeout * 2 / 3
+        let led = member.clock.monotonic(at: now) - member.clock.monotonic(at: server.leadsSince)
+        if server.inherited.contains(session), led + 2000 < grace {
+            fail(
+                .expiredOnlyIfSilent,
+                "\(member.id) expires session \(session) after leading for \(led / 1000) ms, though its"
+                    + " client may trust the previous leader for \(grace / 1000) ms")
         }
     }
 }

@@ -61,6 +61,9 @@ final class Wire {
     var ends: [End]
     var pipes = [Pipe(), Pipe()]
 
+    /// The session that a client's connect request names.
+    var session = SessionID.none
+
     // At a leader's end.
     /// The core knows of it.
     var isAnnounced = false
