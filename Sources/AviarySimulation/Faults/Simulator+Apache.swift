@@ -38,7 +38,10 @@ extension Simulator {
             guard entry.zxid.epoch == zxid.epoch, let bytes = entry.proposal else { break }
             messages = [.proposal(entry.zxid, bytes), .commit(entry.zxid)] + messages
             place = entry.previous
-            if oneIn(2), entry.zxid > least { zxid = Zxid(entry.zxid.rawValue - 1) }
+            // Such a tree is only right once the rest has been replayed, so some disk must keep the rest.
+            if oneIn(2), entry.zxid > least, !knobs.losesDisks {
+                zxid = Zxid(entry.zxid.rawValue - 1)
+            }
         }
         return messages
     }
