@@ -10,7 +10,8 @@ struct Candidacy: Hashable, Sendable {
     /// Until when this server lets others go first, because its tree is suspect or its disk has stalled.
     var yieldsUntil: Instant?
     /// The best candidate that this server heard of while it had no data. That one may be the only copy of
-    /// what was committed, so no shorter log is backed before `floorUntil`, even if it crashes.
+    /// what was committed, so no shorter log is backed before `floorUntil`, even if it crashes. Until then
+    /// this server also goes by what the others know to be committed, since it knows nothing itself.
     var floor = Vote.nobody
     var floorUntil = Instant(milliseconds: .min)
 
@@ -42,9 +43,10 @@ extension FastLeaderElection {
 
     private func mayBack(_ vote: Vote, at now: Instant) -> Bool {
         if vote.leader == settings.server || vote.leader == Vote.nobody.leader { return true }
-        if acquaintances.lacksCommitted(vote), !settings.disabled.contains(.candidateCheck) {
-            return false
-        }
+        let lacksCommitted =
+            acquaintances.lacksCommitted(vote)
+            || now < candidacy.floorUntil && acquaintances.lacksCommittedOfOthers(vote)
+        if lacksCommitted, !settings.disabled.contains(.candidateCheck) { return false }
         return !passesOver(vote.leader, at: now)
             && candidacy.mayBack(vote, with: acquaintances.past(of: vote.leader), at: now)
     }

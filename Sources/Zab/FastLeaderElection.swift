@@ -280,7 +280,9 @@ package struct FastLeaderElection: Hashable, Sendable {
         for held in patience.votes where !acquaintances.areStrangers(held.sender, held.vote.leader)
         {
             let vote = Vote(held.vote)
-            if vote.isBetter(than: candidacy.floor, in: membership.verifier) {
+            if vote.isBetter(than: candidacy.floor, in: membership.verifier),
+                !acquaintances.lacksCommittedOfOthers(vote)
+            {
                 candidacy.floor = vote
             }
         }

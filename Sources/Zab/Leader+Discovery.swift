@@ -163,12 +163,13 @@ extension Leader {
         if stage == .inviting {
             // Proposed members may have been committed elsewhere, and start the same epoch among themselves.
             let accepting = servers { $0.hasAcceptedHere }
-            if !voters.isQuorum(accepting), voters.isQuorum(servers { $0.phase >= .accepted }) {
+            let all = durable.membership.verifier
+            if !all.isQuorum(accepting), all.isQuorum(servers { $0.phase >= .accepted }) {
                 // A voter that accepted this epoch over an earlier link does not count, but would in a new one.
                 let end = now.adding(milliseconds: startupLimit)
                 stageDeadline = min(stageDeadline ?? end, end)
             }
-            guard durable.acceptedEpoch == epoch, durable.membership.verifier.isQuorum(accepting),
+            guard durable.acceptedEpoch == epoch, all.isQuorum(accepting),
                 voters.isQuorum(accepting.filter(mayConsent))
             else { return }
             begin(.synchronizing, at: now)

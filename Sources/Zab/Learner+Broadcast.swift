@@ -35,6 +35,7 @@ extension Learner {
             requestEcho(at: now, into: &effects)
             timeline.record(durable.appended, at: now, horizon: settings.syncTime)
             if !durable.checkDisk(against: timeline, settings, at: now) { resign(.diskStalled) }
+            leaveIfUnheard(at: now, durable)
             applyCommitted(&durable, into: &effects)
             durable.noteCommitted(into: &effects)
         case .echo(let time): echoes?.returned = min(now, Instant(milliseconds: time))

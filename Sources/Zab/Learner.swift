@@ -222,6 +222,13 @@ struct Learner: Sendable {
         return oldest <= min(durable.persisted, timeline.position(leaderTimeout, before: now))
     }
 
+    /// Over a link that has failed in one direction, this follower may be the voter that the leader lacks.
+    /// It has to be looking before the other followers leave.
+    mutating func leaveIfUnheard(at now: Instant, _ durable: borrowing DurableState) {
+        guard let leaderTimeout, let echoes, isLeaderStalled(at: now, durable) else { return }
+        if echoes.returned.adding(milliseconds: leaderTimeout) <= now { resign(.leaderSilent) }
+    }
+
     private func canElect(
         with server: ServerID, _ vote: Notification, _ durable: borrowing DurableState
     ) -> Bool {

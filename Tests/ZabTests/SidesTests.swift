@@ -74,6 +74,20 @@ struct SidesTests {
         #expect(votes(bench) == [])
     }
 
+    /// Server 5 has entered a later epoch with the help of an empty voter, and never served in it.
+    @Test func `it backs no candidate that lacks what another voter knows to be committed`() {
+        var bench = empty()
+        var short = Past(lineage: old.lineage, last: zxid(5, 2), committed: zxid(5, 2))
+        short.lineage.enter(900, mark: Lineage.Epoch.mark(99, inDoubt: true), after: short.last)
+        var later = vote(for: 5, short)
+        later.peerEpoch = 900
+        bench.step(.vote(later, from: ServerID(5)))
+        for server in 2...4 as ClosedRange<Int64> {
+            bench.step(.vote(vote(for: server, old), from: ServerID(server)))
+        }
+        #expect(votes(bench).contains(4) && !votes(bench).contains(5))
+    }
+
     /// An operator has set the data of 5 aside, so now it belongs to the others.
     @Test func `it hears one again that gave its own history up`() {
         var bench = empty()

@@ -29,10 +29,14 @@ struct StalledLeaderTests {
         return bench
     }
 
-    private func ping(_ bench: inout PeerBench, for milliseconds: Int64) {
+    /// - Parameter isHeard: whether the leader receives this server's echoes, and returns them.
+    private func ping(_ bench: inout PeerBench, for milliseconds: Int64, isHeard: Bool = true) {
         for _ in 0..<milliseconds / 250 {
             _ = bench.pass(250)
-            _ = bench.fromLeader(.ping(.zero))
+            for case .sendToLeader(.echo(let time), _) in bench.fromLeader(.ping(.zero))
+            where isHeard {
+                _ = bench.fromLeader(.echo(time))
+            }
         }
     }
 
@@ -60,6 +64,12 @@ struct StalledLeaderTests {
         ping(&bench, for: 1500)
         hearLooking(2, &bench)
         #expect(bench.peer.lastResignation == .leaderStalled)
+    }
+
+    @Test func `a follower leaves a leader that commits nothing and does not hear it`() {
+        var bench = awaitingCommit()
+        ping(&bench, for: 1750, isHeard: false)
+        #expect(bench.peer.lastResignation == .leaderSilent)
     }
 
     @Test func `a follower stays if an election would bring in no voter with data`() {
