@@ -140,8 +140,8 @@ struct HistoryTests {
                     .init(other: ServerID(2), committed: zxid(5, 7), theirs: zxid(6, 4))))
     }
 
-    /// What it has of an epoch that somebody else led there is nowhere committed, but its zxids are in the
-    /// leader's history too.
+    /// Its snapshot is from an epoch that may never have been established, but that zxid is in the leader's
+    /// history too.
     @Test func `a learner whose epoch had another leader asks for a snapshot`() {
         var recovered = QuorumPeer.Recovered(lastZxid: .zero)
         recovered.acceptedEpoch = 4
@@ -152,11 +152,11 @@ struct HistoryTests {
         let lost = Past(lineage: lineage(5, 55), last: .zero, committed: .zero)
         _ = bench.fromLeader(.leaderInfo(zxid(5, 0), protocolVersion: 0x1_0000, past: lost))
         bench.step(.epochsSaved)
-        _ = bench.fromLeader(.diff(.zero))
+        _ = bench.fromLeader(.snap(zxid(5, 0)))
+        bench.step(.snapshotReceived(zxid(5, 0), LinkID(1)))
         _ = bench.fromLeader(.newLeader(zxid(5, 0), configuration: PeerBench.configuration))
-        _ = bench.fromLeader(.proposal(proposal(zxid(5, 1))))
+        bench.step(.snapshotInstalled(zxid(5, 0)))
         bench.step(.epochsSaved)
-        bench.step(.persisted(zxid(5, 1)))
         bench.step(.leaderLost(LinkID(1)))
 
         var next = vote(2, zxid(5, 9), epoch: 5)
