@@ -80,10 +80,12 @@ struct Acquaintances: Hashable, Sendable {
         pasts[vote.leader].map { $0.last == vote.zxid && !$0.covers(own) } ?? false
     }
 
-    /// The same for what other voters have reported in this election.
-    func lacksCommittedOfOthers(_ vote: Vote) -> Bool {
+    /// The same for what other voters have reported in this election, if they could lead in its place.
+    func lacksCommittedOfOthers(_ vote: Vote, in verifier: QuorumVerifier) -> Bool {
         guard let past = pasts[vote.leader], past.last == vote.zxid else { return false }
-        return heard.contains { !areStrangers($0) && pasts[$0].map(past.covers) == false }
+        return heard.contains {
+            verifier.weight(of: $0) > 0 && !areStrangers($0) && pasts[$0].map(past.covers) == false
+        }
     }
 
     /// Whether one of these is known to have another history than this server.

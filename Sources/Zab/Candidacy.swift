@@ -45,7 +45,8 @@ extension FastLeaderElection {
         if vote.leader == settings.server || vote.leader == Vote.nobody.leader { return true }
         let lacksCommitted =
             acquaintances.lacksCommitted(vote)
-            || now < candidacy.floorUntil && acquaintances.lacksCommittedOfOthers(vote)
+            || now < candidacy.floorUntil
+                && acquaintances.lacksCommittedOfOthers(vote, in: membership.verifier)
         if lacksCommitted, !settings.disabled.contains(.candidateCheck) { return false }
         return !passesOver(vote.leader, at: now)
             && candidacy.mayBack(vote, with: acquaintances.past(of: vote.leader), at: now)

@@ -281,7 +281,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         {
             let vote = Vote(held.vote)
             if vote.isBetter(than: candidacy.floor, in: membership.verifier),
-                !acquaintances.lacksCommittedOfOthers(vote)
+                !acquaintances.lacksCommittedOfOthers(vote, in: membership.verifier)
             {
                 candidacy.floor = vote
             }
