@@ -62,12 +62,11 @@ package struct ClientEncryption: ParsableArguments {
     // MARK: Servers
 
     /// The connect string: the one given, or else that of `AVIARY_SERVER`, the client directory or
-    /// `host`. With `--ca`, `--cert` or a client directory, hosts without a port get the secure one.
+    /// `host`. With a client directory, hosts without a port get its secure one.
     package func servers(_ given: String?, defaultHost host: String = "localhost") -> String {
         let recorded = directory?.servers
         let text = given ?? variable("AVIARY_SERVER") ?? recorded
-        // Java's settings keep Java's default port.
-        guard directory != nil || caFile ?? certificateFile != nil else {
+        guard directory != nil else {
             return text ?? "\(host):\(ConnectString.defaultPort)"
         }
         return Self.withSecurePorts(text ?? host, like: recorded)

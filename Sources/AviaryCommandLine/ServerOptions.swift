@@ -7,7 +7,7 @@ package struct ServerOptions: ParsableArguments {
         name: [.customLong("server"), .customLong("server", withSingleDash: true)],
         help: ArgumentHelp(
             "The servers, separated by commas, and an optional chroot. Defaults to AVIARY_SERVER, "
-                + "the client directory's servers, or localhost. The default port is 2181, with TLS 2281.",
+                + "the client directory's servers, or localhost. The default port is 2181, or the directory's.",
             valueName: "host:port,…/path"))
     package var namedServers: String?
 

@@ -38,7 +38,11 @@ extension DoctorCheck {
 
     private static let endlessSession = DoctorCheck("endless-session") { facts in
         let known = facts.serving.compactMap(\.now.ephemerals)
-        if known.isEmpty { return .lacking("dump") }
+        if known.isEmpty {
+            // Only Apache's servers have this problem.
+            return facts.serving.allSatisfy { $0.now.version?.isAviary == true }
+                ? .nothing : .lacking("dump")
+        }
         let largest = known.flatMap { $0 }.max { $0.bytes < $1.bytes }
         guard let largest, Double(largest.bytes) > juteLimit / 4 else { return .nothing }
         return .all([
@@ -102,11 +106,18 @@ extension DoctorCheck {
     private static let idleMilliseconds: Int64 = 600_000
 
     private static let leaks = DoctorCheck("leaks") { facts in
-        let known = facts.serving.filter { $0.now.connections != nil && $0.now.ephemerals != nil }
-        if known.isEmpty { return .lacking("dump", "cons") }
+        let known = facts.serving.filter {
+            $0.now.connections != nil
+                && ($0.now.ephemerals != nil || $0.now.value("ephemerals_count") != nil)
+        }
+        if known.isEmpty { return .lacking("cons", "mntr") }
         return .all(
             known.compactMap { member in
                 let owners = Set((member.now.ephemerals ?? []).map(\.session))
+                // Without `dump`, each ephemeral node may belong to another idle session.
+                let possibleOwners =
+                    member.now.ephemerals == nil
+                    ? Int(exactly: member.now.value("ephemerals_count") ?? 0) ?? 0 : 0
                 let connections = member.now.connections ?? []
                 let newest = connections.compactMap(\.establishedAt).max() ?? 0
                 let idle = connections.filter { line in
@@ -118,11 +129,11 @@ extension DoctorCheck {
                 }
                 let counts = Dictionary(grouping: idle, by: \.address)
                 guard let most = counts.max(by: { $0.value.count < $1.value.count }),
-                    most.value.count >= mostIdle
+                    most.value.count - possibleOwners >= mostIdle
                 else { return nil }
                 return (
                     .note,
-                    "\(most.key) holds \(most.value.count) sessions with \(member.name) that do nothing and own "
+                    "\(most.key) holds \(most.value.count - possibleOwners) sessions with \(member.name) that do nothing and own "
                         + "nothing.",
                     "A client is made for each request, and never closed. Keep one for each process."
                 )

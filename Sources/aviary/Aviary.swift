@@ -11,8 +11,8 @@ struct Aviary: AsyncParsableCommand {
         commandName: "aviary",
         abstract: "A ZooKeeper server, written in Swift.",
         discussion: """
-            Aviary keeps a tree of small nodes for programs that have to agree on something: who \
-            leads, which members are there, what the settings are. It speaks the protocol of \
+            Aviary is a coordination service for locks, leader election, service discovery and \
+            configuration. It speaks the protocol of \
             Apache ZooKeeper \(AviaryVersion.compatible), so ZooKeeper's clients work with it \
             unchanged, and it reads ZooKeeper's zoo.cfg. It serves alone or in an ensemble, also one \
             with Apache's servers in it.
@@ -22,12 +22,12 @@ struct Aviary: AsyncParsableCommand {
                   Serve 127.0.0.1:2181, keeping data in ./aviary-data.
               aviary server /etc/zookeeper/conf/zoo.cfg
                   Serve as the file says.
-              aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app
+              aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app --closed-root
                   Make an encrypted ensemble: certificates, a zoo.cfg for each server, and clients.
               aviary config check zoo.cfg
-                  Say what the file means, without a start.
+                  Check the file without starting a server.
               aviary server zoo.cfg --log-level debug
-                  The same, with a line for each connection.
+                  Serve, and log each connection.
               aviary shell -server 127.0.0.1:2181
                   Look inside; so does ZooKeeper's own zkCli.sh.
               aviary tree /app --follow
@@ -43,7 +43,7 @@ struct Aviary: AsyncParsableCommand {
               aviary bench zk1:2181,zk2:2181,zk3:2181 --workload set
                   Measure how many writes any ZooKeeper ensemble takes.
 
-            docs/tools.md shows what the commands print that work on a server's files.
+            docs/tools.md describes the commands for a server's files.
             """,
         version: "aviary \(AviaryVersion.number)",
         groupedSubcommands: [

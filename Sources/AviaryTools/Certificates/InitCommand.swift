@@ -21,7 +21,7 @@ package struct InitCommand: ParsableCommand {
               aviary init trial --port 12281
                   With ports that nothing else has: 12181 without TLS, 12281 with it, 12381 for the browser, \
             12888 and 13888.
-              aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app,jobs
+              aviary init orders --servers zk1.example,zk2.example,zk3.example --clients app,jobs --closed-root
                   Three servers; certificates for two clients, and always one for admin, who may do \
             everything.
               aviary init orders --servers zk1.example=10.0.0.5,zk2.example=10.0.0.6
@@ -35,8 +35,8 @@ package struct InitCommand: ParsableCommand {
             without a stop.
 
             The directory's name is part of every identity, as in CN=app,O=orders. Certificates are \
-            valid for 825 days: see aviary certificates. Each client owns the node with its name, \
-            such as /app, and only admin can create other top-level nodes.
+            valid for 825 days: see aviary certificates. With --closed-root each client owns the node with \
+            its name, such as /app, and only admin can create other top-level nodes.
 
             Exit status: 0 it is done; 2 wrong use, or something could not be written.
             """)
@@ -88,8 +88,8 @@ package struct InitCommand: ParsableCommand {
             valueName: "port"))
     var metricsPort: Int?
 
-    @Flag(help: "Let every client create and change top-level nodes, as Apache does.")
-    var openRoot = false
+    @Flag(help: "Close the root, and give each client a subtree. Recommended.")
+    var closedRoot = false
 
     @Flag(help: "One JSON object for scripts.")
     var json = false
@@ -139,7 +139,7 @@ package struct InitCommand: ParsableCommand {
     private var optionsOfNewServers: [String] {
         let options = [
             ("--data-dir", dataDir != nil), ("--log-dir", logDir != nil),
-            ("--metrics-port", metricsPort != nil), ("--open-root", openRoot),
+            ("--metrics-port", metricsPort != nil), ("--closed-root", closedRoot),
         ]
         return options.filter(\.1).map(\.0)
     }
@@ -162,7 +162,7 @@ package struct InitCommand: ParsableCommand {
             kind: .new, ensemble: ensemble, connect: names.servers.connectString)
         report.servers = names.servers
         report.layout = ServerLayout(at: at, dataDirectory: dataDir, logDirectory: logDir)
-        report.isRootClosed = !openRoot
+        report.isRootClosed = closedRoot
         report.notes = names.notes
         try report.layout.checkIsShared(by: names.servers)
         if report.layout.place == ServerLayout.packagePlace && dataDir == nil {
@@ -180,7 +180,7 @@ package struct InitCommand: ParsableCommand {
             let texts = ServerTexts(
                 server: server, all: names.servers, ensemble: ensemble.name,
                 superDigest: password.digest, layout: report.layout,
-                subtrees: openRoot ? nil : subtrees, metricsPort: metricsPort)
+                subtrees: closedRoot ? subtrees : nil, metricsPort: metricsPort)
             folder.add("\(server.folder)/zoo.cfg", texts.configuration)
             // It also shows a server where its dataDir is.
             folder.add("\(server.folder)/data/myid", "\(server.id)\n")

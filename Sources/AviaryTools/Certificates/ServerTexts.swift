@@ -38,8 +38,8 @@ struct ServerTexts {
         \(server.plainPort)
         clientPort=\(server.plainPort)
         clientPortAddress=127.0.0.1
-        # The read-only four letter words that aviary doctor uses. dump lists the paths of ephemeral nodes.
-        4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dirs,dump,hash
+        # The read-only four letter words that aviary doctor uses.
+        4lw.commands.whitelist=srvr,ruok,mntr,conf,cons,dirs,hash
 
         # Clients are who their certificates say. The administrator bypasses all checks.
         enforce.auth.enabled=true

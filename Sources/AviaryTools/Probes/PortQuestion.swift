@@ -57,7 +57,7 @@ struct PortQuestion: Sendable {
         var findings = [
             TLSFinding(
                 .right,
-                "shows \(shown.name), for \(shown.hosts.hostList); ends \(shown.lastDay); issued by "
+                "shows \(shown.name), for \(shown.hosts.hostList); expires \(shown.lastDay); issued by "
                     + shown.issuer
             )
         ]
@@ -69,10 +69,10 @@ struct PortQuestion: Sendable {
                         + "connect by one of its names, or make one for both"))
         }
         if shown.daysLeft < 0 {
-            findings.append(TLSFinding(.wrong, "its certificate has ended; renew it"))
+            findings.append(TLSFinding(.wrong, "its certificate has expired; renew it"))
         } else if shown.daysLeft < TLSContext.warnedDays {
             findings.append(
-                TLSFinding(.note, "its certificate ends in \(shown.daysLeft) days; renew it"))
+                TLSFinding(.note, "its certificate expires in \(shown.daysLeft) days; renew it"))
         }
         if let refusal = look.refusal {
             findings.append(TLSFinding(.wrong, "this client does not trust it: \(refusal)"))
@@ -86,7 +86,7 @@ struct PortQuestion: Sendable {
             let reason = meeting.failure.map { ": it \($0)" } ?? ""
             return TLSFinding(
                 .wrong,
-                "does not accept this client's certificate\(reason); is its authority in the server's "
+                "does not accept this client's certificate\(reason); is its CA in the server's "
                     + "trust store?")
         }
         return meeting.isServed

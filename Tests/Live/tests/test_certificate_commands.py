@@ -22,7 +22,7 @@ class DirectoryCase(InitCase):
 
     def setUp(self):
         super().setUp()
-        self.ends(0, 'init', 'orders', '--servers', THREE, '--clients', 'app,jobs')
+        self.ends(0, 'init', 'orders', '--servers', THREE, '--clients', 'app,jobs', '--closed-root')
         self.orders = self.folder / 'orders'
 
     def files(self):

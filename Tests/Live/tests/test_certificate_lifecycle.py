@@ -164,6 +164,7 @@ class Lifecycle(deployment.DeploymentCase):
     def test_servers_and_certificates_change_under_a_client_that_writes(self):
         self.follow(self.tool(
             'init', 'orders', '--servers', ','.join(host.ip for host in self.hosts), '--clients', 'app,jobs',
+            '--closed-root',
             '--at', self.machine / 'etc', '--data-dir', self.machine / 'lib', '--log-dir', self.machine / 'log'))
         shutil.copytree(self.orders / 'clients', self.deployed)
         self.launch(*self.hosts)

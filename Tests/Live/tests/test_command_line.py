@@ -42,19 +42,20 @@ class Connecting(InitCase):
         copy = shutil.copytree(self.app, self.folder / "copy")
         self.assertIn(APP, self.whoami("--client-dir", copy))
         self.assertIn(APP, self.whoami(AVIARY_CLIENT_DIR=self.app))
-        self.assertIn(ADMIN, self.whoami(AVIARY_SERVER="localhost", AVIARY_CA=ca, AVIARY_CERT=pem))
+        self.assertIn(ADMIN, self.whoami(AVIARY_SERVER="localhost:2281", AVIARY_CA=ca, AVIARY_CERT=pem))
         self.assertIn(ADMIN, self.whoami("--cert", pem, AVIARY_CLIENT_DIR=self.app))
         self.assertIn(APP, self.whoami("--client-dir", self.app, AVIARY_SERVER="localhost:1", AVIARY_CERT=pem))
         self.assertIn(APP, self.whoami("-server", "localhost:2281", "-client-configuration",
                                        self.app / "client.properties"))
-        self.assertIn(ADMIN, self.ends(0, "shell", "-q", "whoami", "--ca", ca, f"--cert={pem}"))
+        self.assertIn(ADMIN, self.ends(0, "shell", "-q", "-server", "localhost:2281", "whoami", "--ca", ca,
+                                       f"--cert={pem}"))
         self.assertIn("digest: bob", self.whoami("--client-dir", self.app, "--auth", "digest:bob:secret"))
         self.ends(2, "shell", "--client-dir", self.folder, "ls", "/")
 
         self.openssl("pkey", "-in", pem, "-aes256", "-passout", "pass:secret", "-out", self.folder / "locked.key")
         self.openssl("x509", "-in", pem, "-out", self.folder / "only.pem")
         (self.folder / "password").write_text("secret\n")
-        files = ("--ca", ca, "--cert", "only.pem", "--key", "locked.key")
+        files = ("-server", "localhost:2281", "--ca", ca, "--cert", "only.pem", "--key", "locked.key")
         self.assertIn(ADMIN, self.whoami(*files, "--key-password-file", "password"))
         self.assertIn(ADMIN, self.whoami(*files, AVIARY_KEY_PASSWORD="secret"))
 

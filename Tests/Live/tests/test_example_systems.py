@@ -168,7 +168,7 @@ class Secured(unittest.TestCase):
         stack.enter_context(private_network())
         self.folder = stack.enter_context(tempfile.TemporaryDirectory()) + "/trial"
         subprocess.run(
-            [harness.BIN / "aviary", "init", self.folder, "--clients", "app,other", "--open-root"],
+            [harness.BIN / "aviary", "init", self.folder, "--clients", "app,other"],
             check=True, capture_output=True)
         server = self.start_server()
         for path in ("/gateway", "/gateway/configuration", "/gateway/configuration/solver", "/restarts"):

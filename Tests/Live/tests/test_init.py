@@ -192,8 +192,9 @@ class Serving(InitCase):
         state = self.value('ensemble', 'status', '--server', (folder / 'clients' / 'servers.txt').read_text().strip(),
                            '--ca', own / 'ca.pem', '--cert', own / 'admin.pem')
         self.assertEqual(1, state['mayFail'], state)
-        for word in ('conf', 'cons', 'dirs', 'dump', 'hash'):
+        for word in ('conf', 'cons', 'dirs', 'hash'):
             self.assertNotIn('whitelist', self.says(configurations[0], word))
+        self.assertIn('whitelist', self.says(configurations[0], 'dump'), 'it shows protected paths')
         # Apache's servers make no subtree.
         self.kazoo(folder, 'admin').ensure_path('/app')
         for number, (host, configuration) in enumerate(zip(THREE, configurations)):
