@@ -185,6 +185,8 @@ let package = Package(
             dependencies: [
                 "AviaryAdmin", "AviaryServer", "AviaryShell", "AviaryTools", "AviarySimulation",
                 lifecycle, signals,
+                // SwiftPM completes the module aliases of Tests/Traits only for a product's direct dependencies.
+                "AviaryDigests",
             ],
             swiftSettings: strict, linkerSettings: standsAlone),
         .executableTarget(
