@@ -8,6 +8,7 @@ import Zab
 struct EnsembleClient: Sendable {
     let probe: ServerProbe
     private var options: ServerOptions
+    private var discovered: String?
 
     /// A failure that is not the plan's fault.
     struct Failure: Error, CustomStringConvertible {
@@ -24,9 +25,9 @@ struct EnsembleClient: Sendable {
         options.server = probe.hosts.map(\.description).joined(separator: ",")
     }
 
-    /// Lets later sessions use all servers that were found, in case the named one goes away.
+    /// Lets later sessions use all servers that were found, in case the named ones go away.
     mutating func use(_ survey: EnsembleSurvey) {
-        options.server = survey.servers.filter { $0.endpoint.isEncrypted == probe.isEncrypted }
+        discovered = survey.servers.filter { $0.endpoint.isEncrypted == probe.isEncrypted }
             .map(\.facts.name).joined(separator: ",")
     }
 
@@ -82,7 +83,18 @@ struct EnsembleClient: Sendable {
     func withSession<Result: Sendable>(
         _ body: (ZooKeeper) async throws -> Result
     ) async throws -> Result {
-        try await Self.retrying { try await options.withSession(body) }
+        try await Self.retrying { try await currentOptions().withSession(body) }
+    }
+
+    /// Prefers the named servers: the others may not know the superuser, which each `zoo.cfg` sets for itself.
+    private func currentOptions() async -> ServerOptions {
+        guard let discovered else { return options }
+        let modes = await probe.hosts.concurrentMap {
+            await probe.status(of: .init(host: $0, isEncrypted: probe.isEncrypted)).now.mode
+        }
+        var options = options
+        if modes.allSatisfy({ $0 == nil }) { options.server = discovered }
+        return options
     }
 
     static func committed(_ zk: ZooKeeper) async throws -> EnsembleConfiguration {

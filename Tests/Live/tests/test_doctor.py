@@ -292,7 +292,7 @@ class FaultsOfOne(Doctored):
         server = self.start_with_slow_disk(150, '4lw.commands.whitelist=srvr')
         self.assert_finds(server.hosts, 'slow-disk', r'A session takes \d+ ms to open: .*')
         self.assertEqual({f'add {word} to 4lw.commands.whitelist'
-                          for word in ('conf', 'cons', 'dirs', 'hash', 'mntr')}, doctor.needs(server.hosts))
+                          for word in ('conf', 'cons', 'dirs', 'dump', 'hash', 'mntr')}, doctor.needs(server.hosts))
 
     @contextlib.contextmanager
     def open_admin_server(self, template=None) -> Iterator[str]:
