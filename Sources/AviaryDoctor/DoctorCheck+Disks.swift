@@ -30,7 +30,7 @@ extension DoctorCheck {
 
     /// Apache's servers do not report free space.
     private static let diskSpace = DoctorCheck("disk-space") { facts in
-        if !facts.hasAnswer(to: "dirs") { return .lacking("dirs") }
+        if !facts.hasAnswer(to: "mntr") { return .lacking("mntr") }
         return .all(
             facts.serving.compactMap { member in
                 guard let (free, size) = member.now.disk,

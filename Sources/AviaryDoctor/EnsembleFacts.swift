@@ -117,7 +117,7 @@ package struct MemberSample: Sendable {
     /// Of `dirs`, in bytes.
     package var dataBytes: Int?
     package var logBytes: Int?
-    /// From Aviary's `dirs`: the fuller of the disks with the data and the log, in bytes.
+    /// From Aviary's `mntr`: the fuller of the disks with the data and the log, in bytes.
     package var disk: (free: Int, size: Int)?
     /// Of `hash`: transaction and digest.
     package var digests: [String: String]?

@@ -18,6 +18,11 @@ extension MemberSample {
             values = Dictionary(
                 Self.fields(lines, "\t").map { (String($0.key.dropFirst("zk_".count)), $0.value) },
                 uniquingKeysWith: { $1 })
+            if let free = values?["disk_free_bytes"].flatMap({ Int($0) }),
+                let size = values?["disk_size_bytes"].flatMap({ Int($0) }), size > 0
+            {
+                disk = (free, size)
+            }
         case "conf":
             settings = Self.fields(lines, "=")
             memberList = Self.memberList(in: lines)
@@ -27,11 +32,7 @@ extension MemberSample {
             let sizes = Self.fields(lines, ": ")
             dataBytes = sizes["datadir_size"].flatMap { Int($0) }
             logBytes = sizes["logdir_size"].flatMap { Int($0) }
-            if let free = sizes["disk_free"].flatMap({ Int($0) }),
-                let size = sizes["disk_size"].flatMap({ Int($0) }), size > 0
-            {
-                disk = (free, size)
-            }
+
         default: digests = Self.fields(lines, ": ")
         }
     }

@@ -68,14 +68,10 @@ package struct ConfigurationText: Sendable {
         Set(ports).sorted().map(String.init).joined(separator: "|")
     }
 
-    /// The answer to `dirs`. Deviation: it also has the space on the fuller of the two disks.
+    /// The answer to `dirs`.
     var directories: String {
         let (data, log) = directorySizes
-        let fullest = disks.min {
-            Double($0.free) * Double($1.size) < Double($1.free) * Double($0.size)
-        }
         return "datadir_size: \(data)\nlogdir_size: \(log)\n"
-            + (fullest.map { "disk_free: \($0.free)\ndisk_size: \($0.size)\n" } ?? "")
     }
 
     /// In bytes.

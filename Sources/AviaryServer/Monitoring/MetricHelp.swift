@@ -7,7 +7,9 @@ enum MetricHelp {
     ]
 
     /// In `mntr` for collectors that ask for them; the page has the same under other names.
-    static let onlyInWords: Set<String> = ["followers", "fsync_threshold_exceed_count"]
+    static let onlyInWords: Set<String> = [
+        "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
+    ]
 
     /// Those that have a key, and so no samples before there is one.
     static let keyed: [(String, PrometheusText.Kind)] = [

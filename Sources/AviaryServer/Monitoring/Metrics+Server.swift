@@ -26,6 +26,13 @@ extension Metrics {
             gauge("tls_reload_failed", configuration.hasFailedReload ? 1 : 0)
         }
         if let count = host.droppedAuditLines { gauge("audit_lines_dropped", count) }
+        let fullest = configuration.disks.min {
+            Double($0.free) * Double($1.size) < Double($1.free) * Double($0.size)
+        }
+        if let fullest {
+            gauge("disk_free_bytes", fullest.free)
+            gauge("disk_size_bytes", fullest.size)
+        }
         gauge("fsync_threshold_exceed_count", host.diskStatistics.slowSyncs)
         gauge("open_file_descriptor_count", OwnProcess.openFileCount)
         gauge("max_file_descriptor_count", OwnProcess.fileLimit)

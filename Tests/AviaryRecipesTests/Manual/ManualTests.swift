@@ -1,6 +1,5 @@
 import AviaryClient
 import AviaryTesting
-import TestSupport
 import Testing
 
 /// The Swift of README.md and docs/*.md. `Scripts/test-docs` compares this folder with the pages.

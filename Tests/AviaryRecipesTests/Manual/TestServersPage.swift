@@ -1,6 +1,5 @@
 import AviaryClient
 import AviaryTesting
-import TestSupport
 import Testing
 
 @Test func `the leader's node is gone when its session expires`() async throws {
