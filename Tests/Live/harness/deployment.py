@@ -4,7 +4,6 @@ The test's own namespace routes between the members, and partitions them by drop
 """
 
 import contextlib
-import os
 import pathlib
 import re
 import subprocess
@@ -36,12 +35,12 @@ def children(client):
 
 
 class Host(harness.Server):
-    def __init__(self, number, folder, library):
+    def __init__(self, number, folder, library, address=None):
         self.number = number
-        self.ip = f"198.51.100.{10 + number}"
-        # It keeps the namespace alive until its input closes.
-        self.keeper = subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)
-        wait(lambda: os.readlink(f"/proc/{self.keeper.pid}/ns/net") != os.readlink("/proc/self/ns/net"), "a namespace")
+        self.ip = address or f"198.51.100.{10 + number}"
+        # It keeps the namespaces alive until its input closes.
+        self.keeper = subprocess.Popen(["unshare", "--net", "--mount", "cat"], stdin=subprocess.PIPE)
+        wait(lambda: pathlib.Path(f"/proc/{self.keeper.pid}/comm").read_text() == "cat\n", "the namespaces")
         enter = ["nsenter", "--net", "--target", str(self.keeper.pid)]
         link = f"host{number}"
         ip(f"link add {link} type veth peer name eth0 netns {self.keeper.pid}", f"link set {link} up",
@@ -98,14 +97,16 @@ class Host(harness.Server):
 class DeploymentCase(unittest.TestCase):
     """Has three hosts, whose servers are not started yet."""
 
+    host_count = 3
+
     def setUp(self):
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
         stack.enter_context(private_network())
         pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         self.folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="aviary-hosts-")))
-        library = process_faults.build(self.folder)
-        self.hosts = [Host(number, self.folder, library) for number in (1, 2, 3)]
+        self.library = process_faults.build(self.folder)
+        self.hosts = [Host(number, self.folder, self.library) for number in range(1, self.host_count + 1)]
         for host in self.hosts:
             stack.callback(host.stop)
 

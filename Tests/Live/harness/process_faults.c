@@ -1,6 +1,6 @@
 // Gives a process a slow disk and a wrong clock, for as long as a file says so. It is loaded by LD_PRELOAD;
-// the file is named by AVIARY_FAULTS and holds two numbers of 64 bits: by how many seconds the wall clock is
-// wrong, and how many milliseconds a sync takes longer. Monotonic clocks stay right.
+// the file is named by AVIARY_FAULTS and holds three numbers of 64 bits: by how many seconds the wall clock is
+// wrong, how many milliseconds a sync takes longer, and on which device (0: all). Monotonic clocks stay right.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -9,6 +9,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 struct faults {
     volatile int64_t clock_seconds;
     volatile int64_t sync_milliseconds;
+    volatile uint64_t device;
 };
 
 static const struct faults none;
@@ -79,7 +81,9 @@ int sem_timedwait(sem_t *restrict semaphore, const struct timespec *restrict end
     return next(semaphore, &right);
 }
 
-static void wait_for_disk(void) {
+static void wait_for_disk(int file) {
+    struct stat status;
+    if (faults->device && (fstat(file, &status) != 0 || status.st_dev != faults->device)) return;
     int64_t milliseconds = faults->sync_milliseconds;
     struct timespec rest = {milliseconds / 1000, milliseconds % 1000 * 1000000};
     while (milliseconds > 0 && nanosleep(&rest, &rest) != 0) {}
@@ -87,12 +91,12 @@ static void wait_for_disk(void) {
 
 int fsync(int file) {
     NEXT(fsync);
-    wait_for_disk();
+    wait_for_disk(file);
     return next(file);
 }
 
 int fdatasync(int file) {
     NEXT(fdatasync);
-    wait_for_disk();
+    wait_for_disk(file);
     return next(file);
 }

@@ -22,10 +22,11 @@ class Conditions:
     """A process's disk and clock."""
 
     def __init__(self, path: pathlib.Path, library: pathlib.Path):
-        path.write_bytes(bytes(16))
+        path.write_bytes(bytes(24))
         with open(path, 'r+b') as file:
-            self.shared = mmap.mmap(file.fileno(), 16)
+            self.shared = mmap.mmap(file.fileno(), 24)
         self.environment = {'LD_PRELOAD': str(library), 'AVIARY_FAULTS': str(path)}
 
-    def become(self, clock_seconds: int = 0, sync_milliseconds: int = 0) -> None:
-        struct.pack_into('=qq', self.shared, 0, clock_seconds, sync_milliseconds)
+    def become(self, clock_seconds: int = 0, sync_milliseconds: int = 0, device: int = 0) -> None:
+        """`device` limits the slow syncs to one file system."""
+        struct.pack_into('=qqQ', self.shared, 0, clock_seconds, sync_milliseconds, device)

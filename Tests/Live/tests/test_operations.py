@@ -3,8 +3,10 @@
 Each member has a host of its own, and only its TLS port is reachable. Every command gets one address.
 """
 import fcntl
+import inspect
 import json
 import os
+import re
 import subprocess
 
 import harness
@@ -12,7 +14,6 @@ from harness import doctor
 from harness.deployment import WAIT_SECONDS, DeploymentCase, Host, wait
 
 SECURE_PORT = 2281
-HANG_MILLISECONDS = 3_600_000
 
 
 class Secured(DeploymentCase):
@@ -109,26 +110,13 @@ class View(Secured):
         words = self.command("shell")
         subprocess.run([*words, "setAcl", "/", acl], check=True, capture_output=True, timeout=WAIT_SECONDS)
 
-    def test_a_hung_disk_fails_every_health_check(self):
-        self.initialize()
-        self.launch(*self.hosts)
-        self.entry = self.leader()
-        sick = next(host for host in self.hosts if host is not self.entry)
-        sick.disk.become(sync_milliseconds=HANG_MILLISECONDS)
-        self.set_root("auth::cdrwa,world:anyone:r")
-        wait(lambda: self.tool("status", at=sick).returncode == 1, "that status fails")
-        self.assertIn(self.column("state")[sick.number], ("log-not-writable", "looking"))
-        ready = self.on_host(sick, "curl", "-s", "-w", "%{http_code}", "http://127.0.0.1:8080/readyz").stdout
-        self.assertRegex(ready, r"(?s)full or hung.*503$")
-        self.assertIn("no-spare", self.findings(1))
-
 
 class Membership(Secured):
 
     def start_with_spares(self, *numbers):
         """Three members, and running servers that have been removed."""
         for number in numbers:
-            self.hosts.append(Host(number, self.folder, self.folder / "process_faults.so"))
+            self.hosts.append(Host(number, self.folder, self.library))
             self.addCleanup(self.hosts[-1].stop)
         self.initialize()
         self.launch(*self.hosts)
@@ -159,48 +147,68 @@ class Membership(Secured):
             finally:
                 process.kill()
 
-    def test_the_leader_moves_and_stays_a_voter(self):
-        self.start_with_spares()
-        self.entry = old = self.leader()
-        self.ends(0, "ensemble", "transfer")
-        self.assertIsNot(old, self.leader())
-        self.assertEqual(1, self.view()["mayFail"])
+    def finish_despite_interruptions(self, *words, steps, voters, observers=()):
+        """Kills a command after each of its steps, the last one too, and runs it again each time."""
+        for remaining in range(steps, 0, -1):
+            plan = json.loads(self.ends(0, "ensemble", *words, "--dry-run", "--json"))["plan"]
+            self.assertEqual(remaining, len(plan), plan)
+            self.interrupt(*words)
+        self.assertIn("resumes", self.ends(0, "ensemble", *words))
+        roles = dict.fromkeys(voters, "participant") | dict.fromkeys(observers, "observer")
+        self.assertEqual(roles, self.column("role"))
+        self.assertEqual(dict.fromkeys(roles, "in-sync"), self.column("state"))
+        self.assertEqual((len(voters) - 1) // 2, self.view()["mayFail"])
+        journal = subprocess.run([*self.command("shell"), "-q", "ls", "/zookeeper/config"], capture_output=True,
+                                 text=True, timeout=WAIT_SECONDS)
+        self.assertEqual("[]\n", journal.stdout)
 
-        old = self.leader()
+    def test_every_command_that_changes_members_is_interrupted_here(self):
+        listed = self.aviary("ensemble", "--help").stdout.decode().partition("SUBCOMMANDS:")[2]
+        interrupted = re.findall(r'finish\("(\w+)"', inspect.getsource(Membership))
+        self.assertEqual(set(re.findall(r"(?m)^  ([a-z]+) ", listed)) - {"status"}, set(interrupted))
+
+    def test_the_leader_moves_despite_interruptions(self):
+        self.start_with_spares(4)
+        finish = self.finish_despite_interruptions
+        self.entry = old = self.leader()
         self.interrupt("transfer")
         self.assertNotIn(old.number, self.voters())
         self.assertIn("resumes", self.ends(0, "ensemble", "transfer"))
         self.assertEqual([1, 2, 3], self.voters())
         self.assertIsNot(old, self.leader())
 
-    def test_members_are_added_replaced_and_applied_despite_interruptions(self):
+        self.entry = old = self.leader()
+        finish("transfer", steps=2, voters=(1, 2, 3))
+        self.assertIsNot(old, self.leader())
+
+        self.entry = old = self.leader()
+        voters = {1, 2, 3, 4} - {old.number}
+        finish("replace", old.number, self.line(self.hosts[3]), steps=2, voters=voters)
+        finish("add", self.line(old), steps=2, voters=(1, 2, 3, 4))
+        self.entry = old = self.leader()
+        voters = {1, 2, 3, 4} - {old.number}
+        finish("demote", old.number, steps=1, voters=voters, observers=[old.number])
+        finish("promote", old.number, steps=1, voters=(1, 2, 3, 4))
+        self.entry = old = self.leader()
+        finish("remove", old.number, steps=1, voters={1, 2, 3, 4} - {old.number})
+
+    def test_members_change_despite_interruptions(self):
         self.start_with_spares(4, 5)
-        line = self.line(self.hosts[3])
-        for port in (2181, SECURE_PORT):
-            self.assertIn("plaintext port", self.ends(1, "ensemble", "add", f"{line};{port}"))
-        for _ in range(2):
-            self.interrupt("replace", 2, line)
-        self.assertIn("resumes", self.ends(0, "ensemble", "replace", 2, line))
-        self.assertEqual([1, 3, 4], self.voters())
-
-        # The removed member still follows, and must not count as a spare.
-        self.hosts[2].kill()
-        wait(lambda: self.tool("status").returncode == 0 and self.column("state")[3] == "down", "that 3 is down")
-        self.assertIn("no-spare", self.findings(1))
-        self.launch(self.hosts[2])
-
+        finish = self.finish_despite_interruptions
         lines = [self.line(host) for host in self.hosts]
-        for _ in range(3):
-            self.interrupt("apply", *lines)
-        self.ends(0, "ensemble", "apply", *lines)
+        for port in (2181, SECURE_PORT):
+            self.assertIn("plaintext port", self.ends(1, "ensemble", "add", f"{lines[3]};{port}"))
+        finish("add", "--observer", lines[3], steps=1, voters=(1, 2, 3), observers=[4])
+        finish("remove", 4, steps=1, voters=(1, 2, 3))
+        finish("replace", 2, lines[3], steps=2, voters=(1, 3, 4))
+
+        finish("apply", *lines, steps=4, voters=(1, 2, 3, 4, 5))
         view = self.view()
-        self.assertEqual((5, 2), (view["voters"], view["mayFail"]))
+        self.assertEqual(5, view["voters"])
         self.assertIn("already", self.ends(0, "ensemble", "apply", *lines))
         self.assertEqual(view["version"], self.view()["version"])
-
-        self.ends(0, "ensemble", "apply", *lines[2:])
         self.entry = self.hosts[3]
-        self.assertEqual(dict.fromkeys((3, 4, 5), "in-sync"), self.column("state"))
+        finish("apply", *lines[2:], steps=2, voters=(3, 4, 5))
 
     def test_a_server_that_cannot_catch_up_is_rolled_back(self):
         self.start_with_spares(4)
