@@ -2,15 +2,13 @@
 //
 // The program that includes it says what follows a reply (on_frame) and a lost connection (on_lost).
 #pragma once
-#include <arpa/inet.h>
-#include <errno.h>
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <sys/epoll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 
-#include "meter.h"
+#include "targets.h"
 
 enum { OP_CREATE = 1, OP_DELETE = 2, OP_EXISTS = 3, OP_GET = 4, OP_SET = 5, OP_CHILDREN = 8, OP_PING = 11, OP_MULTI = 14, OP_CLOSE = -11 };
 enum { NO_NODE = -101, NODE_EXISTS = -110 };
@@ -26,15 +24,12 @@ typedef struct {
   int64_t session; uint8_t password[16]; // session 0 asks for a new one
 } Conn;
 
-static struct sockaddr_in targets[16];
-static int target_count, session_ms = 30000;
+static int session_ms = 30000;
 static unsigned ring;
 static int epfd;
 
 static void on_frame(Conn *c, const uint8_t *p, int len, uint64_t t);
 static void on_lost(Conn *c);
-
-static void die(const char *what) { fprintf(stderr, "%s: %s\n", what, strerror(errno)); exit(1); }
 
 // MARK: writing a request
 
@@ -145,20 +140,6 @@ static void keep_sessions(Conn *conns, int count, uint64_t t) {
 
 // MARK: beginning
 
-// "HOST:PORT,HOST:PORT": whoever has index i connects to the i-th of them, modulo their number.
-static void parse_targets(char *s) {
-  for (char *tok = strtok(s, ","); tok; tok = strtok(NULL, ",")) {
-    char *colon = strrchr(tok, ':');
-    if (!colon || target_count == 16) { fprintf(stderr, "-a takes HOST:PORT, at most 16 of them\n"); exit(2); }
-    *colon = 0;
-    targets[target_count].sin_family = AF_INET; targets[target_count].sin_port = htons((uint16_t)atoi(colon + 1));
-    if (inet_pton(AF_INET, tok, &targets[target_count].sin_addr) != 1) { fprintf(stderr, "numeric IPv4 host only\n"); exit(2); }
-    target_count++;
-  }
-}
-static void parse_pids(char *s) {
-  for (char *tok = strtok(s, ","); tok && pid_count < 16; tok = strtok(NULL, ",")) pids[pid_count++] = atoi(tok);
-}
 // Room for as many connections as the system gives.
 static void raise_limits(void) {
   struct rlimit most = {1 << 20, 1 << 20};
