@@ -3,15 +3,17 @@ import os
 import re
 import shutil
 import tempfile
+import types
 import unittest
 import xml.dom.minidom
 
 from comparison import pages, results
 from comparison.load import checked, complaint, median
 from comparison.options import DOCS, parse
+from comparison.pages import overview
 from comparison.plot import lines, rows
 from comparison.plot.scale import Linear, Log, label
-from comparison.sections import UNITS
+from comparison.sections import UNITS, neighbours
 
 SERVERS = ('aviary', 'apache')
 FAILED = [{'failed': 'it broke'}]
@@ -33,7 +35,7 @@ def broken():
 
 def found(unit):
     """Results of a unit in its shape, with a server that failed in one place."""
-    kind = unit.split('-')[0]
+    kind = unit.removesuffix('-single').removesuffix('-ensemble')
     memory = {what: {'0': 20.0, '1000': 30.0} for what in ('nodes', 'watches', 'sessions')}
     shapes = {
         'workloads': {'get': each(servers=(*SERVERS, 'floor')), 'create': broken()},
@@ -44,6 +46,17 @@ def found(unit):
         'start': {'0': {'snapshot': each()}, '1000': {'logs': each(), 'snapshot': each()}},
         'gaps': {'nodes': 5, 'storm': 6, 'children': 7,
                  'gaps': {'rest': each(), 'snapshot': broken(), 'storm': each(), 'listing': each()}},
+        'ten-million': {'nodes': 1024, 'heap': '8g', 'servers': {
+            'aviary': {'empty_mb': 20.0, 'held': 1024, 'rss_mb': 21.0, 'start_seconds': 2.0},
+            'apache': {'empty_mb': 80.0, 'held': 512, 'out_of_memory': True}}},
+        'neighbours': {'nodes': 2000, 'neighbours': {
+            'flood-reads': {'aviary': [row(1000) | {'load_ops_per_s': 90}],
+                            'apache': [row(4000) | {'load_ops_per_s': 30}]},
+            'close-ephemerals': {'aviary': [row(5000)], 'apache': [row(9000), *FAILED]}},
+            'large_close': {'nodes': 9000, 'servers': {
+                'aviary': {'gap_ms': 12.5, 'election': True, 'sessions': 3, 'sessions_lost': 1}}}},
+        'etcd': {'set': {'aviary': [row(2.0)], 'etcd': [row(8.0) | {'load_cores': 0.25}]},
+                 'get': {'aviary': [row(2.0)], 'etcd': FAILED}},
         'failover': {'kill': each(), 'freeze': each()},
         'saturation': {'3': {'100': each(), '0': broken()}, '5': {'100': each(), '0': each()}},
         'creates': {'3': {'1': each(), '10': broken()}},
@@ -71,9 +84,9 @@ class Page(unittest.TestCase):
 
     def test_every_unit_has_its_place_and_every_picture_is_there(self):
         text = self.write()
-        self.assertNotIn('Not measured yet', text)
+        self.assertNotIn('Not measured', text)
         pictures = re.findall(r'!\[.*?\]\((.*?)\)', text)
-        self.assertGreaterEqual(len(pictures), len(UNITS))
+        self.assertEqual(17, len(pictures))
         for picture in pictures:
             xml.dom.minidom.parse(os.path.join(self.out, picture))
 
@@ -89,13 +102,51 @@ class Page(unittest.TestCase):
                 found[name] = f.read()
         return found
 
-    def test_what_was_not_measured_stays(self):
+    def test_a_unit_without_data_is_not_measured(self):
+        text = self.write(['start'])
+        parts = dict(re.findall(r'<!-- bench:(\S+) .*?-->\n(.*?)\n<!-- bench end -->', text, re.S))
+        self.assertEqual(set(UNITS) - {'start'}, {unit for unit, part in parts.items() if part == 'Not measured.'})
+        self.assertEqual(len(overview.FIGURES), parts['summary'].count('| not measured |'))
+
+    def test_the_page_in_docs_is_what_its_json_files_give(self):
+        shutil.copytree(os.path.join(DOCS, 'benchmarks'), os.path.join(self.out, 'benchmarks'))
         with open(os.path.join(DOCS, 'benchmarks.md')) as f:
-            before = f.read()
-        after = self.write(['start'])
-        outside = re.compile(r'<!-- bench:(?:start|machine) .*?<!-- bench end -->', re.S)
-        self.assertNotEqual(before, after)
-        self.assertEqual(outside.sub('', before), outside.sub('', after))
+            self.assertEqual(f.read(), self.write([]), 'run Scripts/bench --render')
+
+    def test_each_unit_states_its_own_versions(self):
+        for unit in UNITS:
+            self.assertIn('Aviary 1.0 and Apache 3.8.0. ', pages.summary(document(unit)))
+        newer = document('start') | {'versions': {'apache': '3.9.5', 'aviary': '2.0'}, 'date': '2026-01-02'}
+        self.assertIn('Aviary 2.0 and Apache 3.9.5, 2026-01-02. ', pages.summary(newer))
+
+    def test_the_summary_names_the_peer_of_each_figure(self):
+        documents = dict.fromkeys(UNITS) | {
+            'workloads-single': document('workloads-single'),
+            'neighbours-single': document('neighbours-single') | {'versions': {'apache': '3.9.5'}},
+            'failover': document('failover') | {'quick': True}}
+        text = overview.part(documents)
+        self.assertIn('| CPU per get, one server, µs | 14 | 14 | 1 | Apache 3.8.0 |', text)
+        self.assertIn('flood of reads, one server, ms | 1 | 4 | 0.25 | Apache 3.9.5 |', text)
+        self.assertIn('session close, ms | 5 | - | - | Apache 3.9.5 |', text)
+        self.assertIn('is killed, ms | not measured |', text)
+
+    def test_neighbours_show_ratios_failures_and_the_large_close(self):
+        text = pages.summary(document('neighbours-ensemble'))
+        self.assertIn('| floods reads | 1 | 1 | 90 | 4 | 4 | 30 | 0.25 | 0.25 | 3 |', text)
+        self.assertIn('ephemeral nodes | 5 | 5 | - | - | - | - | - | - | - |', text)
+        self.assertIn('Apache failed while the neighbour closes a session with 2,000 ephemeral nodes: it broke.', text)
+        self.assertIn('| Aviary | 12.5 | yes | 1 of 3 |', text)
+
+    def test_running_out_of_memory_is_a_result(self):
+        text = pages.summary(document('ten-million'))
+        self.assertIn('| Aviary | 1,024 | 21 | 1,024 | 2 |', text)
+        self.assertIn('| Apache | out of memory after 512 | - | - | - |', text)
+        self.assertEqual([], results.complaints(found('ten-million')))
+
+    def test_etcd_is_shown_with_the_cost_of_its_load_generator(self):
+        text = pages.summary(document('etcd-single'))
+        self.assertIn('| set | 2 | 2 | 2 | 2 | 8 | 8 | 8 | 8 | 0.25 | 0.25 | 0.25 | 0.25 |', text)
+        self.assertIn('at most 25 % of one core', text)
 
     def test_a_failed_run_is_a_dash_and_is_complained_of(self):
         self.assertIn('| create | - | - | - | 5 | 5 | 5 | - | - | - | - |', pages.summary(document('workloads-single')))
@@ -108,6 +159,7 @@ class Numbers(unittest.TestCase):
         self.assertEqual(good, checked(good, 3))
         self.assertIn('failed', checked({'ops_per_s': 0, 'seconds': 3}, 3))
         self.assertIn('failed', checked({'ops_per_s': 5, 'seconds': 9}, 3))
+        self.assertEqual({'failed': '2 errors'}, checked(good | {'errors': 2}, 3))
         self.assertEqual('2 errors', complaint({'errors': 2, 'lost': 0}))
         self.assertEqual(2, median([{'k': 1}, {'k': 2}, {'k': 9}], 'k'))
         self.assertIsNone(median([{'k': 1}, *FAILED], 'k'))
@@ -129,11 +181,30 @@ class Numbers(unittest.TestCase):
         self.assertIsNone(rows.plot('t', 'x', {'a': {'aviary': []}}, {}))
 
 
+class Neighbours(unittest.TestCase):
+    def test_servers_take_turns_and_one_that_failed_sits_out(self):
+        calls = []
+
+        def site(name, *outcomes):
+            remaining = iter(outcomes)
+            return types.SimpleNamespace(name=name, measure=lambda *_: calls.append(name) or next(remaining))
+
+        bench = types.SimpleNamespace(rounds=3, seconds=1, say=lambda _: None)
+        sites = [site('a', row(1), row(2), row(3)), site('b', row(4), *FAILED)]
+        self.assertEqual({'a': [row(1), row(2), row(3)], 'b': [row(4), *FAILED]},
+                         neighbours.compare(bench, sites, 'close-ephemerals'))
+        self.assertEqual(['a', 'b', 'b', 'a', 'a'], calls)
+
+
 class CommandLine(unittest.TestCase):
     def test_names_choose_units_and_workloads(self):
         chosen = parse(['--only', 'start,reads,get', '--topology', 'single'])
         self.assertEqual((['reads-single', 'start'], ['get']), (chosen.units, chosen.workloads))
         self.assertEqual((5, 3.0, DOCS), (chosen.rounds, chosen.seconds, chosen.out))
+
+    def test_the_default_peer_runs_from_the_jars_of_apache(self):
+        self.assertIn("-cp '/some jars/*' ", parse(['--apache', '/some jars']).servers['apache'])
+        self.assertEqual('other {cfg}', parse(['--peer', 'other {cfg}']).servers['apache'])
 
     def test_quick_figures_stay_out_of_docs(self):
         self.assertNotEqual(DOCS, parse(['--quick']).out)

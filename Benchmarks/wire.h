@@ -10,7 +10,7 @@
 
 #include "targets.h"
 
-enum { OP_CREATE = 1, OP_DELETE = 2, OP_EXISTS = 3, OP_GET = 4, OP_SET = 5, OP_CHILDREN = 8, OP_PING = 11, OP_MULTI = 14, OP_CLOSE = -11 };
+enum { OP_CREATE = 1, OP_DELETE = 2, OP_EXISTS = 3, OP_GET = 4, OP_SET = 5, OP_CHILDREN = 8, OP_SYNC = 9, OP_PING = 11, OP_MULTI = 14, OP_CLOSE = -11 };
 enum { NO_NODE = -101, NODE_EXISTS = -110 };
 
 typedef struct { int32_t xid, tag; uint64_t at; } Flight;

@@ -1,4 +1,5 @@
 """Scripts/bench: measures unit after unit, and writes each down when it is done."""
+import datetime
 import os
 import shutil
 import signal
@@ -11,8 +12,6 @@ from .bench import Bench
 from .progress import Progress, duration
 from .sections import UNITS, workloads
 from .servers import Failed, Ports, raise_limits
-
-APACHE_JAR = '/usr/share/java/zookeeper.jar'
 
 
 def main():
@@ -57,8 +56,9 @@ def check_programs(chosen):
     missing = [program for program in ('cc', *(['java'] if 'java ' in commands else [])) if not shutil.which(program)]
     if missing:
         sys.exit(f'bench: {" and ".join(missing)} cannot be found; install gcc and a Java runtime')
-    if APACHE_JAR in commands and not os.path.exists(APACHE_JAR):
-        sys.exit('bench: there is no Apache ZooKeeper; apt-get install zookeeper, or name another with --peer')
+    if chosen.default_peer in commands and not any(chosen.apache.glob('zookeeper-3*.jar')):
+        sys.exit(f'bench: {chosen.apache} has no jars of Apache ZooKeeper; run Tests/Live/run --only-install, '
+                 'or give --apache or --peer')
     if not chosen.aviary and (options.RELEASE in commands or 'tls' in chosen.units):
         subprocess.run(['Scripts/build', '--product', 'aviary'], cwd=options.ROOT, check=True)
     elif chosen.aviary and not os.access(chosen.aviary, os.X_OK):
@@ -74,7 +74,8 @@ def measure(unit, chosen, bench):
     found = measure_unit(bench, topology)
     seconds = bench.progress.elapsed() - began
     document = {'unit': unit, 'quick': chosen.quick, 'rounds': chosen.rounds, 'seconds': chosen.seconds,
-                'took_seconds': round(seconds), 'versions': dict(bench.versions),
+                'took_seconds': round(seconds), 'date': datetime.date.today().isoformat(),
+                'versions': dict(bench.versions),
                 'machine': machine.describe(bench.directory), 'results': found}
     results.save(chosen.out, unit, document)
     page = pages.write(chosen.out, options.DOCS)

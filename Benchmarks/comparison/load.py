@@ -7,6 +7,7 @@ import subprocess
 HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SIZES = {'single': 1, 'ensemble': 3}
 LONGEST_WARM_UP_SECONDS = 2.0
+LIBRARIES = {'etcdload': ['-lnghttp2']}
 ABOUT_THE_RUN = ('workload', 'conns', 'depth', 'size', 'root')
 
 
@@ -20,7 +21,7 @@ class Tools:
         built = os.path.join(self.directory, name)
         if not os.path.exists(built):
             source = os.path.join(HERE, name + '.c')
-            subprocess.run(['cc', '-O2', '-o', built, source], check=True)
+            subprocess.run(['cc', '-O2', '-o', built, source, *LIBRARIES.get(name, [])], check=True)
         return built
 
 
@@ -41,15 +42,15 @@ def run(program, ensemble, words, limit):
         return {'failed': f'no end after {limit:.0f} s'}
 
 
-def zkload(tools, ensemble, words, seconds, warm_up=0.5):
+def zkload(tools, ensemble, words, seconds, warm_up=0.5, program='zkload'):
     words = [*words, '-t', seconds, '-u', warm_up]
-    return run(tools.path('zkload'), ensemble, words, seconds * 5 + 90)
+    return run(tools.path(program), ensemble, words, seconds * 5 + 90)
 
 
 def checked(row, seconds):
     """A row whose time says something, or {'failed': why}."""
-    if 'failed' in row:
-        return row
+    if said := complaint(row):
+        return {'failed': said}
     if not row['ops_per_s']:
         return {'failed': 'nothing was done in the time'}
     if row['seconds'] > seconds * 1.2 + 0.5:

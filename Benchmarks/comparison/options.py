@@ -9,7 +9,7 @@ from harness.tls import KEYS
 from .sections import SECTIONS, UNITS
 from .sections.failover import FAULTS
 from .sections.workloads import WORKLOADS
-from .servers import APACHE
+from .servers import apache_command
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DOCS = os.path.join(ROOT, 'docs')
@@ -18,7 +18,7 @@ QUICK = os.path.join(ROOT, '.build', 'bench')
 RELEASE = os.path.join(ROOT, '.build', 'release', 'aviary')
 
 DESCRIPTION = """\
-Measures Aviary beside Debian's Apache ZooKeeper and the kernel's own cost, by turns, on this machine,
+Measures Aviary beside Apache ZooKeeper 3.9.5, etcd and the kernel's own cost, by turns, on this machine,
 and writes docs/benchmarks.md, with the raw numbers and the plots in docs/benchmarks/.
 
 Each unit writes its part when it is done, so they can be run one by one; the rest of the page stays.
@@ -40,7 +40,8 @@ examples:
                                             latency, peak memory and number of snapshots with a large tree
   Scripts/bench --render                    the page and the plots again, from the numbers that are there
 
-Wants cc, python3, java and Debian's package zookeeper, and Swift unless --aviary names a program.
+Needs cc, python3, java, the jars that `Tests/Live/run --only-install` installs, and Swift unless --aviary
+names a program. The section etcd also needs Debian's etcd-server and libnghttp2-dev.
 """
 
 
@@ -51,16 +52,16 @@ def parser():
     p.add_argument('--topology', choices=('single', 'ensemble', 'both'), default='both',
                    help='what needs a server by itself, or several (default: both)')
     p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start '
-                   'and gaps take at most 3, barriers 1')
+                   'and gaps take at most 3, barriers and ten-million 1')
     p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5)')
     p.add_argument('--quick', action='store_true', help='few points, small trees, one round')
     p.add_argument('--out', metavar='DIRECTORY', help='where benchmarks.md and benchmarks/ go (default: docs, '
                    'with --quick, --server, --set, --nodes or --fault .build/bench); '
-                   'the first page there is made from that of docs')
+                   'the prose comes from the page in docs')
     p.add_argument('--render', action='store_true', help='measure nothing')
     p.add_argument('--aviary', metavar='PATH', help='a program (default: the release build, which is made first)')
-    p.add_argument('--peer', default=APACHE, metavar='COMMAND', help='of the other server; {cfg} is its zoo.cfg, '
-                   '{heap} how much memory it may have')
+    p.add_argument('--peer', metavar='COMMAND', help='of the other server; {cfg} is its zoo.cfg, '
+                   '{heap} how much memory it may have (default: Apache ZooKeeper from --apache)')
     p.add_argument('--server', action='append', default=[], metavar='NAME=COMMAND', help='measure these instead of '
                    'Aviary and the peer; ratios are of the first to the second. `apache` alone is the peer')
     p.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a further line of zoo.cfg, '
@@ -70,7 +71,8 @@ def parser():
     p.add_argument('--fault', choices=(*FAULTS, 'both'), default='both', help='for failover: what happens to the leader')
     p.add_argument('--json', metavar='FILE', help='where the raw numbers of the named workloads go')
     p.add_argument('--apache', type=pathlib.Path, default=harness.OTHER_JARS, metavar='DIRECTORY',
-                   help='for tls: the jars of Apache ZooKeeper 3.9 (default: ZOOKEEPER_JARS, or those of the tests)')
+                   help='the jars of Apache ZooKeeper (default: ZOOKEEPER_JARS, or 3.9.5 as the tests install it)')
+    p.add_argument('--etcd', default='etcd', metavar='PATH', help='for etcd: its program (default: etcd in PATH)')
     p.add_argument('--key-store', type=pathlib.Path, default=KEYS / 'server-ec.pem', metavar='FILE',
                    help='for tls: shows what a format costs, since Apache opens the file for every connection')
     p.add_argument('--sessions', type=int, default=500, help='for tls: idle ones, to measure their memory')
@@ -95,6 +97,9 @@ def parse(arguments=None):
         p.error(f'--ports takes FIRST-LAST, as in 20000-29999, not {options.ports}')
     options.units, options.workloads = choose(options, p)
     options.program = options.aviary or RELEASE
+    options.apache = options.apache.resolve()
+    options.default_peer = apache_command(options.apache / '*')
+    options.peer = options.peer or options.default_peer
     known = {'aviary': f'{options.program} server {{cfg}}', 'apache': options.peer}
     named = [each.partition('=') for each in options.server]
     options.servers = {name: command or known.get(name) for name, _, command in named} or known

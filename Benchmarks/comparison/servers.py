@@ -11,8 +11,6 @@ import time
 import harness
 from harness import rawclient
 
-APACHE_JARS = '/etc/zookeeper/conf:/usr/share/java/zookeeper.jar:/usr/share/zookeeper/*:/usr/share/java/*'
-APACHE = f'java -Xmx{{heap}} -cp {APACHE_JARS} org.apache.zookeeper.server.quorum.QuorumPeerMain {{cfg}}'
 SETTINGS = ('initLimit=10', 'syncLimit=5')
 LONGEST_START_SECONDS = 60
 LONGEST_STOP_SECONDS = 30
@@ -20,6 +18,12 @@ LONGEST_STOP_SECONDS = 30
 
 class Failed(Exception):
     """Something could not be measured; the words say what happened."""
+
+
+def apache_command(class_path):
+    """Like zkServer.sh, it ends a JVM that runs out of memory."""
+    return (f'java -Xmx{{heap}} -XX:+ExitOnOutOfMemoryError -cp {shlex.quote(str(class_path))} '
+            'org.apache.zookeeper.server.quorum.QuorumPeerMain {cfg}')
 
 
 class Ports:
@@ -104,6 +108,9 @@ class Member(harness.Server):
         """In MiB."""
         with open(f'/proc/{self.process.pid}/status') as f:
             return int(f.read().split(key + ':')[1].split()[0]) / 1024
+
+    def is_leader(self):
+        return 'Mode: leader' in rawclient.try_ask(self.address, 'srvr')
 
     def version(self):
         """Its own, where it tells ZooKeeper's too."""

@@ -1,14 +1,16 @@
 """Makes docs/benchmarks.md and its plots from the JSON files alone.
 
-The page holds prose, and between two comments for each unit what is made here. A unit that was not
-measured keeps what it has.
+The page holds prose, and between two comments for each unit what is made here. A unit without a
+JSON file is shown as not measured.
 """
 import os
 import re
 
 from .. import results
 from ..sections import UNITS
-from . import connections, failover, gaps, machine, memory, paper, reads, start, tls, workloads
+from . import (connections, etcd, failover, gaps, machine, memory, neighbours, overview, paper, reads, start,
+               ten_million, tls, workloads)
+from .tables import NOT_MEASURED
 
 PARTS = {
     'workloads-single': workloads.part,
@@ -20,8 +22,13 @@ PARTS = {
     'tls': tls.part,
     'memory': memory.part,
     'start': start.part,
+    'ten-million': ten_million.part,
+    'neighbours-single': neighbours.part,
+    'neighbours-ensemble': neighbours.part,
     'gaps': gaps.part,
     'failover': failover.part,
+    'etcd-single': etcd.part,
+    'etcd-ensemble': etcd.part,
     'saturation': paper.saturation,
     'creates': paper.creates,
     'barriers': paper.barriers,
@@ -46,16 +53,14 @@ class Plots:
 def write(out, docs):
     """The page's path."""
     page = os.path.join(out, 'benchmarks.md')
-    source = page if os.path.exists(page) else os.path.join(docs, 'benchmarks.md')
-    with open(source) as f:
+    with open(os.path.join(docs, 'benchmarks.md')) as f:
         text = f.read()
     documents = {unit: results.load(out, unit) for unit in UNITS}
     plots = Plots(os.path.join(out, 'benchmarks'))
     for unit, document in documents.items():
-        if document:
-            text = replace(text, unit, part(document, plots))
-    if any(documents.values()):
-        text = replace(text, 'machine', machine.part([d for d in documents.values() if d]))
+        text = replace(text, unit, part(document, plots) if document else NOT_MEASURED)
+    text = replace(text, 'machine', machine.part([d for d in documents.values() if d]))
+    text = replace(text, 'summary', overview.part(documents))
     os.makedirs(out, exist_ok=True)
     with open(page, 'w') as f:
         f.write(text)
@@ -71,6 +76,8 @@ def replace(text, name, content):
 
 def part(document, plots):
     paragraphs = PARTS[document['unit']](document, plots)
+    if document.get('versions'):
+        paragraphs[0] = f'{machine.provenance(document)} {paragraphs[0]}'
     if document.get('quick'):
         paragraphs.insert(0, '**Measured with `--quick`: these figures say nothing.**')
     return '\n\n'.join(paragraph for paragraph in paragraphs if paragraph)

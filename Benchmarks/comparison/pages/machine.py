@@ -1,7 +1,10 @@
 """What was measured, and where."""
+from .tables import NOT_MEASURED, release
 
 
 def part(documents):
+    if not documents:
+        return NOT_MEASURED
     machines = {}
     for document in documents:
         machines.setdefault(describe(document), []).append(document['unit'])
@@ -10,9 +13,15 @@ def part(documents):
     return '\n'.join(f'- {", ".join(units)}: {text}' for text, units in machines.items())
 
 
+def provenance(document):
+    """Units can be measured singly, so each states its own versions. Older results have no date."""
+    releases = ' and '.join(release(document, server) for server in sorted(document['versions'], key='aviary'.__ne__))
+    date = f', {document["date"]}' if 'date' in document else ''
+    return f'{releases}{date}.'
+
+
 def describe(document):
-    m, versions = document['machine'], document['versions']
-    servers = ' and '.join(f'{name.capitalize()} {version}' for name, version in sorted(versions.items()) if version)
+    m = document['machine']
     cores = 'core' if m['cores'] == 1 else 'cores'
-    return (f'{servers}, Java {m["java"]}; {m["cores"]} {cores} of {m["processor"]}, {m["memory_gib"]} GiB, '
+    return (f'Java {m["java"]}; {m["cores"]} {cores} of {m["processor"]}, {m["memory_gib"]} GiB, '
             f'Linux {m["kernel"]}, {m["file_system"]}. The load ran on the same {cores}.')

@@ -3,6 +3,7 @@ from ..load import median
 from ..plot.svg import NAMES
 
 MISSING = '-'
+NOT_MEASURED = 'Not measured.'
 
 
 def significant(value, digits=3):
@@ -22,6 +23,15 @@ def ratio(a, b=None):
 
 def name(server):
     return {'apache': 'Apache', 'floor': 'kernel'}.get(server, NAMES.get(server, server))
+
+
+def release(document, server):
+    return f'{name(server)} {document["versions"].get(server) or "(unknown version)"}'
+
+
+def failure(server, row, when=''):
+    """A sentence on why a row has no figures, without the log lines that may follow the reason."""
+    return f'{name(server)} failed{when}: {row["failed"].partition(chr(10))[0]}.'
 
 
 def table(head, rows):

@@ -2,7 +2,7 @@
 
 A module's measure(bench, topology) gives plain data, which JSON can hold; keys are strings.
 """
-from . import connections, failover, gaps, memory, paper, reads, start, tls, workloads
+from . import connections, etcd, failover, gaps, memory, neighbours, paper, reads, start, ten_million, tls, workloads
 
 # name: (section, topology, what measures it)
 UNITS = {
@@ -15,8 +15,13 @@ UNITS = {
     'tls': ('tls', 'single', tls.measure),
     'memory': ('memory', 'single', memory.measure),
     'start': ('start', 'single', start.measure),
+    'ten-million': ('ten-million', 'single', ten_million.measure),
+    'neighbours-single': ('neighbours', 'single', neighbours.measure),
+    'neighbours-ensemble': ('neighbours', 'ensemble', neighbours.measure),
     'gaps': ('gaps', 'single', gaps.measure),
     'failover': ('failover', 'ensemble', failover.measure),
+    'etcd-single': ('etcd', 'single', etcd.measure),
+    'etcd-ensemble': ('etcd', 'ensemble', etcd.measure),
     'saturation': ('paper', 'ensemble', paper.measure_saturation),
     'creates': ('paper', 'ensemble', paper.measure_creates),
     'barriers': ('paper', 'ensemble', paper.measure_barriers),

@@ -84,7 +84,7 @@ def one_round(ensemble, fault):
     writer = Writer(ensemble.members)
     writer.start()
     time.sleep(BEFORE_THE_FAULT_SECONDS)
-    leader = next((m for m in ensemble.members if 'Mode: leader' in rawclient.try_ask(m.address, 'srvr')), None)
+    leader = next((m for m in ensemble.members if m.is_leader()), None)
     if leader is None:
         raise Failed(f'{ensemble.name} has no leader')
     at = time.monotonic()

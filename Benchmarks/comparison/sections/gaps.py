@@ -1,11 +1,12 @@
 """The longest time that a pinging client waits while the server has something large to do."""
+import signal
 import subprocess
 import threading
 import time
 
 from harness import rawclient
 
-from ..load import outcome
+from ..load import complaint, outcome
 from .storage import HEAP, LONGEST_SNAPSHOT_SECONDS, OFTEN, Stored
 
 NODES, STORM, CHILDREN = 1_000_000, 5_000, 100_000
@@ -15,14 +16,17 @@ LONGEST_PING_SECONDS = 600
 
 
 class Pinger:
-    """A client that pings a millisecond after each reply, in a process of its own."""
+    """A client that pings a millisecond after each reply, or runs another light workload, in its own process."""
 
-    def __init__(self, bench, ensemble):
+    def __init__(self, bench, ensemble, workload='ping'):
         self.process = subprocess.Popen(
-            [bench.tools.path('zkload'), '-a', ensemble.target, '-p', ensemble.pids, '-w', 'ping', '-y',
+            [bench.tools.path('zkload'), '-a', ensemble.target, '-p', ensemble.pids, '-w', workload, '-y',
              '-u', '0', '-t', str(LONGEST_PING_SECONDS)],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        self.process.stderr.readline()
+        said = self.process.stderr.readline()
+        if said != 'ready\n':
+            self.__exit__()
+            raise ConnectionError(said.strip())
 
     def __enter__(self):
         return self
@@ -64,22 +68,26 @@ def at_rest(bench, ensemble):
         return pinger.stop()
 
 
-def beside_load(bench, ensemble, *words):
+def beside_load(bench, ensemble, *words, observer='ping', seconds=None):
     """Pings while zkload does something, from when it is prepared."""
+    seconds = seconds or bench.seconds
     command = [bench.tools.path('zkload'), '-a', ensemble.target, '-p', ensemble.pids, *map(str, words),
-               '-y', '-u', '0.5', '-t', str(bench.seconds)]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as load:
+               '-y', '-u', '0.5', '-t', str(seconds)]
+    # The observer connects first: under load, its setup could outlast the run.
+    with Pinger(bench, ensemble, observer) as pinger, \
+            subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as load:
         said = load.stderr.readline()
         if said != 'ready\n':
             load.kill()
             return {'failed': said.strip()}
-        with Pinger(bench, ensemble) as pinger:
-            line = load.stdout.readline()
-            row = pinger.stop()
+        pinger.process.send_signal(signal.SIGUSR1)
+        line = load.stdout.readline()
+        row = pinger.stop()
         load.communicate(timeout=60)
     done = outcome(subprocess.CompletedProcess(command, load.returncode, line, 'the load said nothing'))
-    return row | {'load_ops_per_s': done.get('ops_per_s'), 'load_p99_us': done.get('p99_us')} \
-        if 'failed' not in done else done
+    if said := complaint(done):
+        return {'failed': f'the load: {said}'}
+    return row | {'load_ops_per_s': done.get('ops_per_s'), 'load_p99_us': done.get('p99_us')}
 
 
 def beside_snapshot(bench, server):

@@ -44,9 +44,9 @@ def zkload_counting_snapshots(tools, ensemble, words, seconds):
 class Stored:
     """One server of a kind with its directory."""
 
-    def __init__(self, bench, name, folder):
+    def __init__(self, bench, name, folder, heap=HEAP):
         self.name, self.more_settings = name, bench.options.set
-        self.ensemble = bench.ensemble(name, bench.servers[name], 1, folder, settings=LOGS, heap=HEAP, start=False)
+        self.ensemble = bench.ensemble(name, bench.servers[name], 1, folder, settings=LOGS, heap=heap, start=False)
         self.member = self.ensemble.members[0]
 
     def start(self, settings=LOGS):

@@ -16,7 +16,7 @@ from harness import rawclient
 from harness.tls import KEYS, LOOPBACK, tls
 
 from ..load import in_turn
-from ..servers import APACHE, APACHE_JARS, Failed
+from ..servers import Failed, apache_command
 
 PASSWORD = 'aviary-test'
 DEBIAN_JARS = pathlib.Path('/usr/share/java')
@@ -37,8 +37,6 @@ FIRST_SESSIONS = 50
 
 
 def class_path(directory):
-    if not any(directory.glob('zookeeper-3*.jar')):
-        raise Failed(f'{directory} has no jars of ZooKeeper 3.9; run Tests/Live/run --only-install, or give --apache')
     jars = sorted(directory.glob('*.jar'))
     if any(jar.name.startswith('netty-common-4.2') for jar in jars):
         jars = [jar for jar in jars if not jar.name.startswith('netty-')]
@@ -129,7 +127,8 @@ def measure_cpu(bench, servers):
 
 def measure(bench, _topology):
     """CPU time of every round by case and server, and the KiB of an idle session by server."""
-    commands = {name: APACHE.replace(APACHE_JARS, class_path(bench.options.apache)) if command == APACHE else command
+    with_netty = apache_command(class_path(bench.options.apache))
+    commands = {name: with_netty if command == bench.options.default_peer else command
                 for name, command in bench.servers.items()}
     with bench.folder('tls') as folder, contextlib.ExitStack() as stack:
         servers = [stack.enter_context(Server(bench, name, command, folder)) for name, command in commands.items()]
