@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryServer
+import AviaryWire
 import NIOHTTP1
 import Zab
 
@@ -16,12 +17,16 @@ struct HealthProbes: Sendable {
 
     var ready: AdminResponse {
         guard heartbeat.isAlive else { return live }
-        let (mode, servesClients, zxid, reason) = monitor.read { core in
-            (core.mode, core.servesClients, core.tree.lastProcessedZxid, core.reasonNotToServe)
+        let (mode, servesClients, zxid, reason, isEmpty) = monitor.read { core in
+            (
+                core.mode, core.servesClients, core.tree.lastProcessedZxid, core.reasonNotToServe,
+                core.isEmptyMember
+            )
         }
         var members: [(key: String, value: JSON)] = [
             ("role", .string(mode)), ("zxid", .string("\(zxid)")),
         ]
+        if isEmpty { members.append(("empty", .bool(true))) }
         if !monitor.isLogWritable {
             members.append(
                 ("reason", .string("the log cannot be written: the disk is full or hung")))
@@ -35,6 +40,11 @@ struct HealthProbes: Sendable {
 }
 
 extension ServerCore {
+    /// A member without a leader that has no data, and knows of none that it lost.
+    fileprivate var isEmptyMember: Bool {
+        role == .looking && dataCondition == .sound && tree.lastProcessedZxid <= .zero
+    }
+
     fileprivate var reasonNotToServe: String {
         if role != .looking { return "the leader serves no clients (leaderServes=no)" }
         if isWaitingForDisk { return "this member's disk has not caught up" }

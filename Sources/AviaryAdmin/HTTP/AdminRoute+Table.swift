@@ -13,18 +13,21 @@ extension AdminRoute {
         }
     }
 
-    static func console(_ monitor: Monitor, _ heartbeat: Heartbeat, _ logins: ConsoleLogins)
-        -> [AdminRoute]
-    {
+    static func probes(_ monitor: Monitor, _ heartbeat: Heartbeat) -> [AdminRoute] {
         let probes = HealthProbes(monitor: monitor, heartbeat: heartbeat)
+        return [
+            Self(.GET, "/livez", .probe) { _ in probes.live },
+            Self(.GET, "/readyz", .probe) { _ in probes.ready },
+        ]
+    }
+
+    static func console(_ monitor: Monitor, _ logins: ConsoleLogins) -> [AdminRoute] {
         let api = ConsoleAPI(monitor)
         let accounts = ConsoleAccounts(
             monitor: monitor, logins: logins, settings: monitor.settings.admin)
         let writing = ConsoleWriting(monitor: monitor)
         let (checkup, comparisons) = (Checkup(monitor), Comparisons(monitor))
         return [
-            Self(.GET, "/livez", .probe) { _ in probes.live },
-            Self(.GET, "/readyz", .probe) { _ in probes.ready },
             Self(.GET, "/", .anyone, ConsoleFile.response),
             Self(.GET, "/console/*", .anyone, ConsoleFile.response),
             Self(.GET, "/api/state", .anyone) { _ in .json(api.state) },

@@ -8,7 +8,7 @@ package import NIOHTTP1
 /// Finds a request's row in the table, and enforces it. It knows no socket.
 struct AdminRoutes: Sendable {
     let monitor: Monitor
-    /// Where Apache's commands are; nil: only metrics are served.
+    /// Where Apache's commands are; nil: only metrics and health checks are served.
     let commandPath: String?
     let table: [AdminRoute]
     private let browserGuard: BrowserGuard
@@ -26,9 +26,9 @@ struct AdminRoutes: Sendable {
         authenticator = Authenticator(monitor: monitor, logins: logins)
         uploads = UploadPlace(below: monitor.settings.dataDir)
         let others = commandPath.map {
-            AdminRoute.console(monitor, heartbeat, logins) + AdminRoute.commands(monitor, at: $0)
+            AdminRoute.console(monitor, logins) + AdminRoute.commands(monitor, at: $0)
         }
-        table = [.metrics(monitor)] + (others ?? [])
+        table = [.metrics(monitor)] + AdminRoute.probes(monitor, heartbeat) + (others ?? [])
     }
 
     /// Decides by the head alone, before the body costs anything. Sets who is asking, and where a snapshot goes.
