@@ -14,10 +14,19 @@ package struct InitialTree: Sendable, Hashable {
     var subtreesText: String?
     package private(set) var subtrees: [Subtree] = []
 
+    /// SASL users, comma-separated.
+    var saslOwnersText: String?
+
+    /// The SASL users who get all permissions on `/`, where nobody else has any.
+    package var saslOwners: [ByteString] {
+        (saslOwnersText ?? "").split(separator: ",").map { String($0).trimmed }
+            .filter { !$0.isEmpty }.map { ByteString($0) }
+    }
+
     /// Reads `subtreesText`.
     ///
     /// - Returns: why the keys cannot be used; nil if they can.
-    mutating func finish(hasSuperuser: Bool) -> String? {
+    mutating func finish(hasSuperuser: Bool, hasSASLProvider: Bool) -> String? {
         for entry in (subtreesText ?? "").split(separator: ";") {
             let parts = entry.split(separator: ":", maxSplits: 1).map { String($0).trimmed }
             guard parts.count == 2, Self.isTopLevel(parts[0]), parts[1].contains("=") else {
@@ -25,6 +34,14 @@ package struct InitialTree: Sendable, Hashable {
                     + "path and its owner's subject, as in /app:CN=app,O=orders"
             }
             subtrees.append(Subtree(path: Path(parts[0]), owner: ByteString(parts[1])))
+        }
+        if !saslOwners.isEmpty && !hasSASLProvider {
+            return
+                "initialTree.saslOwners needs authProvider.1=\(SecurityConfiguration.Provider.sasl.rawValue)"
+        }
+        if closesRoot && !saslOwners.isEmpty {
+            return
+                "initialTree.closeRoot=true and initialTree.saslOwners both set the ACL of /; remove one"
         }
         if !subtrees.isEmpty && !closesRoot {
             return "initialTree.subtrees needs initialTree.closeRoot=true"

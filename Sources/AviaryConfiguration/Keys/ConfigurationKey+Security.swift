@@ -86,6 +86,10 @@ extension ConfigurationKey {
             "Top-level nodes of such an ensemble, each private to one certificate, with semicolons.",
             example: "/app:CN=app,O=orders", note: "Aviary's own key.")
         ConfigurationKey(
+            "initialTree.saslOwners", .optionalText(\.security.initialTree.saslOwnersText),
+            "The SASL users, comma-separated, who alone may use `/` in a new ensemble.",
+            example: "alice,bob", note: "Aviary's own key.")
+        ConfigurationKey(
             "enableEagerACLCheck", .none("the leader checks every write", unless: "false"),
             "Whether a server checks ACLs before it forwards a write.", default: "false")
     }

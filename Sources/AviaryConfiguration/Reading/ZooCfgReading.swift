@@ -122,7 +122,10 @@ extension ZooCfgReading {
             throw ConfigurationError(file: file, line: nil, reason: mistake)
         }
         let hasSuperuser = configuration.security.x509SuperUser != nil
-        if let mistake = configuration.security.initialTree.finish(hasSuperuser: hasSuperuser) {
+        let hasSASLProvider = configuration.security.providers.contains(.sasl)
+        if let mistake = configuration.security.initialTree.finish(
+            hasSuperuser: hasSuperuser, hasSASLProvider: hasSASLProvider)
+        {
             throw ConfigurationError(file: file, line: nil, reason: mistake)
         }
         if configuration.security.shutsEveryoneOut {

@@ -11,7 +11,8 @@ import Zab
 /// The ACL of `/` is written last, and its version says that the work is done: a later change is never undone.
 struct InitialTreeWriter: Sendable {
     private let subtrees: [InitialTree.Subtree]
-    private let superuser: ByteString
+    private let rootACL: [ACL]
+    private let identities: [Identity]
     private let monitor: Monitor
     private let loop: any EventLoop
     private let logger: Logger
@@ -22,9 +23,15 @@ struct InitialTreeWriter: Sendable {
     /// Nil unless the configuration asks for it and the recovered tree is new.
     init?(_ monitor: Monitor, on loop: any EventLoop, _ logger: Logger) {
         let security = monitor.settings.security
-        guard security.initialTree.closesRoot, let name = security.x509SuperUser else { return nil }
+        if security.initialTree.closesRoot, let name = security.x509SuperUser {
+            rootACL = ACL.readableByAll + [ACL(.all, "x509", ByteString(name))]
+            identities = monitor.read { $0.identities(ofCertificate: ByteString(name)) }
+        } else {
+            rootACL = security.initialTree.saslOwners.map { ACL(.all, "sasl", $0) }
+            identities = [Identity(scheme: "super", id: "")]
+        }
+        if rootACL.isEmpty { return nil }
         subtrees = security.initialTree.subtrees
-        superuser = ByteString(name)
         self.monitor = monitor
         self.loop = loop
         self.logger = logger
@@ -70,8 +77,7 @@ struct InitialTreeWriter: Sendable {
             guard isSettled(outcome, subtree.path) else { return false }
         }
         for path in Self.closedPaths {
-            let outcome = try await set(
-                ACL.readableByAll + [ACL(.all, "x509", superuser)], of: path)
+            let outcome = try await set(rootACL, of: path)
             guard isSettled(outcome, path) else { return false }
             guard path == "/", outcome == .done else { continue }
             logger.notice(
@@ -103,7 +109,7 @@ struct InitialTreeWriter: Sendable {
     {
         let caller = Caller(
             remote: RemoteAddress(ipAddress: "127.0.0.1", port: 0),
-            identities: monitor.read { $0.identities(ofCertificate: superuser) })
+            identities: identities)
         return try await InProcessClient.ask(monitor, for: caller, code, request, on: loop).get()
     }
 }
