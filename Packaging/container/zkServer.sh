@@ -1,4 +1,8 @@
 #!/bin/sh
-# `zkServer.sh status`, for health checks that were written for the official ZooKeeper image.
-[ "$*" = status ] || { echo "zkServer.sh: only 'status' is here; the container itself is the server" >&2; exit 2; }
-exec aviary status
+# Apache's script, for commands and health checks that were written for another ZooKeeper image.
+case "${1:-}" in
+    status | start-foreground) exec container-entrypoint zkServer.sh "$@" ;;
+    version) exec aviary --version ;;
+esac
+echo "zkServer.sh: only status, start-foreground and version are here; the container itself is the server" >&2
+exit 2

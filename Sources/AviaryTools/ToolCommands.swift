@@ -18,4 +18,13 @@ package enum ToolCommands {
             BackupCommand.self, RestoreCommand.self, DataCommand.self, LogCommand.self,
             SnapshotCommand.self,
         ])
+
+    /// Below `aviary container`, beside the command that starts a server.
+    package static let container: [any ParsableCommand.Type] = [ContainerStatusCommand.self]
+    package static let chart = CommandGroup(
+        name: "Helm chart",
+        subcommands: [
+            ChartBootstrapCommand.self, ChartPrepareCommand.self, ChartScaleCommand.self,
+            ChartTestCommand.self, ChartBackupCommand.self,
+        ])
 }

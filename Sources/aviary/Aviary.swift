@@ -47,7 +47,9 @@ struct Aviary: AsyncParsableCommand {
             """,
         version: "aviary \(AviaryVersion.number)",
         groupedSubcommands: [
-            CommandGroup(name: "Server", subcommands: [ServerCommand.self, ConfigCommand.self]),
+            CommandGroup(
+                name: "Server",
+                subcommands: [ServerCommand.self, ConfigCommand.self, ContainerCommand.self]),
             ToolCommands.setup, ShellCommands.nodes, ToolCommands.coordination,
             ToolCommands.operations, ToolCommands.data,
             CommandGroup(name: "Development", subcommands: [SimulateCommand.self]),

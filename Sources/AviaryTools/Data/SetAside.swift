@@ -151,7 +151,7 @@ extension SetAside {
 
 extension Timestamp {
     /// As in `20261121T044612Z`: a colon means more than time to some programs.
-    fileprivate var forFileNames: String {
+    var forFileNames: String {
         text.prefix { $0 != "." }.filter { $0 != "-" && $0 != ":" } + "Z"
     }
 }

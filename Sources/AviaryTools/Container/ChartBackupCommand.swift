@@ -1,0 +1,50 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviaryStorage
+import AviarySystem
+import AviaryText
+
+struct ChartBackupCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup", abstract: "Add a backup to a directory, and delete the oldest.",
+        discussion: """
+            Runs `aviary backup` over the network, with AVIARY_SERVER, AVIARY_CA and AVIARY_CERT. The \
+            backup is named after the time, as in backup-20261121T044612Z. Older ones are deleted only \
+            after it is verified.
+            """)
+
+    @Option(help: "How many backups to keep.")
+    var keep = 7
+
+    @Argument(help: "The directory of this ensemble's backups.", completion: .directory)
+    var directory: String
+
+    func validate() throws {
+        if keep < 1 { throw ValidationError("--keep must be at least 1.") }
+    }
+
+    func run() async throws {
+        let name = "backup-\(Timestamp(milliseconds: Clock.wallMilliseconds).forFileNames)"
+        try await BackupCommand.parse(["\(directory)/\(name)"]).run()
+        let others = (Files.names(in: directory) ?? []).filter { $0 != name }
+        let complete = others.filter { $0.wholeMatch(of: /backup-\d{8}T\d{6}Z/) != nil }
+        let interrupted = others.filter {
+            $0.wholeMatch(of: /backup-\d{8}T\d{6}Z\.unfinished-\d+/) != nil
+        }
+        do throws(StorageError) {
+            for old in complete.dropLast(keep - 1) + interrupted {
+                try remove("\(directory)/\(old)")
+            }
+        } catch {
+            throw ToolExit.because(error)
+        }
+    }
+
+    private func remove(_ backup: String) throws(StorageError) {
+        let inner = "\(backup)/\(Recovery.versionDirectory)"
+        for path in (Files.names(in: inner) ?? []).map({ "\(inner)/\($0)" }) + [inner, backup]
+        where Files.exists(path) {
+            try FileText.remove(path)
+        }
+    }
+}

@@ -1,0 +1,91 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviarySystem
+import AviaryWire
+import FoundationEssentials
+import UnixSignals
+import Zab
+
+struct ChartBootstrapCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "bootstrap", abstract: "Found the ensemble on pod 0, if no pod has data.",
+        discussion: """
+            The init container of every pod. It returns at once on other pods and on a volume with \
+            data. Otherwise it waits until another pod reports data, which pod 0 will then copy, or \
+            until every other pod reports that it has none. Only then does it create an empty tree.
+            """)
+
+    @OptionGroup var paths: ContainerPaths
+
+    @Option(
+        help: ArgumentHelp(
+            "The Helm chart's ConfigMap, which lists the pods.", valueName: "directory"))
+    var ensemble: String
+
+    @Option(
+        help: ArgumentHelp(
+            "Found the ensemble from this backup, in a Job that has pod 0's volume.",
+            valueName: "backup"))
+    var restore: String?
+
+    private static let pollInterval = Duration.milliseconds(500)
+
+    func run() async throws {
+        // A container's first process ignores the signals that it does not handle.
+        let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
+        let listener = Task { for await _ in signals { OwnProcess.exit(1) } }
+        defer { listener.cancel() }
+        do {
+            let pods = try PodList(configMap: ensemble)
+            if restore == nil, try pods.own().id != pods.members[0].id { return }
+            let volume = PodVolume(paths)
+            var reported: String?
+            while let obstacle = try await attempt(volume) {
+                if obstacle != reported { writeToStandardError("aviary: \(obstacle)\n") }
+                reported = obstacle
+                try await Task.sleep(for: Self.pollInterval)
+            }
+        } catch {
+            throw ContainerError.exit(for: error)
+        }
+    }
+
+    /// Reads the ConfigMap each time, since an upgrade may change it meanwhile.
+    ///
+    /// - Returns: what it has to wait for; nil if the server may start.
+    private func attempt(_ volume: PodVolume) async throws -> String? {
+        if try volume.hasData() { return try yield(to: "pod 0") }
+        let others = try PodList(configMap: ensemble).members.dropFirst().map(\.host)
+        let answers = zip(others, await others.concurrentMap(Self.hasData))
+        if let (host, _) = answers.first(where: { $1 == true }) { return try yield(to: host) }
+        let silent = answers.filter { $1 == nil }.map(\.0)
+        guard silent.isEmpty else {
+            return
+                "this volume is empty; waiting for pods that may have data: \(silent.joined(separator: ", "))"
+        }
+        guard try restore != nil || FileText.read("\(ensemble)/bootstrap") == "true" else {
+            return "no pod has data; waiting for a restore, or for the value bootstrap=true"
+        }
+        try volume.found(from: restore)
+        writeToStandardError("aviary: no pod had data; founded a new ensemble\n")
+        return nil
+    }
+
+    private func yield(to holder: String) throws -> String? {
+        guard restore != nil else { return nil }
+        throw ToolExit.found(
+            "\(holder) has data, so nothing was restored; a restore needs new volumes for all pods")
+    }
+
+    /// Nil if the pod's server does not answer.
+    private static func hasData(_ host: String) async -> Bool? {
+        struct Readiness: Decodable {
+            let zxid: String
+            let empty: Bool?
+        }
+        let response = await FourLetterQuestion(host: host, port: PodList.metricsPort).ask(
+            "GET /readyz HTTP/1.0\r\n\r\n")
+        let body = Data((response ?? "").utf8.drop { $0 != UInt8(ascii: "{") })
+        return (try? JSONDecoder().decode(Readiness.self, from: body)).map { $0.empty != true }
+    }
+}

@@ -1,0 +1,125 @@
+import AviaryConfiguration
+import AviaryWire
+
+/// The keys and the JAAS file for a container's variables about TLS and passwords.
+struct ContainerSecurity {
+    private(set) var settings: [String: String] = [:]
+    /// Empty if nobody logs in by SASL.
+    private(set) var jaas = ""
+
+    static let jaasKey = "java.security.auth.login.config"
+    static let superuserVariable = "AVIARY_SUPERUSER_PASSWORD"
+
+    init() {}
+
+    /// - Parameter digestAlgorithm: the value of `DigestAuthenticationProvider.digestAlg`, if it is set.
+    init(_ variables: inout ContainerVariables, jaasFile: String, digestAlgorithm: String?) throws {
+        if try variables.flag("ZOO_FIPS_MODE") == true {
+            throw ContainerError(
+                "ZOO_FIPS_MODE=yes is not supported: Aviary's cryptography is not FIPS validated")
+        }
+        let port = try variables.text("ZOO_TLS_PORT_NUMBER") ?? "3181"
+        if try readTLS(
+            &variables, "ZOO_TLS_CLIENT", clientAuth: "ZOO_TLS_CLIENT_AUTH", prefix: "ssl.")
+        {
+            settings["secureClientPort"] = port
+        }
+        if try readTLS(
+            &variables, "ZOO_TLS_QUORUM", clientAuth: "ZOO_TLS_QUORUM_CLIENT_AUTH",
+            prefix: "ssl.quorum.")
+        {
+            settings["sslQuorum"] = "true"
+        }
+        try readClientLogins(&variables)
+        try readMemberLogins(&variables)
+        if !jaas.isEmpty { settings[Self.jaasKey] = jaasFile }
+        if let password = try variables.text(Self.superuserVariable) {
+            let algorithm =
+                digestAlgorithm.flatMap { DigestAlgorithm(rawValue: $0.uppercased()) } ?? .sha1
+            let hash = algorithm.hash(Array("\(SuperPassword.user):\(password)".utf8))
+            settings["DigestAuthenticationProvider.superDigest"] =
+                "\(SuperPassword.user):\(Base64.encode(hash))"
+        }
+    }
+
+    /// - Returns: whether TLS is enabled for this side.
+    private mutating func readTLS(
+        _ variables: inout ContainerVariables, _ side: String, clientAuth: String, prefix: String
+    ) throws -> Bool {
+        var keys = [(name: clientAuth, key: "clientAuth")]
+        for (name, store) in [("KEYSTORE", "keyStore"), ("TRUSTSTORE", "trustStore")] {
+            keys += [
+                ("\(side)_\(name)_FILE", "\(store).location"),
+                ("\(side)_\(name)_PASSWORD", "\(store).password"),
+            ]
+            // The format is detected from the contents.
+            variables.skip(["\(side)_\(name)_TYPE"])
+        }
+        guard try variables.flag("\(side)_ENABLE") == true else {
+            variables.skip(keys.map(\.name))
+            return false
+        }
+        for (name, key) in keys { settings[prefix + key] = try variables.text(name) }
+        return true
+    }
+
+    private mutating func readClientLogins(_ variables: inout ContainerVariables) throws {
+        // These two are the login of Bitnami's zkCli.sh.
+        variables.skip(["ZOO_CLIENT_USER", "ZOO_CLIENT_PASSWORD"])
+        guard try variables.flag("ZOO_ENABLE_AUTH") == true else {
+            variables.skip(["ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS"])
+            if try variables.flag("ALLOW_ANONYMOUS_LOGIN") != false { return }
+            throw ContainerError(
+                "ALLOW_ANONYMOUS_LOGIN=no needs ZOO_ENABLE_AUTH=yes, with users and passwords")
+        }
+        let users = try Self.users(&variables, "ZOO_SERVER")
+        addSection("Server", users.map { ("user_\($0.name)", $0.password) })
+        settings["authProvider.1"] = SecurityConfiguration.Provider.sasl.rawValue
+        settings["initialTree.saslOwners"] = users.map(\.name).joined(separator: ",")
+    }
+
+    private mutating func readMemberLogins(_ variables: inout ContainerVariables) throws {
+        let learner = ["ZOO_QUORUM_LEARNER_USER", "ZOO_QUORUM_LEARNER_PASSWORD"]
+        guard try variables.flag("ZOO_ENABLE_QUORUM_AUTH") == true else {
+            return variables.skip(
+                learner + ["ZOO_QUORUM_SERVER_USERS", "ZOO_QUORUM_SERVER_PASSWORDS"])
+        }
+        guard let user = try variables.text(learner[0]),
+            let password = try variables.text(learner[1])
+        else {
+            throw ContainerError("ZOO_ENABLE_QUORUM_AUTH=yes needs \(learner[0]) and \(learner[1])")
+        }
+        addSection("QuorumLearner", [("username", user), ("password", password)])
+        addSection(
+            "QuorumServer",
+            try Self.users(&variables, "ZOO_QUORUM_SERVER").map { ("user_\($0.name)", $0.password) }
+        )
+        for key in ["enableSasl", "learnerRequireSasl", "serverRequireSasl"] {
+            settings["quorum.auth.\(key)"] = "true"
+        }
+    }
+
+    private static func users(_ variables: inout ContainerVariables, _ prefix: String) throws -> [(
+        name: String, password: String
+    )] {
+        let names = try variables.list("\(prefix)_USERS")
+        let passwords = try variables.list("\(prefix)_PASSWORDS")
+        guard !names.isEmpty, names.count == passwords.count else {
+            throw ContainerError(
+                "\(prefix)_USERS has \(names.count) names and \(prefix)_PASSWORDS \(passwords.count) "
+                    + "passwords; list at least one user, and one password for each, separated by commas"
+            )
+        }
+        return Array(zip(names, passwords))
+    }
+
+    private mutating func addSection(_ name: String, _ options: [(name: String, value: String)]) {
+        let escapes: [Unicode.Scalar: String] = ["\\": "\\\\", "\"": "\\\""]
+        func quoted(_ text: String) -> String {
+            "\"" + text.unicodeScalars.map { escapes[$0] ?? String($0) }.joined() + "\""
+        }
+        jaas += "\(name) {\n    org.apache.zookeeper.server.auth.DigestLoginModule required"
+        for option in options { jaas += "\n    \(quoted(option.name))=\(quoted(option.value))" }
+        jaas += ";\n};\n"
+    }
+}

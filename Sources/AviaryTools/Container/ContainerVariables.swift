@@ -1,0 +1,85 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviarySystem
+import FoundationEssentials
+
+/// Why a container cannot go on, with the remedy.
+struct ContainerError: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ description: String) { self.description = description }
+
+    /// Prints the reason, unless the error is an exit code already, and returns what ends the program.
+    static func exit(for error: any Error) -> any Error {
+        error is ExitCode ? error : ToolExit.unusable("\(error)")
+    }
+}
+
+/// A container's environment. It notes which variables were read, so that the others can be reported.
+struct ContainerVariables {
+    private let values: [String: String]
+    private var consulted: Set<String> = []
+
+    /// Parts of the name of a variable that must not be ignored.
+    private static let securityTerms = [
+        "TLS", "SSL", "AUTH", "SASL", "JAAS", "KERBEROS", "KRB", "KEYTAB", "PASSWORD", "ACL",
+        "FIPS", "SECUR",
+    ]
+
+    /// An empty variable counts as unset.
+    init(_ values: [String: String] = ProcessInfo.processInfo.environment) {
+        self.values = values.filter { !$0.value.isEmpty }
+    }
+
+    /// The value of `name`, or the contents of the file that `name_FILE` names.
+    mutating func text(_ name: String) throws -> String? {
+        consulted.formUnion([name, "\(name)_FILE"])
+        guard let path = values["\(name)_FILE"] else { return values[name] }
+        do throws(TextFileError) {
+            var text = try readTextFile(path)[...]
+            while text.last?.isNewline == true { text.removeLast() }
+            return text.isEmpty ? nil : String(text)
+        } catch {
+            throw ContainerError("\(name)_FILE: \(path) \(error.reason)")
+        }
+    }
+
+    mutating func flag(_ name: String) throws -> Bool? {
+        guard let text = try text(name) else { return nil }
+        if ["yes", "true", "1"].contains(text.lowercased()) { return true }
+        if ["no", "false", "0"].contains(text.lowercased()) { return false }
+        throw ContainerError("\(name) must be yes or no")
+    }
+
+    /// The items of a value, separated by commas, semicolons or white space.
+    mutating func list(_ name: String) throws -> [String] {
+        try (text(name) ?? "").split { $0 == "," || $0 == ";" || $0.isWhitespace }.map(String.init)
+    }
+
+    /// Marks variables as known that have no effect with the other settings.
+    mutating func skip(_ names: [String]) {
+        consulted.formUnion(names + names.map { "\($0)_FILE" })
+    }
+
+    /// The variables with this prefix that have not been read, sorted by name.
+    func unread(withPrefix prefix: String) -> [String] {
+        values.keys.filter { $0.hasPrefix(prefix) && !consulted.contains($0) }.sorted()
+    }
+
+    /// The `ZOO_` variables that nothing has read.
+    ///
+    /// - Throws: if one of them is about security.
+    func unsupported() throws -> [String] {
+        // Kubernetes sets the latter two families for a Service named zoo, or zoo-something.
+        let names = unread(withPrefix: "ZOO_").filter { name in
+            !name.contains("_SERVICE_") && !name.contains("_PORT_") && !name.hasSuffix("_PORT")
+        }
+        if let name = names.first(where: { name in Self.securityTerms.contains { name.contains($0) }
+        }) {
+            throw ContainerError(
+                "\(name) is not supported, and ignoring it could leave the server unprotected; "
+                    + "remove it, and use the keys of zoo.cfg in AVIARY_CONFIG")
+        }
+        return names
+    }
+}

@@ -1,0 +1,54 @@
+import AviarySystem
+import AviaryWire
+import Zab
+
+/// The pods of the Helm chart's StatefulSet, in the order of their ordinals.
+struct PodList {
+    let members: [EnsembleConfiguration.Member]
+
+    /// The chart fixes its ports, because the members' lines are stored with the data.
+    static let clientPort = 2181
+    static let secureClientPort = 3181
+    static let metricsPort = 9141
+
+    init(lines: [String]) throws {
+        members = try lines.map(EnsembleConfiguration.Member.init(line:))
+        if members.isEmpty { throw ContainerError("the list of pods is empty") }
+    }
+
+    /// - Parameter directory: where the chart's ConfigMap is mounted.
+    init(configMap directory: String) throws {
+        guard let text = try FileText.read(Self.file(in: directory)) else {
+            throw ContainerError(
+                "\(Self.file(in: directory)) is missing; mount the chart's ConfigMap there")
+        }
+        try self.init(lines: text.split(whereSeparator: \.isWhitespace).map(String.init))
+    }
+
+    static func file(in configMap: String) -> String { "\(configMap)/members" }
+
+    func own() throws -> EnsembleConfiguration.Member {
+        guard let member = members.first(where: \.isOnThisHost) else {
+            throw ContainerError(
+                "\(Environment.machine.host) is not among the chart's \(members.count) pods; "
+                    + "scale with the value replicaCount, not with kubectl scale")
+        }
+        return member
+    }
+
+    /// The name of the pod after the last, which exists only in a larger StatefulSet.
+    var nextHost: String {
+        let host = members[0].host
+        let pod = host.prefix { $0 != "." }
+        return "\(pod.dropLast())\(members.count)\(host.dropFirst(pod.count))"
+    }
+}
+
+extension EnsembleConfiguration.Member {
+    var host: String { addresses[0].host }
+
+    /// A pod's host name is the first label of its name in DNS.
+    var isOnThisHost: Bool {
+        host.prefix { $0 != "." } == Environment.machine.host.lowercased().prefix { $0 != "." }
+    }
+}

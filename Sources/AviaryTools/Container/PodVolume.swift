@@ -1,0 +1,82 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviaryConfiguration
+import AviaryCore
+import AviaryStorage
+import AviarySystem
+import AviaryWire
+import Zab
+
+/// A container's data directories, before its server starts.
+struct PodVolume {
+    let dataDir: String
+    private let logDir: String
+
+    /// What a member leaves that has never had a leader.
+    private static let filesWithoutData = [
+        "snapshot.0", "acceptedEpoch", "currentEpoch", "member", StoredMembership.name,
+    ]
+
+    init(_ paths: ContainerPaths) {
+        dataDir = paths.dataDir
+        logDir = paths.logDir ?? paths.dataDir
+    }
+
+    private var snapshots: String { "\(dataDir)/\(Recovery.versionDirectory)" }
+
+    /// Damaged data counts too, as does a log without its snapshots.
+    func hasData() throws(StorageError) -> Bool {
+        for directory in [snapshots, "\(logDir)/\(Recovery.versionDirectory)"]
+        where FileKind(directory) != .absent {
+            let files = try PosixFiles(reading: directory).list()
+            if files.contains(where: { !Self.filesWithoutData.contains($0.name) }) { return true }
+        }
+        return false
+    }
+
+    /// The lines of a pod's `zoo.cfg` about the members.
+    ///
+    /// A volume with data keeps the members that it knows, which only a reconfiguration changes. With the chart's
+    /// list, a pod that restarts during an upgrade would count other voters than its peers do.
+    func memberSettings(_ pods: PodList) throws -> [String] {
+        var members = pods.members
+        if try hasData() {
+            let own = try pods.own()
+            var files = try PosixFiles(directory: snapshots)
+            let stored = try StoredMembership.load(from: files)?.latest
+            if let stored,
+                stored.members.contains(where: { known in
+                    members.contains { $0.addresses == known.addresses }
+                })
+            {
+                members = stored.with(stored.member(own.id) ?? own).members
+            } else if stored == nil {
+                try StoredMembership(committed: EnsembleConfiguration(members: members)).save(
+                    to: &files)
+            }
+        }
+        return members.map { "server.\($0.id)=\($0.text)" } + Self.fixedSettings
+    }
+
+    /// No server ever founds an ensemble: `aviary container bootstrap` does, by giving pod 0 data.
+    static let fixedSettings = ["joinOnly=true", "reconfigEnabled=true", "standaloneEnabled=false"]
+
+    /// Starts a new history, with an empty tree or that of a backup. The volume must have no data.
+    func found(from backup: String?) throws {
+        var files = try PosixFiles(directory: snapshots)
+        for file in try files.list() where Self.filesWithoutData.contains(file.name) {
+            try files.remove(file.name)
+        }
+        // Every container's first process has the same id, and so the same temporary name.
+        NewDirectory(snapshots).abandon(inner: nil)
+        if let backup {
+            return try RestoreCommand.parse([backup, dataDir, "--drop-ephemerals"]).run()
+        }
+        let target = RestoredDirectory(dataDir: dataDir)
+        let empty = try Place.open(snapshots, Progress())
+        let epoch = try target.chooseEpoch(named: nil, empty, empty)
+        var tree = DataTree(hashSeed: 1, extendedTypes: false)
+        tree.beginEpoch(epoch)
+        _ = try target.write(tree, epoch: epoch, epochsFrom: empty)
+    }
+}

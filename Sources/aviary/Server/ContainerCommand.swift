@@ -1,0 +1,34 @@
+import ArgumentParser
+import AviaryTools
+
+struct ContainerCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "container",
+        abstract: "The commands that the container image and the Helm chart run.",
+        discussion:
+            "docs/install.md lists the image's variables; docs/kubernetes.md describes the chart.",
+        subcommands: [ContainerStartCommand.self] + ToolCommands.container,
+        groupedSubcommands: [ToolCommands.chart])
+}
+
+struct ContainerStartCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "start",
+        abstract: "Write zoo.cfg and myid from the environment, and run the server.",
+        discussion: """
+            Reads the ZOO_ variables of the official ZooKeeper image and of Bitnami's. An existing \
+            zoo.cfg or myid is kept. A variable about security that cannot be applied ends the \
+            program with status 2.
+            """)
+
+    @OptionGroup var setup: ContainerSetup
+
+    @Argument(parsing: .postTerminator, help: "Options of `aviary server`, after --.")
+    var serverOptions: [String] = []
+
+    func run() async throws {
+        // Of two values for one option, the last counts.
+        let arguments = try setup.prepare() + serverOptions
+        try await ServerCommand.parse(arguments).run()
+    }
+}

@@ -1,0 +1,144 @@
+"""The image's scripts and variables, under an arbitrary user id on a read-only root.
+
+Tests/Packaging/run builds the image's layout, and starts it as root.
+"""
+
+import contextlib
+import pathlib
+import shutil
+import tempfile
+import unittest
+
+import harness
+from harness import admin, certificates, marks, rawclient
+from harness.containers import Container, Images
+from harness.private_network import private_network
+
+USER = 54321
+BITNAMI = {"ALLOW_ANONYMOUS_LOGIN": "yes"}
+
+
+@marks.only_aviary
+class Image(unittest.TestCase):
+    def setUp(self):
+        self.stack = contextlib.ExitStack()
+        self.addCleanup(self.stack.close)
+        self.stack.enter_context(private_network())
+        self.folder = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory(prefix="aviary-image-")))
+        self.images = Images(self.folder)
+
+    def volume(self, path, host="zoo"):
+        volume = self.folder / host / path.strip("/").replace("/", "-")
+        volume.mkdir(parents=True, exist_ok=True)
+        volume.chmod(0o777)
+        return volume
+
+    def start(self, *command, volumes=("/data", "/datalog"), host="zoo", files=None, **variables):
+        writable = {path: self.volume(path, host) for path in volumes}
+        log = self.folder / f"{host}.log"
+        log.write_text("")
+        container = Container(["container-entrypoint", *command], host, log,
+                              self.images.mounts("aviary") | (files or {}), writable, variables, USER, USER)
+        container.start(self.folder / f"root-{host}")
+        self.stack.callback(container.kill)
+        return container
+
+    def serving(self, container):
+        """The output of `zkServer.sh status`, once it succeeds."""
+        def status():
+            self.assertIsNone(container.process.poll(), container.log.read_text())
+            done = "listens on" in container.log.read_text() and container.execute("zkServer.sh", "status")
+            return done and done.returncode == 0 and done.stdout
+        return harness.wait_until(status, 60, "that the server is healthy")
+
+    def test_status_has_a_mode_and_finds_the_port(self):
+        container = self.start(ZOO_SERVERS="server.1=localhost:2888:3888;2182", ZOO_CFG_EXTRA="preAllocSize=64")
+        self.assertIn("\nMode: standalone\n", self.serving(container))
+        self.assertNotEqual(0, container.execute("touch", "/file").returncode)
+        container.signal(15)
+        self.assertEqual(0, container.process.wait(30))
+
+    def test_a_shell_may_compute_the_id_first(self):
+        self.serving(self.start("sh", "-c", "export ZOO_MY_ID=$((3 + 4)); zkServer.sh start-foreground"))
+        self.assertEqual("7\n", (self.volume("/data") / "myid").read_text())
+
+    def test_other_arguments_are_programs_or_commands(self):
+        for command, output in ((("cat", "/etc/hosts"), "localhost"), (("config", "--keys"), "dataDir")):
+            container = self.start(*command)
+            self.assertEqual(0, container.process.wait(30))
+            self.assertIn(output, container.log.read_text())
+
+    def test_an_existing_configuration_is_kept(self):
+        for tick in ("1000", "5000"):
+            container = self.start(volumes=("/data", "/datalog", "/conf"), ZOO_TICK_TIME=tick)
+            self.serving(container)
+            container.kill()
+        self.assertIn("tickTime=1000\n", (self.volume("/conf") / "zoo.cfg").read_text())
+        container = self.start(volumes=("/data", "/datalog", "/conf"), ZOO_TLS_QUORUM_ENABLE="true")
+        self.assertEqual(2, container.process.wait(30))
+        self.assertIn("set sslQuorum, but /conf/zoo.cfg exists", container.log.read_text())
+
+    def test_bitnami_member_without_a_quorum_is_alive_and_not_ready(self):
+        self.images.set_hosts(["127.0.0.4 zk-0.zk", "127.0.0.5 zk-1.zk"])
+        servers = "zk-0.zk:2888:3888::4 zk-1.zk:2888:3888::5"
+        container = self.start("run.sh", volumes=["/bitnami/zookeeper"], host="zk-1", ZOO_SERVERS=servers,
+                               ZOO_ENABLE_PROMETHEUS_METRICS="yes", ZOO_PROMETHEUS_METRICS_PORT_NUMBER="9141",
+                               ZOO_PORT_NUMBER="2191", ZOO_CFG_jute_maxbuffer="2000000", ZOO_MISSPELLED="1",
+                               ZOO_SERVICE_PORT_CLIENT_TLS="3181", **BITNAMI)
+        harness.wait_until(lambda: "listens on" in container.log.read_text(), 60, "that it listens")
+        data = self.volume("/bitnami/zookeeper", "zk-1") / "data"
+        self.assertEqual("5\n", (data / "myid").read_text())
+        self.assertLessEqual({"server.4=zk-0.zk:2888:3888;2191", "jute.maxbuffer=2000000", "initLimit=10"},
+                             set((data / "zoo.cfg").read_text().splitlines()))
+        self.assertIn("ZOO_MISSPELLED is not supported", container.log.read_text())
+        self.assertEqual(0, container.execute("healthcheck.sh").returncode)
+        self.assertEqual(1, container.execute("zkServer.sh", "status").returncode)
+        metrics = admin.Admin(9141)
+        self.assertEqual([200, 503, 404, 404],
+                         [metrics.ask(path)[0] for path in ("/livez", "/readyz", "/commands", "/api/state")])
+
+    @marks.needs_openssl
+    def test_bitnami_tls_and_passwords(self):
+        folder = certificates.Folder()
+        self.addCleanup(shutil.rmtree, folder.path)
+        folder.issue("server", folder.issue("ca", ext=certificates.CA), certificates.HOST)
+        folder.openssl("pkcs12 -export -in server.pem -out server.p12 -passout 'pass:a\\b c'")
+        (folder / "password").write_text("a\\b c\n")
+        for path in (folder.path, folder / "server.p12"):
+            path.chmod(0o755)
+        self.serving(self.start(
+            files={"/certs": folder.path}, ZOO_SERVER_ID="2", ZOO_TLS_CLIENT_ENABLE="true",
+            ZOO_TLS_CLIENT_KEYSTORE_FILE="/certs/server.p12", ZOO_TLS_CLIENT_KEYSTORE_PASSWORD_FILE="/certs/password",
+            ZOO_TLS_CLIENT_TRUSTSTORE_FILE="/certs/ca.crt", ZOO_ENABLE_AUTH="yes", ZOO_SERVER_USERS="alice,bob",
+            ZOO_SERVER_PASSWORDS="one,two", AVIARY_SUPERUSER_PASSWORD="secret"))
+        self.assertTrue(certificates.gets_session(3181, folder.context(folder.issue("client", "ca"))))
+        client = rawclient.RawClient(("127.0.0.1", 2181))
+        self.assertEqual(rawclient.NO_AUTH, client.create("/node").error)
+        client.authenticate("digest", "super:secret")
+        self.assertEqual(rawclient.OK, client.create("/node").error)
+        data = self.volume("/data")
+        self.assertEqual("2\n", (data / "myid").read_text())
+        self.assertEqual([0o600] * 2, [(data / name).stat().st_mode & 0o777 for name in ("zoo.cfg", "zoo_jaas.conf")])
+
+    def test_security_variables_are_refused_rather_than_ignored(self):
+        cases = [
+            ({"ZOO_ENABLE_KERBEROS": "yes"}, "ZOO_ENABLE_KERBEROS is not supported"),
+            ({"ZOO_TLS_CLIENT_ENABLED": "true"}, "ZOO_TLS_CLIENT_ENABLED is not supported"),
+            ({"ZOO_FIPS_MODE": "yes"}, "not FIPS validated"),
+            ({"ZOO_ENABLE_AUTH": "on"}, "must be yes or no"),
+            ({"ALLOW_ANONYMOUS_LOGIN": "no"}, "needs ZOO_ENABLE_AUTH"),
+            ({"ZOO_ENABLE_AUTH": "yes", "ZOO_SERVER_USERS": "a,b", "ZOO_SERVER_PASSWORDS": "hush"}, "2 names"),
+            ({"ZOO_ENABLE_QUORUM_AUTH": "yes"}, "ZOO_QUORUM_LEARNER_USER"),
+            ({"AVIARY_SUPERUSER_PASSWORD_FILE": "/missing"}, "/missing cannot be opened"),
+        ]
+        for variables, reason in cases:
+            with self.subTest(variables):
+                container = self.start(**variables)
+                self.assertEqual(2, container.process.wait(30))
+                self.assertIn(reason, container.log.read_text())
+                self.assertNotIn("hush", container.log.read_text())
+                self.assertEqual([], list(self.volume("/data").iterdir()))
+
+
+if __name__ == "__main__":
+    harness.main()
