@@ -32,6 +32,10 @@ JAR_PREFIXES = (
     "metrics-core-", "guava-", "failureaccess-", "jackson-",
 )
 
+# Helm and a Kubernetes control plane, from conda-forge. Their programs are in `bin`.
+KUBERNETES = CACHE / "kubernetes-1.34-helm-4.2"
+KUBERNETES_PACKAGES = ("kubernetes-server=1.34", "kubernetes-client=1.34", "kubernetes-helm=4.2", "etcd")
+
 # Each package, with a program or file that shows it is installed.
 DEBIAN_PACKAGES = {
     "bind9-dnsutils": "dig",
@@ -114,6 +118,14 @@ def extract_jars(folder: pathlib.Path) -> None:
         raise InstallError(f"{SPARK} has no {missing[0]}*.jar")
 
 
+def install_kubernetes(folder: pathlib.Path) -> None:
+    if not shutil.which("micromamba"):
+        raise InstallError("micromamba is not installed")
+    folder.rmdir()
+    run("micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--override-channels",
+        "--channel", "conda-forge", *KUBERNETES_PACKAGES)
+
+
 def install_debian(packages: dict[str, str]) -> None:
     missing = [name for name, sign in packages.items() if not (shutil.which(sign) or pathlib.Path("/", sign).exists())]
     if not missing:
@@ -155,6 +167,7 @@ def install() -> None:
         "Debian packages": lambda: install_debian(DEBIAN_PACKAGES),
         "kazoo": lambda: install_python(*CLIENTS),
         "Apache ZooKeeper 3.9.5 and Curator": lambda: populate(JARS, extract_jars),
+        "Helm and Kubernetes": lambda: populate(KUBERNETES, install_kubernetes),
     }
     for name, action in parts.items():
         try:

@@ -1,0 +1,63 @@
+{{/* Names and selectors equal those of Bitnami's chart, because a StatefulSet cannot change them. */}}
+
+{{- define "aviary.name" -}}
+{{- .Values.nameOverride | default (eq .Chart.Name "aviary" | ternary "zookeeper" .Chart.Name) -}}
+{{- end -}}
+
+{{- define "aviary.fullname" -}}
+{{- $name := include "aviary.name" . -}}
+{{- .Values.fullnameOverride | default (contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name)) -}}
+{{- end -}}
+
+{{- define "aviary.namespace" -}}
+{{- .Values.namespaceOverride | default .Release.Namespace -}}
+{{- end -}}
+
+{{- define "aviary.headless" -}}
+{{- printf "%s-%s" (include "aviary.fullname" .) (.Values.service.headless.servicenameOverride | default "headless") | trunc 63 | trimSuffix "-" -}}
+{{- end -}}
+
+{{- define "aviary.domain" -}}
+{{ include "aviary.namespace" . }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{- define "aviary.serviceAccount" -}}
+{{- .Values.serviceAccount.name | default (.Values.serviceAccount.create | ternary (include "aviary.fullname" .) "default") -}}
+{{- end -}}
+
+{{- define "aviary.superuserSecret" -}}
+{{- .Values.auth.superuser.existingSecret | default (printf "%s-superuser" (include "aviary.fullname" .)) -}}
+{{- end -}}
+
+{{/* A line for each pod. The client port is in it because it is in the lines of Bitnami's servers. */}}
+{{- define "aviary.members" -}}
+{{- range $ordinal := until (int .Values.replicaCount) }}
+{{ add $ordinal $.Values.minServerId }}={{ include "aviary.fullname" $ }}-{{ $ordinal }}.{{ include "aviary.headless" $ }}.{{ include "aviary.domain" $ }}:2888:3888;2181
+{{- end -}}
+{{- end -}}
+
+{{/* Selects the servers and the chart's jobs. */}}
+{{- define "aviary.releaseLabels" -}}
+app.kubernetes.io/name: {{ include "aviary.name" . | quote }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- define "aviary.selector" -}}
+{{ include "aviary.releaseLabels" . }}
+app.kubernetes.io/component: zookeeper
+{{- end -}}
+
+{{/* Takes root, and optionally suffix, component, labels and annotations. */}}
+{{- define "aviary.metadata" -}}
+{{- $root := .root -}}
+{{- $labels := include "aviary.releaseLabels" $root | fromYaml -}}
+{{- $_ := set $labels "app.kubernetes.io/component" (.component | default "zookeeper") -}}
+{{- $_ = set $labels "app.kubernetes.io/managed-by" $root.Release.Service -}}
+{{- $_ = set $labels "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version | replace "+" "_") -}}
+name: {{ .name | default (printf "%s%s" (include "aviary.fullname" $root) (.suffix | default "")) }}
+namespace: {{ include "aviary.namespace" $root | quote }}
+labels: {{- merge $labels (.labels | default dict) $root.Values.commonLabels | toYaml | nindent 2 }}
+{{- with merge dict (.annotations | default dict) $root.Values.commonAnnotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}

@@ -1,0 +1,298 @@
+"""A stand-in for the kubelet, the scheduler, cluster DNS and a storage driver, for one namespace.
+
+Each pod gets a new address and a network namespace, and runs its rendered command, variables, volumes and probes.
+Probes run more often than the pod asks for. Resource limits, seccomp and network policies are not applied.
+"""
+
+import base64
+import contextlib
+import http.client
+import itertools
+import os
+import pathlib
+import signal
+import subprocess
+import threading
+import time
+import traceback
+from collections.abc import Callable
+
+import harness
+from harness.containers import Container, Images, Mounts
+from harness.control_plane import ControlPlane, Object
+from harness.deployment import ip
+from harness.private_network import ADDRESS
+
+TICK_SECONDS = 0.25
+VOLUME_REFRESH_SECONDS = 2.0
+RESTART_DELAY_SECONDS = 1.0
+# What OpenShift does for a pod that names no user.
+ARBITRARY_USER = 1000680000
+HOST_NUMBERS = itertools.cycle(range(10, 250))
+
+
+class Stopped(Exception):
+    """The pod was deleted."""
+
+
+class Kubelet:
+    def __init__(self, cluster: ControlPlane, namespace: str, folder: pathlib.Path) -> None:
+        self.cluster, self.namespace, self.folder = cluster, namespace, folder
+        self.images = Images(folder)
+        # All that ever ran, oldest first, by uid.
+        self.pods: dict[str, Pod] = {}
+        # Names of pods that stay pending, as if their nodes were down.
+        self.held: set[str] = set()
+        self.errors: list[str] = []
+        self.stopping = threading.Event()
+        self.thread = self.background(self.run)
+
+    def background(self, work: Callable[[], None]) -> threading.Thread:
+        def report() -> None:
+            try:
+                work()
+            except Exception:
+                self.errors.append(traceback.format_exc())
+
+        thread = threading.Thread(target=report, daemon=True)
+        thread.start()
+        return thread
+
+    def call(self, method: str, path: str, body: Object | None = None) -> Object:
+        return self.cluster.call(method, f"/api/v1/namespaces/{self.namespace}/{path}", body)
+
+    def running(self) -> list["Pod"]:
+        return [pod for pod in list(self.pods.values()) if pod.is_connected]
+
+    def latest(self, prefix: str) -> "Pod":
+        return [pod for pod in list(self.pods.values()) if pod.name.startswith(prefix)][-1]
+
+    def run(self) -> None:
+        while not self.stopping.wait(TICK_SECONDS):
+            listed = {each["metadata"]["uid"]: each for each in self.call("GET", "pods")["items"]}
+            for uid, pod in self.pods.items():
+                if uid not in listed or "deletionTimestamp" in listed[uid]["metadata"]:
+                    pod.deleted.set()
+            for uid, manifest in listed.items():
+                name = manifest["metadata"]["name"]
+                if uid not in self.pods and name not in self.held and all(p.name != name for p in self.running()):
+                    self.pods[uid] = Pod(self, manifest)
+            self.publish_names()
+
+    def publish_names(self) -> None:
+        headless = {each["metadata"]["name"]: each["spec"] for each in self.call("GET", "services")["items"]
+                    if each["spec"]["clusterIP"] == "None"}
+        lines = []
+        for pod in self.running():
+            subdomain = pod.spec.get("subdomain")
+            service = headless.get(subdomain)
+            is_published = service and service["selector"].items() <= pod.manifest["metadata"]["labels"].items() and (
+                pod.is_ready or service.get("publishNotReadyAddresses"))
+            if is_published:
+                lines.append(f"{pod.address} {pod.name}.{subdomain}.{self.namespace}.svc.cluster.local")
+        self.images.set_hosts(lines)
+
+    def claim(self, name: str) -> pathlib.Path | None:
+        """The volume of a claim; a new claim of the same name gets an empty one."""
+        claim = self.call("GET", f"persistentvolumeclaims/{name}")
+        if not claim:
+            return None
+        volume = self.folder / f"volume-{claim['metadata']['uid']}"
+        (volume / "lost+found").mkdir(0o700, parents=True, exist_ok=True)
+        return volume
+
+    def log_tail(self) -> str:
+        latest = {pod.name: pod for pod in list(self.pods.values())}
+        logs = (f"--- {name}\n" + "\n".join(pod.log.read_text().splitlines()[-15:]) for name, pod in latest.items())
+        return "\n".join([*self.errors, *logs])
+
+    def stop(self) -> None:
+        self.stopping.set()
+        self.thread.join()
+        for pod in self.pods.values():
+            pod.crash()
+        for pod in self.pods.values():
+            pod.thread.join()
+
+
+class Pod:
+    def __init__(self, kubelet: Kubelet, manifest: Object) -> None:
+        self.kubelet, self.manifest, self.spec = kubelet, manifest, manifest["spec"]
+        self.name, self.uid = manifest["metadata"]["name"], manifest["metadata"]["uid"]
+        self.folder = kubelet.folder / f"{self.name}-{self.uid}"
+        self.folder.mkdir()
+        self.log = self.folder / "log"
+        self.log.touch()
+        self.address = f"198.51.100.{next(HOST_NUMBERS)}"
+        self.deleted = threading.Event()
+        self.grace_seconds = self.spec["terminationGracePeriodSeconds"]
+        self.is_connected = self.is_ready = False
+        self.restarts = 0
+        self.container: Container | None = None
+        self.volumes: dict[str, pathlib.Path] = {}
+        self.projected: dict[str, dict[str, bytes]] = {}
+        self.refreshed = 0.0
+        self.thread = kubelet.background(self.run)
+
+    def crash(self) -> None:
+        """Kills the pod without warning, and deletes it."""
+        self.grace_seconds = 0
+        self.deleted.set()
+
+    def run(self) -> None:
+        self.kubelet.call("POST", f"pods/{self.name}/binding", {
+            "metadata": {"name": self.name, "uid": self.uid}, "target": {"kind": "Node", "name": "node"}})
+        # It keeps the network namespace alive until its input closes.
+        with subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE) as self.keeper:
+            try:
+                self.connect()
+                while not self.mount_volumes():
+                    self.pause(TICK_SECONDS)
+                succeeded = all(map(self.complete, [*self.spec.get("initContainers", []), *self.spec["containers"]]))
+                self.report("Succeeded" if succeeded else "Failed")
+            except Stopped:
+                self.terminate()
+            finally:
+                self.is_connected = self.is_ready = False
+        self.deleted.wait()
+        self.kubelet.call("DELETE", f"pods/{self.name}", {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}})
+
+    def pause(self, seconds: float) -> None:
+        if self.deleted.wait(seconds):
+            raise Stopped
+
+    def connect(self) -> None:
+        pid, own = self.keeper.pid, os.readlink("/proc/thread-self/ns/net")
+        harness.wait_until(lambda: os.readlink(f"/proc/{pid}/ns/net") != own, 60, "a network namespace")
+        ip(f"link add pod{pid} type veth peer name eth0 netns {pid}", f"link set pod{pid} up",
+           f"route add {self.address} dev pod{pid}")
+        ip("link set lo up", "link set eth0 up", f"address add {self.address}/32 dev eth0",
+           f"route add default via {ADDRESS} dev eth0 onlink", prefix=["nsenter", "--net", f"--target={pid}"])
+        self.is_connected = True
+
+    def report(self, phase: str) -> None:
+        condition = {"type": "Ready", "status": str(self.is_ready),
+                     "lastTransitionTime": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())}
+        self.kubelet.call("PATCH", f"pods/{self.name}/status", {
+            "metadata": {"uid": self.uid}, "status": {"phase": phase, "conditions": [condition]}})
+
+    # Volumes
+
+    def mount_volumes(self) -> bool:
+        """Also brings secrets and ConfigMaps up to date. False while something is missing."""
+        self.refreshed = time.monotonic()
+        for volume in self.spec.get("volumes", []):
+            name = volume["name"]
+            path: pathlib.Path | None = self.volumes.get(name, self.folder / name)
+            if "persistentVolumeClaim" in volume and name not in self.volumes:
+                path = self.kubelet.claim(volume["persistentVolumeClaim"]["claimName"])
+            if path is None:
+                return False
+            if name not in self.volumes:
+                self.share(path, is_for_all="emptyDir" in volume)
+            if ("secret" in volume or "configMap" in volume) and not self.project(volume, path):
+                return False
+            self.volumes[name] = path
+        return True
+
+    def share(self, path: pathlib.Path, is_for_all: bool) -> None:
+        path.mkdir(exist_ok=True)
+        if (group := self.spec["securityContext"].get("fsGroup")) is not None:
+            os.chown(path, 0, group)
+        path.chmod(0o777 if is_for_all else 0o2775)
+
+    def project(self, volume: Object, path: pathlib.Path) -> bool:
+        source = volume.get("secret") or volume["configMap"]
+        is_secret = "secret" in volume
+        found = self.kubelet.call(
+            "GET", f"secrets/{source['secretName']}" if is_secret else f"configmaps/{source['name']}")
+        if not found:
+            return bool(source.get("optional"))
+        files = {key: base64.b64decode(text) if is_secret else text.encode() for key, text in found["data"].items()}
+        if self.projected.get(volume["name"]) != files:
+            self.projected[volume["name"]] = files
+            # As the kubelet does, it replaces all files at once by exchanging the link ..data.
+            version = path / f"..{found['metadata']['resourceVersion']}"
+            version.mkdir()
+            for key, content in files.items():
+                (version / key).write_bytes(content)
+                (version / key).chmod(source["defaultMode"])
+                with contextlib.suppress(FileExistsError):
+                    (path / key).symlink_to(f"..data/{key}")
+            (path / "..new").symlink_to(version.name)
+            (path / "..new").rename(path / "..data")
+        return True
+
+    # Containers
+
+    def complete(self, spec: Object) -> bool:
+        """Runs a container until the restart policy lets it rest, and returns whether it succeeded."""
+        while True:
+            succeeded = self.supervise(spec) == 0
+            if self.spec["restartPolicy"] == "Never" or (succeeded and spec not in self.spec["containers"]):
+                return succeeded
+            self.restarts += 1
+            self.pause(RESTART_DELAY_SECONDS)
+
+    def create(self, spec: Object) -> Container:
+        read_only = self.kubelet.images.mounts(spec["image"].split(":")[0].split("/")[-1])
+        writable: Mounts = {}
+        for mount in spec.get("volumeMounts", []):
+            source = self.volumes[mount["name"]] / mount.get("subPath", "")
+            if not source.exists():
+                self.share(source, is_for_all=True)
+            is_read_only = mount.get("readOnly") or mount["name"] in self.projected
+            (read_only if is_read_only else writable)[mount["mountPath"]] = source
+        environment = {each["name"]: each.get("value", "").replace("$$", "$") for each in spec.get("env", [])}
+        security = spec["securityContext"]
+        return Container(
+            spec["command"] + spec.get("args", []), self.name, self.log, read_only, writable, environment,
+            security.get("runAsUser", ARBITRARY_USER), security.get("runAsGroup", 0),
+            self.spec["securityContext"].get("fsGroup"), self.keeper.pid)
+
+    def supervise(self, spec: Object) -> int:
+        container = self.create(spec)
+        container.start(self.folder / f"root-{spec['name']}")
+        self.container = container
+        self.report("Running" if spec in self.spec["containers"] else "Pending")
+        failures, last_alive, last_checked = 0, time.monotonic(), 0.0
+        while (status := container.process.poll()) is None:
+            self.pause(TICK_SECONDS)
+            now = time.monotonic()
+            if now - self.refreshed > VOLUME_REFRESH_SECONDS:
+                self.mount_volumes()
+            if probe := spec.get("readinessProbe"):
+                failures = 0 if self.passes(container, probe) else failures + 1
+                self.set_ready(failures == 0 or (self.is_ready and failures < probe["failureThreshold"]))
+            if (probe := spec.get("livenessProbe")) and now - last_checked > probe["periodSeconds"]:
+                last_checked = now
+                last_alive = now if self.passes(container, probe) else last_alive
+                if now - last_alive > probe["periodSeconds"] * probe["failureThreshold"]:
+                    container.kill()
+        self.set_ready(False)
+        return status
+
+    def set_ready(self, is_ready: bool) -> None:
+        if is_ready != self.is_ready:
+            self.is_ready = is_ready
+            self.report("Running")
+
+    def passes(self, container: Container, probe: Object) -> bool:
+        if "exec" in probe:
+            return container.execute(*probe["exec"]["command"]).returncode == 0
+        connection = http.client.HTTPConnection(self.address, probe["httpGet"]["port"], probe["timeoutSeconds"])
+        with contextlib.closing(connection), contextlib.suppress(OSError):
+            connection.request("GET", probe["httpGet"]["path"])
+            return connection.getresponse().status == http.HTTPStatus.OK
+        return False
+
+    def terminate(self) -> None:
+        if self.container is None:
+            return
+        began = time.monotonic()
+        # A container that is still being set up has no handler yet, so the signal is repeated.
+        while self.container.process.poll() is None and time.monotonic() - began < self.grace_seconds:
+            self.container.signal(signal.SIGTERM)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self.container.process.wait(2)
+        self.container.kill()
