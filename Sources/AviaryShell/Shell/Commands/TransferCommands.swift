@@ -15,11 +15,7 @@ extension Command {
     ) { shell, invocation async throws(ShellError) in
         let top = try invocation.path(0)
         let records = try await ExportedNode.read(shell, top)
-        var writer = [UInt8]()
-        for record in records {
-            writer += record.json(inBase64: invocation.has("base64"))
-            writer.append(UInt8(ascii: "\n"))
-        }
+        let writer = records.flatMap { $0.json(inBase64: invocation.has("base64")) }
         guard let file = invocation.argument(1) else {
             if !writer.isEmpty { shell.console.line(Array(writer.dropLast())) }
             return

@@ -3,12 +3,7 @@ import AviaryCommandLine
 import AviaryText
 import FoundationEssentials
 
-/// A node in an export: a line of JSON.
-///
-/// `{"format":2,"path":"/b","kind":"persistent","data":"new","base64":"bmV3","acl":[["cdrwa","world","anyone"]]}`:
-/// the path is below the node that was exported, which is "/" itself. `data` is null where the bytes are no text,
-/// and with `base64` where there are none. Where nodes were created below it, `createdChildren` has their number,
-/// with those that are gone.
+/// A node as `import` reads it from an `ExportLine`.
 ///
 /// Lines written by hand need only `path` and `data`. Exports of version 0.1 have no `format`, and base64 in
 /// `data`.
@@ -23,13 +18,7 @@ struct ExportedNode {
     /// Whether `data` was taken for base64, and what it stands for is no text: it may have been text itself.
     let isDoubtful: Bool
 
-    private static let format = 2
-
-    enum Kind: String, CaseIterable {
-        case persistent
-        case container
-        case ttl
-    }
+    typealias Kind = ExportLine.Kind
 
     private var mode: CreateMode {
         switch kind {
@@ -52,7 +41,7 @@ struct ExportedNode {
 
     /// A node and all below it but ephemeral ones, parents first.
     @ShellActor
-    static func read(_ shell: Shell, _ top: Path) async throws(ShellError) -> [ExportedNode] {
+    static func read(_ shell: Shell, _ top: Path) async throws(ShellError) -> [ExportLine] {
         let paths = try await TreeWalk.paths(shell, top).filter {
             // The servers' own; they cannot be made again.
             top != .root || !$0.isWithin("/zookeeper")
@@ -60,68 +49,20 @@ struct ExportedNode {
         var acls: [Path: [ACL]] = [:]
         var walk = Pipelined(paths) { [client = shell.client] in client.submit(.getACL($0)) }
         while let (path, acl) = try await walk.next() { acls[path] = acl.acl }
-        var nodes: [ExportedNode] = []
+        var nodes: [ExportLine] = []
         var data = Pipelined(paths) { [client = shell.client] in client.submit(.getData($0)) }
         while let (path, node) = try await data.next() {
             guard let acl = acls[path], !node.stat.isEphemeral else { continue }
-            nodes.append(ExportedNode(path, below: top, node, acl))
+            nodes.append(
+                ExportLine(
+                    path, below: top, owner: NodeOwner(rawValue: node.stat.ephemeralOwner),
+                    data: node.isNull ? nil : node.data, acl: acl,
+                    createdChildren: node.stat.createdChildren))
         }
         return nodes
     }
 
-    private init(_ path: Path, below top: Path, _ node: NodeData, _ acl: [ACL]) {
-        let text = path.description
-        self.path =
-            path == top ? "/" : top == .root ? text : String(text.dropFirst(top.description.count))
-        self.acl = acl
-        data = node.isNull ? nil : node.data
-        createdChildren = node.stat.createdChildren
-        isDoubtful = false
-        let owner = UInt64(bitPattern: node.stat.ephemeralOwner)
-        switch owner {
-        case 1 << 63:
-            kind = .container
-            ttl = nil
-        case let owner where owner >> 56 == 0xff:
-            kind = .ttl
-            ttl = Int64(owner & 0xff_ffff_ffff)
-        default:
-            kind = .persistent
-            ttl = nil
-        }
-    }
-
-    // MARK: As JSON
-
-    /// - Parameter inBase64: use the format of version 0.1.
-    func json(inBase64: Bool) -> [UInt8] {
-        var json = JSONWriter()
-        json.beginObject()
-        if !inBase64 { json.add("format", Self.format) }
-        json.add("path", path)
-        json.add("kind", kind.rawValue)
-        if let ttl { json.add("ttlMilliseconds", ttl) }
-        if !inBase64 {
-            if createdChildren > 0 { json.add("createdChildren", createdChildren) }
-            json.add(textOf: data)
-        } else if let data {
-            json.add("data", Base64.encode(data).description)
-        } else {
-            json.addNull("data")
-        }
-        json.beginArray("acl")
-        for entry in acl {
-            json.add(
-                nil,
-                [
-                    ACLText.letters(entry.permissions), entry.identity.scheme.description,
-                    entry.identity.id.description,
-                ])
-        }
-        json.endArray()
-        json.endObject()
-        return json.bytes
-    }
+    // MARK: From JSON
 
     /// Whether version 0.1 may have written the file.
     static func isOld(_ file: ArraySlice<UInt8>) -> Bool {

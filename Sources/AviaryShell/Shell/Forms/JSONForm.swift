@@ -21,21 +21,6 @@ extension JSONWriter {
         add(stat)
         endObject()
     }
-
-    /// As a string if the bytes are text, and always in base64.
-    mutating func add(textOf data: [UInt8]?) {
-        guard let data else {
-            addNull("data")
-            addNull("base64")
-            return
-        }
-        if let text = String(validating: data, as: UTF8.self) {
-            add("data", text)
-        } else {
-            addNull("data")
-        }
-        add("base64", Base64.encode(data).description)
-    }
 }
 
 extension Shell {
