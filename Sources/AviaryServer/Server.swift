@@ -67,6 +67,7 @@ package struct Server: Sendable {
             await end(host, disk, group, logger)
             throw error
         }
+        host.loops[0].execute { host.links.value?.answerStatusRequests(with: words) }
         host.enter { core, effects, now in
             core.step(.started, at: now, into: &effects)
             if replayed > 0 { core.orderSnapshot(into: &effects) }

@@ -18,6 +18,20 @@ package struct ConfigurationText: Sendable {
     /// Until the first of this server's certificates ends; nil: it has none.
     var certificateDaysLeft: Int? { tls.compactMap(\.daysLeft).min() }
 
+    /// `ensembleAuthName`, or else the name that `aviary init` gave the ensemble's CAs.
+    package var ensembleName: String? {
+        if let name = configuration.security.ensembleAuthName?.split(separator: ",").first {
+            return String(name)
+        }
+        return tls.lazy.compactMap { context -> String? in
+            guard let issuer = context.certificate?.issuer,
+                let name = issuer.split(separator: ",O=").last,
+                ["clients", "members"].contains(where: { issuer.hasPrefix("CN=\(name) \($0) CA") })
+            else { return nil }
+            return String(name)
+        }.first
+    }
+
     var hasFailedReload: Bool { tls.contains(where: \.hasFailedReload) }
 
     /// The answer to `conf`.

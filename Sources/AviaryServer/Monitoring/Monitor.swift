@@ -12,6 +12,8 @@ package final class Monitor: Sendable {
     package let configuration: ConfigurationText
     private let startedAt: Int64
     private let history = Mutex(MetricHistory())
+    /// See `ownStatus`.
+    let pendingStatus = Mutex<EventLoopFuture<[String: String]?>?>(nil)
     /// What `stmk` set. Nothing is traced by it; 306 is Apache's at rest.
     package let traceMask = Mutex<Int64>(306)
 
@@ -35,12 +37,6 @@ package final class Monitor: Sendable {
 
     package func learnerTraffic(on loop: any EventLoop) -> EventLoopFuture<[LearnerTraffic]> {
         host.loops[0].submit { self.host.links.value?.learnerTraffic ?? [] }.hop(to: loop)
-    }
-
-    /// The answer to a four letter word, whatever the whitelist says.
-    package func answer(to word: String) -> String? {
-        FourLetterWords(whitelist: .all, self).answer(
-            to: word, mask: nil, port: settings.clientPort, nil)
     }
 
     package var uptimeMilliseconds: Int64 { Clock.now.monotonicMilliseconds - startedAt }

@@ -22,6 +22,11 @@ struct ElectionBuffer {
         }
     }
 
+    var beginsStatusRequest: Bool { StatusRequest.begins(bytes) }
+
+    /// Nil if it has not all arrived.
+    mutating func takeStatusRequest() -> StatusRequest? { StatusRequest.take(from: &bytes) }
+
     /// Nil if it has not all arrived.
     mutating func takeInitialMessage() throws(WireError) -> InitialMessage? {
         guard let (message, end) = try InitialMessage.first(in: bytes.readableBytesSpan) else {

@@ -18,6 +18,8 @@ final class ElectionLink: ChannelInboundHandler {
     private(set) var isOver = false
     /// The socket has not taken the last message yet.
     private(set) var isWriting = false
+    /// The other side has sent a status request, and gets only the reply.
+    private var isReplying = false
     private var deadline: Scheduled<Void>?
 
     /// - Parameters:
@@ -73,7 +75,7 @@ final class ElectionLink: ChannelInboundHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        if isOver { return }
+        if isOver || isReplying { return }
         received.append(unwrapInboundIn(data))
         var votes: [PeerLinks.Event] = []
         var failure: WireError?
@@ -107,11 +109,26 @@ final class ElectionLink: ChannelInboundHandler {
     /// False if the link is over, or more bytes are needed to tell.
     private func isIntroduced() throws(WireError) -> Bool {
         if server != nil { return true }
+        if received.beginsStatusRequest {
+            if let request = received.takeStatusRequest() { reply(to: request) }
+            return false
+        }
         guard let message = try received.takeInitialMessage() else { return false }
         deadline?.cancel()
         deadline = nil
         links.introduced(self, message)
         return !isOver
+    }
+
+    /// The link remains a stranger's, within the limits on their number and time.
+    private func reply(to request: StatusRequest) {
+        isReplying = true
+        guard admits(request.server), let words = links.words else {
+            return channel.close(promise: nil)
+        }
+        words.monitor.ownStatus(on: channel.eventLoop).flatMap { [channel] answers in
+            channel.writeAndFlush(StatusRequest.reply(answers.filter { words.allows($0.key) }))
+        }.whenComplete { [channel] _ in channel.close(promise: nil) }
     }
 
     private func takeFrames(

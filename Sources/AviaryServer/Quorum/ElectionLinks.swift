@@ -36,6 +36,8 @@ final class ElectionLinks {
     let events: LinkEvents
     let logger: Logger
     var members: [ServerID: PeerAddress]
+    /// Supplies the replies to status requests.
+    var words: FourLetterWords?
     private let own: ServerID
     private let settings: PeerLinkSettings
     private let security: MemberSecurity
@@ -62,6 +64,7 @@ final class ElectionLinks {
 
     func stop() {
         isStopped = true
+        words = nil
         for stranger in strangers.values { stranger.discard() }
         for peer in peers.values {
             peer.link?.discard()

@@ -16,6 +16,8 @@ final class MemberDial {
     struct Failure: Error, CustomStringConvertible {
         /// Which addresses were tried and what came of each.
         let description: String
+        /// Whether the member had accepted the connection.
+        let wasConnected: Bool
     }
 
     /// How long each part may take.
@@ -140,7 +142,7 @@ final class MemberDial {
 
     private func fail(_ reason: String) {
         channel?.close(promise: nil)
-        end(.failure(Failure(description: reason)))
+        end(.failure(Failure(description: reason, wasConnected: channel != nil)))
     }
 
     private func end(_ result: Result<any Channel, Failure>) {

@@ -158,6 +158,7 @@ extension ByteBuffer {
 
     /// Nil if it has not all arrived.
     fileprivate func initialMessageLength() throws(MemberRefusal) -> Int? {
+        if StatusRequest.begins(self) { return StatusRequest.byteCount }
         do throws(WireError) {
             return try InitialMessage.first(in: readableBytesSpan)?.end
         } catch {

@@ -140,6 +140,15 @@ final class PeerLinks {
         servers.filter { $0 != own && !election.isFound($0) }
     }
 
+    func answerStatusRequests(with words: FourLetterWords) {
+        election.words = words
+    }
+
+    /// Nil if there is no such member.
+    func status(of server: ServerID) -> EventLoopFuture<MemberStatus>? {
+        security.members[server].map { StatusQuery.ask($0, as: own, security, on: loop) }
+    }
+
     /// The ports that are open, if the system chose them.
     var ports: (election: [Int], quorum: [Int]) { (electionPort.ports, quorumPort.ports) }
 

@@ -1,0 +1,57 @@
+import AviaryConfiguration
+package import AviaryWire
+package import NIOCore
+import NIOPosix
+import Synchronization
+
+/// The answers that diagnose a member, this one or another.
+extension Monitor {
+    /// `conf` and `dirs` list directories, which takes forever on a hung disk.
+    private static let diskTimeout = TimeAmount.seconds(1)
+
+    /// Asks another member about itself, which takes three seconds at most.
+    package func status(
+        of member: ServerID, on loop: any EventLoop
+    ) -> EventLoopFuture<MemberStatus> {
+        let linkLoop = host.loops[0]
+        return linkLoop.flatSubmit {
+            self.host.links.value?.status(of: member)
+                ?? linkLoop.makeSucceededFuture(.rejected("it is no longer a member"))
+        }.hop(to: loop)
+    }
+
+    /// This server's answers by word, whatever the whitelist says; on a hung disk only `srvr`.
+    /// Concurrent calls share one result, so they occupy one thread at most.
+    package func ownStatus(on loop: any EventLoop) -> EventLoopFuture<[String: String]> {
+        let collected = pendingStatus.withLock { pending in
+            let collected = pending ?? collectStatus(on: loop)
+            pending = collected
+            return collected
+        }
+        return collected.hop(to: loop).map { $0 ?? self.answers(to: ["srvr"]) }
+    }
+
+    /// - Returns: nil after the timeout.
+    private func collectStatus(on loop: any EventLoop) -> EventLoopFuture<[String: String]?> {
+        let status = loop.makePromise(of: [String: String]?.self)
+        let timeout = loop.scheduleTask(in: Self.diskTimeout) {}
+        timeout.futureResult.whenComplete { _ in status.succeed(nil) }
+        loop.flatSubmit {
+            NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+                self.answers(to: MemberStatus.words)
+            }
+        }.whenComplete { result in
+            self.pendingStatus.withLock { $0 = nil }
+            status.succeed(try? result.get())
+            timeout.cancel()
+        }
+        return status.futureResult
+    }
+
+    private func answers(to words: [String]) -> [String: String] {
+        let all = FourLetterWords(whitelist: .all, self)
+        return words.reduce(into: [:]) {
+            $0[$1] = all.answer(to: $1, mask: nil, port: settings.clientPort, nil)
+        }
+    }
+}

@@ -1,0 +1,54 @@
+import AviaryWire
+import NIOCore
+
+/// Asks another member for its answers to the four letter words that diagnose it.
+///
+/// It replaces the initial message on the election port, which every member keeps open and protects
+/// with the members' TLS and SASL. Deviation: Apache's servers know no such protocol version, and
+/// close the connection.
+struct StatusRequest {
+    /// The member that asks.
+    let server: ServerID
+
+    static let byteCount = 16
+    private static let protocolVersion: Int64 = -0x4156_0001
+
+    var bytes: ByteBuffer {
+        var buffer = ByteBuffer()
+        buffer.writeMultipleIntegers(Self.protocolVersion, server.rawValue)
+        return buffer
+    }
+
+    /// Whether a connection begins with a request, which may be incomplete.
+    static func begins(_ bytes: ByteBuffer) -> Bool {
+        bytes.getInteger(at: bytes.readerIndex) == protocolVersion
+    }
+
+    /// Nil if it has not all arrived.
+    static func take(from bytes: inout ByteBuffer) -> StatusRequest? {
+        bytes.readMultipleIntegers(as: (Int64, Int64).self).map {
+            StatusRequest(server: ServerID($0.1))
+        }
+    }
+
+    /// Each word and its answer, then an empty word; all are terminated by a zero byte.
+    static func reply(_ answers: [String: String]) -> ByteBuffer {
+        var buffer = ByteBuffer()
+        for text in answers.flatMap({ [$0.key, $0.value] }) + [""] {
+            buffer.writeNullTerminatedString(text)
+        }
+        return buffer
+    }
+
+    /// By word; nil if the reply is incomplete.
+    static func answers(in reply: ByteBuffer) -> [String: String]? {
+        var reply = reply
+        var answers: [String: String] = [:]
+        while let word = reply.readNullTerminatedString() {
+            if word.isEmpty { return answers }
+            let answer = reply.readNullTerminatedString()
+            if MemberStatus.words.contains(word) { answers[word] = answer }
+        }
+        return nil
+    }
+}
