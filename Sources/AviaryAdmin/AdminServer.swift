@@ -15,9 +15,12 @@ package struct AdminServer: AdminService {
     /// Runs the handlers, so that the event loop stays free for health checks.
     private let worker: NIOThreadPool
     private let channels: [any Channel]
+    private let pendingAnswers: ConnectionCount?
     /// Where it is, or why it is not.
     private let notes: [Logger.Message]
     private let logger: Logger
+
+    private static let drainTimeout = Duration.seconds(4)
 
     package static func start(
         _ monitor: Monitor, clients: TLSContext?,
@@ -33,6 +36,7 @@ package struct AdminServer: AdminService {
         let heartbeat = Heartbeat(monitor)
         var channels: [any Channel] = []
         var notes: [Logger.Message] = []
+        var pendingAnswers: ConnectionCount?
         do throws(LaunchError) {
             let tls = try AdminTLS(configuration, clients: clients, on: group.next(), logger)
             if admin.isEnabled {
@@ -41,6 +45,7 @@ package struct AdminServer: AdminService {
                     monitor: monitor, heartbeat: heartbeat,
                     browserGuard: BrowserGuard(isLocal: isLoopback(host)),
                     commandPath: admin.commandPath)
+                pendingAnswers = routes.pendingAnswers
                 channels += try await open(
                     host, admin.port ?? AdminConfiguration.defaultPort, routes, tls, admin,
                     on: group, worker, &notes)
@@ -61,14 +66,20 @@ package struct AdminServer: AdminService {
             throw error
         }
         return AdminServer(
-            group: group, worker: worker, channels: channels, notes: notes, logger: logger)
+            group: group, worker: worker, channels: channels, pendingAnswers: pendingAnswers,
+            notes: notes, logger: logger)
     }
 
     package func announce() { for note in notes { logger.info(note) } }
 
     package func stop() async {
         for channel in channels { channel.close(promise: nil) }
+        // They complete on this event loop, which must outlive them.
+        let deadline = ContinuousClock.now + Self.drainTimeout
         do {
+            while pendingAnswers?.isEmpty == false, ContinuousClock.now < deadline {
+                try? await Task.sleep(for: .milliseconds(20))
+            }
             try await worker.shutdownGracefully()
             try await group.shutdownGracefully()
         } catch {
@@ -98,15 +109,16 @@ package struct AdminServer: AdminService {
             let port = sockets.channels.first?.localAddress?.port ?? port
             let place = PeerAddress.Endpoint(host, port)
             let others =
-                routes.commandPath == nil ? "" : ", health checks and pages for the browser"
+                routes.commandPath == nil ? "" : ", health checks and the console"
             notes.append("metrics\(others) are at \(place), by HTTP")
             return sockets.channels
         } catch {
             let isAskedFor =
                 admin.port != nil || routes.commandPath == nil || !isLoopback(host)
-            let reason = "the admin server cannot listen on \(endpoint): \(plainText(of: error))"
+            let reason = "the admin server cannot bind \(endpoint): \(plainText(of: error))"
             guard isAskedFor else {
-                notes.append("\(reason); it is left out; admin.serverPort names another port")
+                notes.append(
+                    "\(reason); running without it; set admin.serverPort to use another port")
                 return []
             }
             throw LaunchError(

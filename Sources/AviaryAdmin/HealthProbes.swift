@@ -12,7 +12,9 @@ struct HealthProbes: Sendable {
     var live: AdminResponse {
         heartbeat.isAlive
             ? .text("alive\n")
-            : .text("the server has not moved for 10 s\n", status: .serviceUnavailable)
+            : .text(
+                "the server's event loops have been stalled for 10 s\n", status: .serviceUnavailable
+            )
     }
 
     var ready: AdminResponse {
@@ -49,7 +51,7 @@ extension ServerCore {
         if role != .looking { return "the leader serves no clients (leaderServes=no)" }
         if isWaitingForDisk { return "this member's disk has not caught up" }
         if dataCondition != .sound {
-            return "this member's data is damaged, and waits for repair from a leader"
+            return "this member's data is corrupt; waiting for a leader to repair it"
         }
         if staysOut { return "this member's data conflicts with the leader's; see its log" }
         return "no quorum: a majority of the voters must run and reach each other"

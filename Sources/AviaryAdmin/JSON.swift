@@ -12,6 +12,7 @@ enum JSON: Sendable {
     case object([(key: String, value: JSON)])
 
     static func number(_ value: some BinaryInteger) -> JSON { .integer(Int64(clamping: value)) }
+    static func texts(_ texts: [String]) -> JSON { .array(texts.map { .string($0) }) }
 
     var text: String { text(.indented) }
     var line: String { text(.oneLine) }

@@ -14,6 +14,16 @@ extension Monitor {
         read { $0.watchesByPath }.filter { isVisible($0.path, to: principal) }
     }
 
+    func branch(
+        at path: Path, for principal: AdminPrincipal
+    ) throws(ZooKeeperError) -> ServerCore.Branch {
+        try read { core in
+            Result<ServerCore.Branch, ZooKeeperError> { () throws(ZooKeeperError) in
+                try core.branch(at: path, for: principal.identities)
+            }
+        }.get()
+    }
+
     /// Some are labelled with top-level nodes, which only whoever may list `/` knows.
     func metricFilter(for principal: AdminPrincipal) -> (Metric) -> Bool {
         let mayListRoot = isVisible(.root, to: principal)
@@ -21,7 +31,7 @@ extension Monitor {
     }
 
     /// Takes the lock for each path, so that clients do not wait for a long list.
-    private func isVisible(_ path: Path, to principal: AdminPrincipal) -> Bool {
+    func isVisible(_ path: Path, to principal: AdminPrincipal) -> Bool {
         if principal.isAdministrator || settings.admin.exposesPaths { return true }
         let identities = principal.identities
         return read { core in

@@ -59,8 +59,8 @@ package struct StepEffects: ~Copyable, Sendable {
         case roleChanged(QuorumPeer.Role)
         case quorum(QuorumPeer.Report)
         case readOnlyBegun
-        /// Only if there are `ServerCore.observedChanges`. A public node is one that everybody can find and read.
-        case treeChanged(WatchEventType, ByteString, Zxid, isPublic: Bool)
+        /// Only if there are `ServerCore.observedChanges`.
+        case treeChanged(WatchEventType, ByteString, Zxid, Audience)
         case loginFailed(LoginAttempt, isThrottled: Bool)
         /// A change for the audit log.
         indirect case audited(AuditEntry)

@@ -360,8 +360,8 @@ final class Host: Sendable {
                 isThrottled ? "logins throttled" : "authentication failed", of: attempt.remote,
                 "Authentication failed for scheme: \(attempt.scheme)\(user)"
                     + (isThrottled ? "; throttled after too many failures from this address" : ""))
-        case .treeChanged(let type, let path, let zxid, let isPublic):
-            treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, isPublic: isPublic)
+        case .treeChanged(let type, let path, let zxid, let audience):
+            treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, audience)
         case .roleChanged(let role): tell(role)
         case .quorum(let report): logger.log(report, dataArguments: disk.dataArguments)
         case .readOnlyBegun: logger.notice("serving in read-only mode until there is a quorum")

@@ -59,6 +59,12 @@ static const unsigned char settings_js[] = {
 static const unsigned char compare_js[] = {
 #embed "files/compare.js"
 };
+static const unsigned char chart_js[] = {
+#embed "files/chart.js"
+};
+static const unsigned char search_js[] = {
+#embed "files/search.js"
+};
 static const unsigned char icon_svg[] = {
 #embed "files/icon.svg"
 };
@@ -86,6 +92,8 @@ static const struct {
     {"storage.js", storage_js, sizeof storage_js},
     {"settings.js", settings_js, sizeof settings_js},
     {"compare.js", compare_js, sizeof compare_js},
+    {"chart.js", chart_js, sizeof chart_js},
+    {"search.js", search_js, sizeof search_js},
     {"icon.svg", icon_svg, sizeof icon_svg},
 };
 

@@ -129,7 +129,7 @@ import Testing
             let response = routes.response(to: Self.request(path, headers, method: .POST))
             #expect(response.status == .forbidden)
             #expect(response.contentType == "application/json")
-            #expect(response.body.contains("A page of another site"))
+            #expect(response.body.contains("Cross-origin"))
         }
     }
 

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryWire
 import NIOCore
 import NIOEmbedded
@@ -20,39 +21,39 @@ import Testing
 
     /// Runs `body` with a browser that looks at a server.
     private func withViewer(
-        hearsChanges: Bool, _ body: (EventSubscribers, EmbeddedChannel) throws -> Void
+        access: EventSubscribers.Access, _ body: (EventSubscribers, EmbeddedChannel) throws -> Void
     ) async throws {
         let directory = try TemporaryDirectory()
         try await withServer(in: directory.path) { server in
             let viewers = EventSubscribers(server.monitor)
             let channel = EmbeddedChannel()
-            #expect(viewers.add(channel, hearsChanges: hearsChanges) { "{}" })
+            #expect(viewers.add(channel, access: { access }) { "{}" })
             try body(viewers, channel)
             _ = try channel.finish()
         }
     }
 
     @Test func `a browser that does not read hears that it has missed changes`() async throws {
-        try await withViewer(hearsChanges: true) { viewers, channel in
+        try await withViewer(access: .all) { viewers, channel in
             channel.isWritable = false
-            viewers.treeChanged(.nodeCreated, "/a", Zxid(1), isPublic: true)
+            viewers.treeChanged(.nodeCreated, "/a", Zxid(1), .everyone)
             channel.embeddedEventLoop.advanceTime(by: .milliseconds(100))
             #expect(try !events(channel).contains("missed"))
             channel.isWritable = true
-            for _ in 0..<3 { viewers.treeChanged(.nodeDataChanged, "/b", Zxid(2), isPublic: true) }
+            for _ in 0..<3 { viewers.treeChanged(.nodeDataChanged, "/b", Zxid(2), .everyone) }
             channel.embeddedEventLoop.advanceTime(by: .milliseconds(100))
             let text = try events(channel)
             #expect(text.hasPrefix("event: missed\n"))
             #expect(!text.contains("/a") && text.contains("\"times\":3"))
-            viewers.treeChanged(.nodeCreated, "/c", Zxid(3), isPublic: true)
+            viewers.treeChanged(.nodeCreated, "/c", Zxid(3), .everyone)
             channel.embeddedEventLoop.advanceTime(by: .milliseconds(100))
             #expect(try !events(channel).contains("missed"))
         }
     }
 
     @Test func `whoever may not see nodes hears of the server only`() async throws {
-        try await withViewer(hearsChanges: false) { viewers, channel in
-            viewers.treeChanged(.nodeCreated, "/a", Zxid(1), isPublic: true)
+        try await withViewer(access: .none) { viewers, channel in
+            viewers.treeChanged(.nodeCreated, "/a", Zxid(1), .everyone)
             channel.embeddedEventLoop.advanceTime(by: .seconds(2))
             let text = try events(channel)
             #expect(text.contains("event: state") && !text.contains("change"))

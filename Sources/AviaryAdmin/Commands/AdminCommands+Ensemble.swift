@@ -71,8 +71,6 @@ extension AdminCommands {
 }
 
 extension JSON {
-    fileprivate static func texts(_ texts: [String]) -> JSON { .array(texts.map { .string($0) }) }
-
     /// Source: MultipleAddresses, ZooKeeper 3.9.5, whose getters become keys.
     fileprivate static func addresses(_ addresses: [(host: String, port: Int)]) -> JSON {
         let all = addresses.map { HostText.text($0.host, ports: $0.port) }

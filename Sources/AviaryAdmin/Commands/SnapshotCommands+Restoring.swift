@@ -22,7 +22,7 @@ extension SnapshotCommands {
         if configuration.ensemble != nil {
             return (
                 .conflict,
-                "one member alone is not restored: stop all members, and use aviary restore for each; see "
+                "cannot restore a single member: stop all members, and use aviary restore for each; see "
                     + "docs/operate.md"
             )
         }
@@ -76,7 +76,7 @@ extension SnapshotCommands {
             let zxid = tree.lastProcessedZxid
             let isBegun = monitor.restore(TreeBox(tree))
             monitor.audit(.restore, by: principal.caller, isSuccess: isBegun)
-            if !isBegun { throw StorageError(.inUse, "the server is being restored already") }
+            if !isBegun { throw StorageError(.inUse, "a restore is already in progress") }
             return .success(zxid)
         } catch {
             return .failure(error)
@@ -105,7 +105,7 @@ extension SnapshotCommands {
         } late: {
             Self.answer(
                 "restore", .accepted,
-                "the disk is still at work; clients are served as soon as it has the tree")
+                "the restored tree is still being written to disk; clients are served after that")
         }
     }
 }

@@ -96,7 +96,7 @@ final class SnapshotCommands: Sendable {
         } late: {
             Self.answer(
                 "snapshot", .accepted,
-                "the snapshot is still being written; last_snapshot shows when it is there")
+                "the snapshot is still being written; last_snapshot shows when it is complete")
         }
     }
 

@@ -164,7 +164,7 @@ final class Comparisons: Sendable {
         if let time = Timestamp(moment) { return .time(time.milliseconds) }
         throw StorageError(
             .failed,
-            "Write a moment as a transaction (0x1f), or as a time in UTC (2026-11-21 04:46)")
+            "Enter a zxid (0x1f) or a time in UTC (2026-11-21 04:46)")
     }
 
     private func tree(at target: Restoration.Target) throws(StorageError) -> TreeSnapshot {

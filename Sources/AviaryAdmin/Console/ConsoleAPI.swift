@@ -20,11 +20,13 @@ struct ConsoleAPI: Sendable {
 
     let monitor: Monitor
     private let lists = ChildLists()
-    /// Reading a log takes a thread of the shared pool, so there is one reader at a time.
-    private let historyReaders = ConnectionCount(limit: 1)
+    /// Reading a log or walking a tree takes a thread of the shared pool, so one runs at a time.
+    private let longRequests = ConnectionCount(limit: 1)
     private let subscribers: EventSubscribers
+    private let authenticator: Authenticator
 
-    init(_ monitor: Monitor) {
+    init(_ monitor: Monitor, _ logins: ConsoleLogins) {
+        authenticator = Authenticator(monitor: monitor, logins: logins)
         self.monitor = monitor
         subscribers = EventSubscribers(monitor)
     }
@@ -41,26 +43,29 @@ struct ConsoleAPI: Sendable {
                 requests: core.statistics.packetsReceived, waiting: core.outstandingCount
             )
         }
-        return .object([
-            ("version", .string(AviaryVersion.number)), ("mode", .string(core.mode)),
-            ("serves", .bool(core.serves)), ("zxid", .string("\(core.zxid)")),
-            ("nodes", .number(core.nodes)), ("bytes", .number(core.bytes)),
-            ("connections", .number(core.connections)), ("sessions", .number(core.sessions)),
-            ("watches", .number(core.watches)), ("requests", .number(core.requests)),
-            ("waiting", .number(core.waiting)), ("syncs", .number(disk.syncTimes.count)),
-            ("syncMilliseconds", .integer(disk.syncTimes.percentile(0.99))),
-            ("logWritable", .bool(monitor.isLogWritable)),
-            ("uptime", .integer(monitor.uptimeMilliseconds)),
-        ])
+        return .object(
+            [
+                ("version", .string(AviaryVersion.number)), ("mode", .string(core.mode)),
+                ("serves", .bool(core.serves)), ("zxid", .string("\(core.zxid)")),
+                ("nodes", .number(core.nodes)), ("bytes", .number(core.bytes)),
+                ("connections", .number(core.connections)), ("sessions", .number(core.sessions)),
+                ("watches", .number(core.watches)), ("requests", .number(core.requests)),
+                ("waiting", .number(core.waiting)), ("syncs", .number(disk.syncTimes.count)),
+                ("syncMilliseconds", .integer(disk.syncTimes.percentile(0.99))),
+                ("logWritable", .bool(monitor.isLogWritable)),
+                ("uptime", .integer(monitor.uptimeMilliseconds)),
+            ] + monitor.names)
     }
 
     func events(_ request: AdminRequest) -> AdminResponse {
-        let hearsChanges = request.principal.refusalOfNodes(by: monitor) == nil
-        let hearsAll = request.principal.isAdministrator
+        let access = { @Sendable () -> EventSubscribers.Access in
+            let principal = authenticator.refreshed(request.principal, of: request)
+            if principal.refusalOfNodes(by: monitor) != nil { return .none }
+            if principal.isAdministrator { return .all }
+            return .permitted(monitor.read { $0.reader(with: principal.identities) })
+        }
         let subscribe = { @Sendable (channel: any Channel) in
-            let isAdmitted = subscribers.add(
-                channel, hearsChanges: hearsChanges, hearsAll: hearsAll
-            ) { state.line }
+            let isAdmitted = subscribers.add(channel, access: access) { state.line }
             if !isAdmitted { channel.close(promise: nil) }
         }
         return AdminResponse(stream: .events(subscribe), contentType: "text/event-stream", body: "")
@@ -177,14 +182,41 @@ struct ConsoleAPI: Sendable {
         return .object(members)
     }
 
+    func search(_ request: AdminRequest) -> AdminResponse {
+        do throws(AdminResponse) {
+            return walk(request, try TreeSearch(request.value("text") ?? "").response)
+        } catch {
+            return error
+        }
+    }
+
+    func export(_ request: AdminRequest) -> AdminResponse { walk(request, TreeExport.response) }
+
+    /// The server's lock is held only to take a snapshot, in O(1).
+    private func walk(
+        _ request: AdminRequest, _ body: @escaping @Sendable (ServerCore.Branch) -> AdminResponse
+    ) -> AdminResponse {
+        longRequest {
+            do throws(ZooKeeperError) {
+                let path = Path(request.value("path") ?? "/")
+                return body(try monitor.branch(at: path, for: request.principal))
+            } catch {
+                return refusal(error)
+            }
+        }
+    }
+
     /// Also of a node that is gone.
     func history(_ request: AdminRequest) -> AdminResponse {
-        let path = Path(request.value("path") ?? "/")
-        return .later { loop in
+        longRequest { readHistory(of: Path(request.value("path") ?? "/")) }
+    }
+
+    private func longRequest(_ body: @escaping @Sendable () -> AdminResponse) -> AdminResponse {
+        .later { loop in
             let done = loop.makePromise(of: Void.self)
             let response =
-                historyReaders.enter(until: done.futureResult)
-                ? NIOThreadPool.singleton.runIfActive(eventLoop: loop) { readHistory(of: path) }
+                longRequests.enter(until: done.futureResult)
+                ? NIOThreadPool.singleton.runIfActive(eventLoop: loop, body)
                 : loop.makeSucceededFuture(.busy)
             return response.always { _ in done.succeed() }
         }
@@ -249,51 +281,21 @@ struct ConsoleAPI: Sendable {
     }
 
     func watches(for principal: AdminPrincipal) -> JSON {
-        let watches = monitor.watches(for: principal)
-        let most = watches.sorted { $0.sessions.count > $1.sessions.count }.prefix(Self.longestPage)
-        return .object([
-            ("count", .number(watches.count)),
-            (
-                "paths",
-                .array(
-                    most.map { path, sessions in
-                        .object([
-                            ("path", .string("\(path)")), ("count", .number(sessions.count)),
-                            ("sessions", .array(sessions.prefix(20).map { .string("\($0)") })),
-                        ])
-                    })
-            ),
-        ])
-    }
-
-    // MARK: Members
-
-    var ensemble: JSON {
-        let (own, leader, members, mode, zxid, learners) = monitor.read { core in
-            (
-                core.ownID, core.leaderID, core.ensemble?.members ?? [], core.mode,
-                core.tree.lastProcessedZxid, core.learners
-            )
+        let watches = monitor.read { $0.allWatches }
+            .filter { monitor.isVisible($0.path, to: principal) }
+        let most = watches.sorted { ($1.sessions.count, $0.path) < ($0.sessions.count, $1.path) }
+        let kinds: [(WatchModes, String)] = [
+            (.data, "data"), (.child, "children"), (.persistent, "persistent"),
+            (.persistentRecursive, "recursive"),
+        ]
+        let paths = most.prefix(Self.longestPage).map { path, modes, sessions in
+            JSON.object([
+                ("path", .string("\(path)")), ("count", .number(sessions.count)),
+                ("kinds", .texts(kinds.filter { modes.contains($0.0) }.map(\.1))),
+                ("sessions", .texts(sessions.sorted().prefix(20).map { "\($0)" })),
+            ])
         }
-        let list = members.map { member -> JSON in
-            let isOwn = member.id == own
-            let learner = learners.first { $0.server == member.id }
-            var fields: [(key: String, value: JSON)] = [
-                ("id", .string("\(member.id)")), ("observer", .bool(member.isObserver)),
-                ("address", .string(member.addresses.first?.electionText ?? "")),
-                ("own", .bool(isOwn)), ("leads", .bool(member.id == leader)),
-            ]
-            if isOwn { fields.append(("zxid", .string("\(zxid)"))) }
-            if let learner {
-                let lag = max(0, zxid.rawValue - learner.acknowledged.rawValue)
-                fields.append(("zxid", .string("\(learner.acknowledged)")))
-                fields.append(("lag", .integer(lag)))
-            }
-            // Only the leader knows of the others.
-            if mode == "leader" { fields.append(("inStep", .bool(isOwn || learner != nil))) }
-            return .object(fields)
-        }
-        return .object([("mode", .string(mode)), ("members", .array(list))])
+        return .object([("count", .number(watches.count)), ("paths", .array(paths))])
     }
 }
 

@@ -97,7 +97,7 @@ struct ConsoleAccounts: Sendable {
 
     private func logInByCertificate(_ request: AdminRequest) -> AdminResponse {
         guard let name = request.certificate else {
-            return .error("This browser has shown no certificate.", .forbidden)
+            return .error("This browser presented no client certificate.", .forbidden)
         }
         let identities = monitor.read { core in
             core.identities(ofCertificate: ByteString(name))
@@ -133,8 +133,8 @@ struct ConsoleAccounts: Sendable {
         if identities.isEmpty {
             return .error(
                 sasl.begin == nil
-                    ? "This server knows no passwords: DigestAuthenticationProvider.enabled is false."
-                    : "No user has this name and this password.", .forbidden)
+                    ? "Password login is disabled: DigestAuthenticationProvider.enabled is false."
+                    : "Wrong user name or password.", .forbidden)
         }
         let isProven =
             isCorrect || monitor.read { core in core.nodeCount(naming: identities) > 0 }

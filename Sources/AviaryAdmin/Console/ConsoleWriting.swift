@@ -55,7 +55,7 @@ struct ConsoleWriting: Sendable {
     }
 
     private static let wrongACL = AdminResponse.error(
-        "Write one entry a line, as in world:anyone:r or auth::cdrwa.", .badRequest)
+        "Enter one ACL entry per line, as in world:anyone:r or auth::cdrwa.", .badRequest)
 
     // MARK: Nodes
 
@@ -98,11 +98,7 @@ struct ConsoleWriting: Sendable {
     /// The nodes below one, children before their parents.
     private func paths(below path: Path, _ principal: AdminPrincipal) -> Result<[Path], Refusal> {
         do throws(ZooKeeperError) {
-            let branch = try monitor.read { core in
-                Result<ServerCore.Branch, ZooKeeperError> { () throws(ZooKeeperError) in
-                    try core.branch(at: path, for: principal.identities)
-                }
-            }.get()
+            let branch = try monitor.branch(at: path, for: principal)
             guard let paths = try branch.paths(limit: Self.mostDeleted) else {
                 return .failure(
                     Refusal(
@@ -159,7 +155,7 @@ struct ConsoleWriting: Sendable {
         let session = SessionID(Int64(bitPattern: number))
         let principal = request.principal
         let isKnown = monitor.read { core in core.hasSession(session) }
-        guard isKnown else { return .error("This session is over.", .notFound) }
+        guard isKnown else { return .error("This session has expired or was closed.", .notFound) }
         return .later { [monitor] loop in
             InProcessClient.close(session, monitor, for: principal.caller, on: loop).map {
                 outcome in
@@ -178,10 +174,10 @@ struct ConsoleWriting: Sendable {
         case .refused(let error): .error(sentence(error), .conflict)
         case .tooLarge: .error("This is larger than jute.maxbuffer allows.", .payloadTooLarge)
         case .noSession:
-            .error("The server takes no requests now. Nothing was changed.", .serviceUnavailable)
+            .error("The server is not serving requests. Nothing was changed.", .serviceUnavailable)
         case .noAnswer:
             .error(
-                "There is no answer yet. It may still be carried out: look before you try again.",
+                "The request timed out, but may still be applied. Check before you retry.",
                 .gatewayTimeout)
         }
     }
@@ -192,14 +188,14 @@ struct ConsoleWriting: Sendable {
             "Somebody has changed this node since you read it. Look at it again before you write."
         case .noAuth: "The ACL does not let you do this."
         case .noNode: "There is no such node."
-        case .nodeExists: "There is such a node already."
+        case .nodeExists: "The node already exists."
         case .notEmpty: "The node has children now. Nothing was deleted."
         case .invalidACL:
-            "This ACL names somebody by a scheme or a form that the server does not know."
+            "Invalid ACL: unknown scheme or malformed id."
         case .noChildrenForEphemerals: "Ephemeral nodes have no children."
-        case .quotaExceeded: "A quota does not allow it."
-        case .badArguments: "This is not a path that a node can have."
-        case .notReadOnly: "The server has no leader, and only reads."
+        case .quotaExceeded: "Quota exceeded."
+        case .badArguments: "Invalid path."
+        case .notReadOnly: "The server has lost quorum and is in read-only mode."
         default: "The server refuses it: \(error)."
         }
     }

@@ -18,25 +18,44 @@ final class EventSubscribers: TreeObserver {
     private static let longGathering = TimeAmount.milliseconds(500)
     private static let stateInterval = TimeAmount.seconds(1)
 
+    /// Which changes a browser may hear of.
+    enum Access: Sendable {
+        case none
+        case permitted(Reader)
+        case all
+
+        fileprivate func includes(_ audience: Audience) -> Bool {
+            switch self {
+            case .none: false
+            case .permitted(let reader): reader.belongs(to: audience)
+            case .all: true
+            }
+        }
+    }
+
     private struct Change: Sendable, Hashable {
         let type: WatchEventType
         let path: ByteString
-        let isPublic: Bool
+        let audience: Audience
+    }
+
+    private struct Subscriber: Sendable {
+        let channel: any Channel
+        /// Asked before each message, because a login may end while its stream lasts.
+        let currentAccess: @Sendable () -> Access
+        /// As of the last message.
+        var access: Access
+        /// Its changes that did not fit into the next message.
+        var skipped = 0
+        /// It did not take a message of changes, as it had not read the ones before.
+        var isBehind = false
     }
 
     private struct State {
-        /// With those that hear of no changes.
-        var streams = 0
-        /// Those that hear of changes.
-        var channels: [ObjectIdentifier: any Channel] = [:]
-        /// Those that also hear of nodes that are not public.
-        var administrators: Set<ObjectIdentifier> = []
-        /// Those that did not take a message of changes, as they had not read the ones before.
-        var behind: Set<ObjectIdentifier> = []
+        var subscribers: [ObjectIdentifier: Subscriber] = [:]
         var changes: [(change: Change, last: Zxid, count: Int)] = []
         /// Where each of them is.
         var indices: [Change: Int] = [:]
-        var skipped = 0
         var isGathering = false
         var gathering = EventSubscribers.gathering
     }
@@ -50,21 +69,18 @@ final class EventSubscribers: TreeObserver {
 
     /// Makes a connection a stream of events.
     ///
-    /// - Parameters:
-    ///   - hearsChanges: of nodes, besides the server's state.
-    ///   - current: the server's state as one line of JSON, asked for each second.
+    /// - Parameter current: the server's state as one line of JSON, asked for each second.
     /// - Returns: false if there are too many.
     func add(
-        _ channel: any Channel, hearsChanges: Bool, hearsAll: Bool = false,
+        _ channel: any Channel, access: @escaping @Sendable () -> Access,
         current: @escaping @Sendable () -> String
     ) -> Bool {
+        let id = ObjectIdentifier(channel)
+        let subscriber = Subscriber(channel: channel, currentAccess: access, access: access())
         let (isAdmitted, isFirst) = state.withLock { state in
-            if state.streams >= Self.mostStreams { return (false, false) }
-            state.streams += 1
-            guard hearsChanges else { return (true, false) }
-            state.channels[ObjectIdentifier(channel)] = channel
-            if hearsAll { state.administrators.insert(ObjectIdentifier(channel)) }
-            return (true, state.channels.count == 1)
+            if state.subscribers.count >= Self.mostStreams { return (false, false) }
+            state.subscribers[id] = subscriber
+            return (true, state.subscribers.count == 1)
         }
         guard isAdmitted else { return false }
         if isFirst { monitor.observeChanges(self) }
@@ -74,11 +90,8 @@ final class EventSubscribers: TreeObserver {
         channel.closeFuture.whenComplete { [self] _ in
             ticking.cancel()
             let isLast = state.withLock { state in
-                state.streams -= 1
-                state.administrators.remove(ObjectIdentifier(channel))
-                state.behind.remove(ObjectIdentifier(channel))
-                let heard = state.channels.removeValue(forKey: ObjectIdentifier(channel)) != nil
-                return heard && state.channels.isEmpty
+                state.subscribers[id] = nil
+                return state.subscribers.isEmpty
             }
             if isLast { monitor.observeChanges(nil) }
         }
@@ -89,19 +102,19 @@ final class EventSubscribers: TreeObserver {
     private func send(_ event: Event, to channel: any Channel) {
         let id = ObjectIdentifier(channel)
         guard channel.isWritable else {
-            if event.isNeeded {
-                state.withLock { if $0.channels[id] != nil { $0.behind.insert(id) } }
-            }
+            if event.isNeeded { state.withLock { $0.subscribers[id]?.isBehind = true } }
             return
         }
-        let isBehind = state.withLock { $0.behind.remove(id) != nil }
+        let isBehind = state.withLock { state in
+            defer { state.subscribers[id]?.isBehind = false }
+            return state.subscribers[id]?.isBehind == true
+        }
         for event in isBehind ? [Self.missed, event] : [event] {
             channel.write(HTTPServerResponsePart.body(.byteBuffer(event.text)), promise: nil)
         }
         channel.flush()
     }
 
-    /// Made once for all who hear of it.
     private struct Event: Sendable {
         let text: ByteBuffer
         /// Whether no later event says the same.
@@ -117,11 +130,12 @@ final class EventSubscribers: TreeObserver {
 
     // MARK: Changes
 
-    func treeChanged(_ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, isPublic: Bool) {
+    func treeChanged(_ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, _ audience: Audience)
+    {
         let next = state.withLock { state -> (any EventLoop, TimeAmount)? in
-            if state.channels.isEmpty { return nil }
-            let change = Change(type: type, path: path, isPublic: isPublic)
-            if !isPublic && state.administrators.isEmpty {
+            guard let loop = state.subscribers.values.first?.channel.eventLoop else { return nil }
+            let change = Change(type: type, path: path, audience: audience)
+            if !state.subscribers.values.contains(where: { $0.access.includes(audience) }) {
                 // Nobody hears of it, but it has used up room that only the next message renews.
             } else if let index = state.indices[change] {
                 state.changes[index].last = zxid
@@ -132,34 +146,38 @@ final class EventSubscribers: TreeObserver {
                 state.indices[change] = state.changes.count
                 state.changes.append((change, last: zxid, count: 1))
             } else if type != .nodeChildrenChanged {
-                state.skipped += 1
+                for index in state.subscribers.indices
+                where state.subscribers.values[index].access.includes(audience) {
+                    state.subscribers.values[index].skipped += 1
+                }
             }
             if state.isGathering { return nil }
             state.isGathering = true
-            return state.channels.values.first.map { ($0.eventLoop, state.gathering) }
+            return (loop, state.gathering)
         }
         if let (loop, time) = next { loop.scheduleTask(in: time) { self.publish() } }
     }
 
     private func publish() {
         let leftOut = monitor.renewObservedChanges()
-        let (channels, changes, skipped) = state.withLock { state in
+        let (subscribers, changes) = state.withLock { state in
             defer {
                 let isFull = leftOut > 0 || state.changes.count == Self.mostChanges
                 state.gathering = isFull ? Self.longGathering : Self.gathering
                 state.changes = []
                 state.indices = [:]
-                state.skipped = 0
+                for id in state.subscribers.keys { state.subscribers[id]?.skipped = 0 }
                 state.isGathering = false
             }
-            return (Array(state.channels.values), state.changes, state.skipped)
+            return (state.subscribers, state.changes)
         }
-        let administrators = state.withLock { $0.administrators }
-        let all = Self.event(changes, more: skipped + leftOut)
-        let open = Self.event(changes.filter(\.change.isPublic), more: skipped + leftOut)
-        for channel in channels {
-            if let event = administrators.contains(ObjectIdentifier(channel)) ? all : open {
-                send(event, to: channel)
+        for (id, subscriber) in subscribers {
+            let access = subscriber.currentAccess()
+            state.withLock { $0.subscribers[id]?.access = access }
+            if case .none = access { continue }
+            let visible = changes.filter { access.includes($0.change.audience) }
+            if let event = Self.event(visible, more: subscriber.skipped + leftOut) {
+                send(event, to: subscriber.channel)
             }
         }
     }

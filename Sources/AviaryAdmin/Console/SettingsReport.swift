@@ -88,8 +88,8 @@ struct SettingsReport {
         switch key.use {
         case .setting, .family: return nil
         case .none(let reason, _): return reason
-        case .silent: return "Aviary does not have what it is about"
-        case .refused: return "it is always so"
+        case .silent: return "it does not apply to Aviary"
+        case .refused: return "it cannot be changed in Aviary"
         }
     }
 }

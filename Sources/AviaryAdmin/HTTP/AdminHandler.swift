@@ -140,7 +140,7 @@ final class AdminHandler: ChannelDuplexHandler {
             $0 + $1.name.utf8.count + $1.value.utf8.count + 4
         }
         if length > AdminRoutes.maximumHeadBytes {
-            throw .text("the request's head is too long\n", status: .requestHeaderFieldsTooLarge)
+            throw .text("the request headers are too large\n", status: .requestHeaderFieldsTooLarge)
         }
         if head.version == .http1_1, head.headers["Host"].count != 1 {
             throw .text("HTTP/1.1 needs one Host header\n", status: .badRequest)
@@ -178,7 +178,10 @@ final class AdminHandler: ChannelDuplexHandler {
 
     private func send(_ response: AdminResponse) {
         switch response.stream {
-        case .answer(let later): later(channel.eventLoop).assumeIsolated().whenSuccess(send)
+        case .answer(let later):
+            let answer = later(channel.eventLoop)
+            _ = routes.pendingAnswers.enter(until: answer.map { _ in })
+            answer.assumeIsolated().whenSuccess(send)
         case _ where !channel.isActive: break
         case nil:
             // Whoever has the response may send the next snapshot at once.

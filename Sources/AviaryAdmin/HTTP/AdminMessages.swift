@@ -117,7 +117,7 @@ struct AdminResponse: Error {
     }
 
     static func notFound(see path: String = "/") -> AdminResponse {
-        text("nothing is here; see \(path)\n", status: .notFound)
+        text("not found; see \(path)\n", status: .notFound)
     }
 
     static func tooLarge(_ limit: Int) -> AdminResponse {

@@ -22,21 +22,22 @@ extension AdminRoute {
     }
 
     static func console(_ monitor: Monitor, _ logins: ConsoleLogins) -> [AdminRoute] {
-        let api = ConsoleAPI(monitor)
+        let api = ConsoleAPI(monitor, logins)
         let accounts = ConsoleAccounts(
             monitor: monitor, logins: logins, settings: monitor.settings.admin)
         let writing = ConsoleWriting(monitor: monitor)
-        let (checkup, comparisons) = (Checkup(monitor), Comparisons(monitor))
+        let (survey, report) = (MemberSurvey(monitor), EnsembleReport(monitor: monitor))
+        let comparisons = Comparisons(monitor)
         return [
             Self(.GET, "/", .anyone, ConsoleFile.response),
             Self(.GET, "/console/*", .anyone, ConsoleFile.response),
             Self(.GET, "/api/state", .anyone) { _ in .json(api.state) },
             Self(.GET, "/api/events", .anyone, api.events),
-            Self(.GET, "/api/ensemble", .anyone) { _ in .json(api.ensemble) },
+            Self(.GET, "/api/ensemble", .anyone) { _ in survey.response(report.members) },
             Self(.GET, "/api/sessions", .anyone) { .json(api.sessions(for: $0.principal)) },
             Self(.GET, "/api/watches", .anyone) { .json(api.watches(for: $0.principal)) },
             Self(.GET, "/api/storage", .anyone) { _ in StorageReport(monitor: monitor).response },
-            Self(.GET, "/api/findings", .anyone) { _ in .json(checkup.json) },
+            Self(.GET, "/api/findings", .anyone) { _ in survey.response(report.findings) },
             Self(.GET, "/api/settings", .anyone) { _ in .json(SettingsReport(monitor: monitor).json)
             },
             Self(.GET, "/api/login", .anyone, accounts.account),
@@ -46,6 +47,8 @@ extension AdminRoute {
             Self(.POST, "/api/lock", .anyone, body: .small, accounts.lock),
             Self(.GET, "/api/children", .reader, api.children),
             Self(.GET, "/api/node", .reader, api.node),
+            Self(.GET, "/api/search", .reader, api.search),
+            Self(.GET, "/api/export", .reader, api.export),
             Self(.GET, "/api/below", .reader, writing.below),
             Self(
                 .POST, "/api/create", .writer, body: .large, ConsoleWriting.decoding(writing.create)

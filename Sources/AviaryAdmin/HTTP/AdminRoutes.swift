@@ -11,6 +11,8 @@ struct AdminRoutes: Sendable {
     /// Where Apache's commands are; nil: only metrics and health checks are served.
     let commandPath: String?
     let table: [AdminRoute]
+    /// Responses that other threads are still working on.
+    let pendingAnswers = ConnectionCount(limit: .max)
     private let browserGuard: BrowserGuard
     private let authenticator: Authenticator
     private let uploads: UploadPlace

@@ -68,7 +68,13 @@ struct Authenticator: Sendable {
         let now = Clock.now.monotonicMilliseconds
         // What pages ask for by themselves is no sign of anybody.
         if request.method == .POST || request.path == "/api/login" { logins.use(request, at: now) }
-        principal.login = logins.login(of: request, at: now)
+        return refreshed(principal, of: request)
+    }
+
+    /// With the login and the rights that it has now. Those of a stream's request may change.
+    func refreshed(_ principal: AdminPrincipal, of request: AdminRequest) -> AdminPrincipal {
+        var principal = principal
+        principal.login = logins.login(of: request, at: Clock.now.monotonicMilliseconds)
         let identities = principal.identities
         principal.isAdministrator =
             principal.isNamed && monitor.read { core in core.isAdministrator(identities) }

@@ -20,7 +20,7 @@ struct BrowserGuard: Sendable {
         }
         let site = request.headers.first(name: "Sec-Fetch-Site")
         let isForeign = site == "cross-site" || site == "same-site"
-        return isForeign ? "a page of another site may not ask this server" : nil
+        return isForeign ? "cross-site requests are not allowed" : nil
     }
 
     /// Why a request that changes something is refused. A form cannot send JSON, and the scripts of other pages have
@@ -41,7 +41,7 @@ struct BrowserGuard: Sendable {
         else { return nil }
         let host = request.headers.first(name: "Host") ?? ""
         let isOwn = origin == "http://\(host)" || origin == "https://\(host)"
-        return isOwn ? nil : "A page of another site may not change anything."
+        return isOwn ? nil : "Cross-origin writes are not allowed."
     }
 
     /// - Parameter host: with a port, or without.

@@ -10,6 +10,8 @@ final class ConnectionCount: Sendable {
         self.limit = limit
     }
 
+    var isEmpty: Bool { count.withLock { $0 == 0 } }
+
     /// False: there are too many.
     func enter(until end: EventLoopFuture<Void>) -> Bool {
         let isAdmitted = count.withLock { count in

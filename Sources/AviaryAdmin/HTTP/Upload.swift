@@ -61,7 +61,7 @@ final class Upload: Sendable {
             if state.error != nil { return }
             do throws(StorageError) {
                 if state.size + bytes.readableBytes > Self.mostBytes {
-                    throw StorageError(.failed, "this is too long for a snapshot")
+                    throw StorageError(.failed, "the snapshot is too large")
                 }
                 try state.files.write(
                     bytes.readableBytesSpan, to: Self.name(.none), at: state.size)

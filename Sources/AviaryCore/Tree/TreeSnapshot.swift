@@ -111,7 +111,7 @@ package struct TreeSnapshot: Sendable {
         }
     }
 
-    private func node(_ id: NodeID) -> Node {
+    func node(_ id: NodeID) -> Node {
         Node(nodes[id], extendedTypes: extendedTypes)
     }
 }

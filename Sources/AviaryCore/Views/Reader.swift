@@ -7,6 +7,13 @@ package struct Reader: Sendable {
 
     package func mayRead(_ list: [ACL]) -> Bool { access.permits(list, .read, identities) }
 
+    package func belongs(to audience: Audience) -> Bool {
+        audience.acls?.allSatisfy(mayRead) ?? false
+    }
+
+    /// The list as `getACL` shows it to this reader, who may not see password hashes.
+    package func masked(_ list: [ACL]) -> [ACL] { access.masked(list, for: identities) }
+
     func check(_ list: [ACL]) throws(ZooKeeperError) { try access.check(list, .read, identities) }
 }
 

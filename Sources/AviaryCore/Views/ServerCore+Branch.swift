@@ -3,10 +3,10 @@ package import AviaryWire
 extension ServerCore {
     /// All that is needed to list what is below a node, without the lock.
     package struct Branch: Sendable {
-        fileprivate let tree: TreeSnapshot
+        package let tree: TreeSnapshot
         fileprivate let root: NodeID
-        fileprivate let path: Path
-        fileprivate let reader: Reader
+        package let path: Path
+        package let reader: Reader
 
         /// The paths of all nodes below it, each before its parent.
         ///
@@ -25,6 +25,39 @@ extension ServerCore {
                 if found.count > limit + 1 { return nil }
             }
             return found.dropFirst().reversed().map(\.path)
+        }
+
+        package enum Step {
+            case descend
+            case skipChildren
+            case stop
+        }
+
+        /// Visits the top node and the readable nodes below it, parents first.
+        ///
+        /// - Returns: how many unreadable nodes it skipped, each with its subtree.
+        package func walk(_ visit: (Path, TreeSnapshot.Node) -> Step) -> Int {
+            var bytes = path == .root ? [] : path.bytes
+            var id = root
+            var unreadable = 0
+            while true {
+                var step = Step.skipChildren
+                if reader.mayRead(tree.acl(of: id)) {
+                    step = visit(bytes.isEmpty ? .root : Path(bytes), tree.node(id))
+                } else {
+                    unreadable += 1
+                }
+                if step == .stop { return unreadable }
+                var next = step == .descend ? tree.nodes[id].firstChild : .none
+                while next == .none {
+                    if id == root { return unreadable }
+                    bytes.removeLast(tree.nodes[id].nameLength + 1)
+                    next = tree.nodes[id].nextSibling
+                    id = tree.nodes[id].parent
+                }
+                id = next
+                tree.nodes.appendName(of: id, to: &bytes)
+            }
         }
     }
 

@@ -10,11 +10,9 @@ extension ServerCore {
             notify(event.type, fired.path(of: event), event.acl, zxid)
             if isObserved {
                 let path = Path(repairing: fired.path(of: event))
-                let isPublic =
-                    preparer.access.permits(event.acl, .read, []) && mayDiscover(path, as: [])
-                    && path.parent.map { tree.find($0) != nil } ?? true
+                let audience = audience(of: path, acl: event.acl)
                 effects.notices.append(
-                    .treeChanged(event.type, ByteString(path.bytes), zxid, isPublic: isPublic))
+                    .treeChanged(event.type, ByteString(path.bytes), zxid, audience))
             }
         }
         if isObserved { observedChanges?.told(fired.list.count) }

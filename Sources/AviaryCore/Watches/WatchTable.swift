@@ -224,6 +224,14 @@ package struct WatchTable: Sendable {
         }.sorted { $0.path < $1.path }
     }
 
+    /// The watched paths, each with all kinds of watches and their connections' slots.
+    var allWatchers: [(path: Path, modes: WatchModes, slots: [UInt32])] {
+        paths.filter { !$0.watchers.isEmpty }.map { watched in
+            let modes = watched.watchers.reduce(into: WatchModes()) { $0.formUnion($1.modes) }
+            return (Path(watched.path), modes, watched.watchers.map(\.slot))
+        }
+    }
+
     // MARK: Inside
 
     private func find(_ path: RawSpan) -> UInt32? {

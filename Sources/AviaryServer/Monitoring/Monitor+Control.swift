@@ -16,7 +16,7 @@ package struct Caller: Sendable {
 
 package protocol TreeObserver: Sendable {
     /// Called on any thread, outside the server's lock.
-    func treeChanged(_ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, isPublic: Bool)
+    func treeChanged(_ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, _ audience: Audience)
 }
 
 /// Everything that the admin server may do to a server besides reading it.

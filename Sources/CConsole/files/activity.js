@@ -1,4 +1,5 @@
-import {chart, fill, h} from '/console/dom.js';
+import {chart, sparkline} from '/console/chart.js';
+import {fill, h, nodeLink as link} from '/console/dom.js';
 import {count, visible} from '/console/format.js';
 import {account} from '/console/login.js';
 
@@ -12,6 +13,27 @@ const words = {created: 'created', changed: 'written', deleted: 'deleted'};
 let minute = [];
 /** The last changes, the newest first. */
 let latest = [];
+/** When the stream was open, as `{from, to}` in milliseconds. Of other times nothing is known. */
+let spans = [];
+let isInterrupted = true;
+
+/** The stream is alive. */
+export function observe() {
+    const now = Date.now();
+    if (isInterrupted) spans.push({from: now});
+    isInterrupted = false;
+    spans.at(-1).to = now;
+    spans = spans.filter(({to}) => to > now - 1000 * seconds);
+}
+
+/** Changes were missed. */
+export function interrupt() { isInterrupted = true; }
+
+/** What another login was told is not for this one. */
+export function forget() {
+    [minute, latest, spans] = [[], [], []];
+    interrupt();
+}
 
 /** Takes in what the server says, whichever page is open: so the last minute is there once somebody looks. */
 export function note({changes, more}) {
@@ -65,7 +87,21 @@ function summary(wanted) {
         total: sum([...nodes.values()]) + others};
 }
 
-const link = (path) => h('a', {href: `/?${new URLSearchParams({page: 'tree', path})}`}, visible(path));
+/** The seconds of a line that were observed from start to end, as points of a chart. */
+function observed(line) {
+    const first = Math.floor(Date.now() / 1000) - seconds;
+    return line.map((value, index) => ({at: 1000 * (first + index + 1), value}))
+        .filter(({at}) => spans.some(({from, to}) => from <= at - 1000 && at <= to));
+}
+
+/** The time that a count covers. */
+function period() {
+    const start = Date.now() - 1000 * seconds;
+    const known = Math.ceil(sum(spans.map(({from, to}) => Math.max(0, to - Math.max(from, start)))) / 1000);
+    return known >= seconds - 1 ? 'in the last minute' : `observed in ${count(Math.max(1, known), 'second')}`;
+}
+
+const rate = (points) => (points.length ? `${points.at(-1).value.toLocaleString('en')}/s` : '–');
 
 export function activity(page, parameters, go) {
     const title = h('h1');
@@ -75,7 +111,7 @@ export function activity(page, parameters, go) {
     const hottest = h('div');
     const stream = h('div');
     let isHeld = false;
-    const input = h('input', {type: 'search', placeholder: 'Only paths with …', 'aria-label': 'Only paths with',
+    const input = h('input', {type: 'search', placeholder: 'Filter by path', 'aria-label': 'Filter by path',
         value: parameters.get('match') ?? '', spellcheck: 'false',
         oninput: () => go(input.value ? {page: 'activity', match: input.value} : {page: 'activity'}, true)});
     const button = h('button', {class: 'quiet', 'aria-pressed': 'false', onclick: hold}, 'Pause');
@@ -102,24 +138,20 @@ export function activity(page, parameters, go) {
         }
         const wanted = input.value;
         const {all, others, nodes, parents, total} = summary(wanted);
-        title.textContent = total ? `${count(total, 'write')} in the last minute` : 'No write in the last minute';
+        title.textContent = `${count(total, 'write')} ${period()}`;
         lead.textContent = others
-            ? `${count(others, 'write')} of these came too fast to say of which nodes.`
-            : 'Nodes that anybody may read, as they are created, written and deleted.';
+            ? `${count(others, 'write')} of these came too fast to be listed by path.`
+            : 'Nodes that you may read, as they are created, written and deleted.';
         if (total === 0 && latest.length === 0) {
             for (const part of [places, hottest, traffic]) fill(part);
             return fill(stream, h('p', {class: 'empty'}, 'Once a client creates, writes or deletes a node, it is '
                 + 'listed here, with how often that happens.'));
         }
-        fill(traffic, h('h2', {}, 'Writes per second'),
-            chart(all, `${all.at(-1)} writes in the last second, ${Math.max(...all)} at most`),
-            h('p', {class: 'dim ends'}, h('span', {}, 'a minute ago'),
-                h('span', {}, `now ${all.at(-1).toLocaleString('en')}, at most `
-                    + Math.max(...all).toLocaleString('en'))));
-        put(places, parents.length > 0 && [h('h2', {}, 'Where'), h('table', {class: 'fixed'}, h('tbody', {},
+        fill(traffic, h('h2', {}, 'Writes per second'), chart(observed(all), seconds, `Now ${rate(observed(all))}`));
+        put(places, parents.length > 0 && [h('h2', {}, 'By parent'), h('table', {class: 'fixed'}, h('tbody', {},
             parents.map(([path, line]) => h('tr', {}, h('td', {}, link(path)),
-                h('td', {class: 'spark'}, chart(line, `${sum(line)} writes below ${visible(path)}`)),
-                h('td', {class: 'number few'}, `${line.at(-1).toLocaleString('en')}/s`)))))]);
+                h('td', {class: 'spark'}, sparkline(observed(line), seconds, `${sum(line)} writes below ${visible(path)}`)),
+                h('td', {class: 'number few'}, rate(observed(line)))))))]);
         put(hottest, nodes.length > 0 && [h('h2', {}, 'Hottest nodes'), h('table', {class: 'fixed'}, h('tbody', {},
             nodes.map(([path, times]) => h('tr', {}, h('td', {}, link(path)),
                 h('td', {class: 'number few'}, times.toLocaleString('en'))))))]);
@@ -128,7 +160,7 @@ export function activity(page, parameters, go) {
 
     function drawStream(wanted) {
         const rows = latest.filter(({path}) => path.includes(wanted)).slice(0, mostNodes);
-        put(stream, h('h2', {}, 'As it happens'), rows.length
+        put(stream, h('h2', {}, 'Latest writes'), rows.length
             ? h('table', {class: 'fixed'}, h('tbody', {}, rows.map(({type, path, times, at}) => h('tr', {},
                 h('td', {class: 'clock dim'}, new Date(at * 1000).toISOString().slice(11, 19)),
                 h('td', {class: 'verb'}, words[type]),

@@ -1,9 +1,11 @@
-import {activity, note} from '/console/activity.js';
+import {activity, forget, interrupt, note, observe} from '/console/activity.js';
 import {listen} from '/console/api.js';
 import {h} from '/console/dom.js';
 import {compare} from '/console/compare.js';
-import {ensemble} from '/console/ensemble.js';
+import {ensemble, measure} from '/console/ensemble.js';
+import {visible} from '/console/format.js';
 import {account, accountButton} from '/console/login.js';
+import {search} from '/console/search.js';
 import {sessions} from '/console/sessions.js';
 import {settings} from '/console/settings.js';
 import {storage} from '/console/storage.js';
@@ -13,6 +15,7 @@ import {watches} from '/console/watches.js';
 const pages = {
     ensemble: {title: 'Ensemble', key: 'e', open: ensemble},
     tree: {title: 'Tree', key: 't', open: tree},
+    search: {title: 'Search', key: 'f', open: search},
     sessions: {title: 'Sessions', key: 's', open: sessions},
     watches: {title: 'Watches', key: 'w', open: watches},
     activity: {title: 'Activity', key: 'a', open: activity},
@@ -23,16 +26,18 @@ const pages = {
 
 const page = document.getElementById('page');
 const live = h('div', {class: 'live lost', role: 'status'}, h('span', {}, 'connecting'));
+const place = h('span', {class: 'place'});
 const links = Object.entries(pages).map(([name, {title}]) =>
     h('a', {href: `/?page=${name}`, 'data-page': name}, title));
 
 document.getElementById('head').append(
     h('a', {class: 'name', href: '/'}, h('img', {src: '/console/icon.svg', alt: ''}), h('span', {}, 'Aviary')),
+    place,
     h('nav', {'aria-label': 'Pages'}, links),
     live,
     accountButton,
-    h('button', {class: 'quiet', onclick: theme, 'aria-label': 'Light or dark'}, '◐'),
-    h('button', {class: 'quiet', onclick: help, 'aria-label': 'Keys'}, '?'));
+    h('button', {class: 'quiet', onclick: theme, 'aria-label': 'Light or dark theme'}, '◐'),
+    h('button', {class: 'quiet', onclick: help, 'aria-label': 'Keyboard shortcuts'}, '?'));
 
 /** The page that is open: what it wants to hear, and what its keys do. */
 let current = {};
@@ -50,12 +55,19 @@ function show() {
         // Small screens have no room for all of them.
         link.scrollIntoView({block: 'nearest', inline: 'center'});
     }
-    document.title = `${pages[name].title} · Aviary`;
     if (current.name === name && current.move) return current.move(parameters);
     current.close?.();
     page.replaceChildren();
     current = {name, ...pages[name].open(page, parameters, go)};
+    showPlace();
     if (latest) current.state?.(latest);
+}
+
+/** Names the ensemble and the host, since tunnels make every member's address the same. */
+function showPlace() {
+    const names = [latest?.name, latest?.host].filter(Boolean).map(visible);
+    if (latest) place.textContent = place.title = names.join(' · ');
+    document.title = [pages[current.name].title, place.textContent || 'Aviary'].join(' · ');
 }
 
 /** Changes the address, so that a link shows a colleague the same. */
@@ -74,30 +86,45 @@ document.addEventListener('click', (event) => {
     show();
 });
 addEventListener('popstate', show);
-const hearAnew = listen({
+const reconnect = listen({
     state(state) {
         latest = state;
-        live.className = 'live';
-        live.firstChild.textContent = state.serves ? state.mode : `${state.mode}, not serving`;
+        measure(state);
+        observe();
+        showPlace();
+        const trouble = !state.logWritable ? 'log not writable' : !state.serves && 'not serving';
+        live.className = trouble ? 'live bad' : 'live';
+        live.firstChild.textContent = trouble ? `${state.mode}, ${trouble}` : state.mode;
+        page.classList.remove('stale');
         current.state?.(state);
     },
     changes(news) {
         note(news);
         current.changes?.(news);
     },
-    missed() { current.key?.('.'); },
+    missed() {
+        interrupt();
+        current.key?.('.');
+    },
     lost() {
-        live.className = 'live lost';
-        live.firstChild.textContent = 'no answer, trying again';
+        latest = null;
+        interrupt();
+        live.className = 'live bad';
+        live.firstChild.textContent = 'no answer, retrying';
+        if (current.lost) current.lost();
+        else page.classList.add('stale');
     },
 });
 
-// Others see other nodes, or hear of their changes.
-let wasHidden = false;
+// The stream has the changes that its login may read.
+let streamUser;
 document.addEventListener('account', () => {
-    const isHidden = Boolean(account.hidden);
-    if (isHidden !== wasHidden) hearAnew();
-    wasHidden = isHidden;
+    const user = JSON.stringify([account.user, account.nodes > 0, account.verified, account.hidden]);
+    if (streamUser !== undefined && user !== streamUser) {
+        forget();
+        reconnect();
+    }
+    streamUser = user;
     current.key?.('.');
 });
 
@@ -129,11 +156,11 @@ function help() {
         ...Object.values(pages).map(({title, key}) => [`g ${key}`, title.toLowerCase()]),
         ['/', 'go to a path, or filter'], ['j k', 'down and up in the tree'],
         ['l h', 'open and close a node'], ['e', 'edit the data'],
-        ['a', 'add a node below'], ['y', 'copy the path'], ['.', 'reload'],
-        ['p', 'pause the activity'], ['?', 'these keys'],
+        ['a', 'add a child'], ['y', 'copy the path'], ['.', 'reload'],
+        ['p', 'pause the activity'], ['?', 'this list'],
     ];
     const dialog = h('dialog', {onclose: () => dialog.remove()},
-        h('h1', {}, 'Keys'),
+        h('h1', {}, 'Keyboard shortcuts'),
         h('dl', {class: 'facts'}, keys.map(([key, use]) =>
             [h('dt', {}, key.split(' ').map((part) => [h('kbd', {}, part), ' '])), h('dd', {}, use)]).flat()),
         h('form', {method: 'dialog'}, h('button', {class: 'quiet', autofocus: true}, 'Close')));

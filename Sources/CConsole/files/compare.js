@@ -1,5 +1,5 @@
 import {ask, sendFile} from '/console/api.js';
-import {fill, h} from '/console/dom.js';
+import {fill, h, nodeLink} from '/console/dom.js';
 import {count, decode, forms, visible} from '/console/format.js';
 
 const signs = {added: '+', removed: '−', changed: '~'};
@@ -86,7 +86,7 @@ export function compare(page, parameters, go) {
 
     function invite() {
         title.textContent = 'What has changed?';
-        lead.textContent = 'Two moments of the tree, side by side: transactions, or times in UTC.';
+        lead.textContent = 'Compares the tree at two zxids, or two times in UTC.';
         fill(list, h('p', {class: 'empty'}, 'Nodes that were added, removed and changed between them are listed '
             + 'here. Since ', spans.map(([name, minutes], index) => [index > 0 && (index < 2 ? ', ' : ' or '),
             h('button', {class: 'quiet', onclick: () => choose(since(minutes), '')}, name)]).flat(), ' ago?'));
@@ -138,10 +138,10 @@ export function compare(page, parameters, go) {
         const all = added + removed + changed;
         title.textContent = all ? `${count(added, 'node')} added, ${removed.toLocaleString('en')} removed, `
             + `${changed.toLocaleString('en')} changed` : 'No difference';
-        lead.textContent = `Between the transactions ${first} and ${last}.`;
+        lead.textContent = `Between zxids ${first} and ${last}.`;
         fill(list, differences.map((item) => {
             const {kind, path, before, after, hasOtherACL} = item;
-            const link = h('a', {href: `/?${new URLSearchParams({page: 'tree', path})}`}, visible(path));
+            const link = nodeLink(path);
             const rows = before === after ? [] : difference(before, after);
             const note = [hasOtherACL && 'another ACL', kind === 'changed' && before === after && !hasOtherACL
                 && 'written with the same data'].filter(Boolean).join(', ');

@@ -1,4 +1,5 @@
 // Pages are made of elements and text, and never of markup: names and data come from strangers.
+import {visible} from '/console/format.js';
 
 /** An element with properties and children, of which those that are no elements are text. */
 export function h(tag, properties = {}, ...children) {
@@ -19,22 +20,9 @@ export function fill(element, ...children) {
     return element;
 }
 
-/** A line through some values, as wide as there is room. */
-export function chart(values, label) {
-    const space = 'http://www.w3.org/2000/svg';
-    const svg = document.createElementNS(space, 'svg');
-    const path = document.createElementNS(space, 'path');
-    const most = Math.max(1, ...values);
-    const steps = Math.max(1, values.length - 1);
-    const points = values.map((value, index) => `${(index / steps) * 100},${38 - (value / most) * 36}`);
-    path.setAttribute('d', points.length > 1 ? `M${points.join('L')}` : 'M0,38L100,38');
-    svg.setAttribute('viewBox', '0 0 100 40');
-    svg.setAttribute('preserveAspectRatio', 'none');
-    svg.setAttribute('class', 'chart');
-    svg.setAttribute('role', 'img');
-    svg.setAttribute('aria-label', label);
-    svg.append(path);
-    return svg;
+/** A link to a node in the tree. */
+export function nodeLink(path) {
+    return h('a', {href: `/?${new URLSearchParams({page: 'tree', path})}`}, visible(path));
 }
 
 /** A table whose columns can be sorted: `{title, value, text?, number?}`. */

@@ -10,6 +10,8 @@ const area = (value, properties) => {
     return element;
 };
 
+const aclText = (acl) => acl.map(({scheme, id, permissions}) => `${scheme}:${id}:${permissions}`).join('\n');
+
 const nameOf = (path) => path.slice(path.lastIndexOf('/') + 1);
 
 /** A node's data to be edited: its text, and how its lines end. Null: it would not come back as it was. */
@@ -47,7 +49,7 @@ export async function editData(path) {
     const found = editable(node);
     if (!found) {
         return notice(visible(node.path),
-            'This data is no text that a browser could give back as it is. aviary shell can set it.');
+            'This data is binary, too large, or has mixed line endings. Set it with aviary shell.');
     }
     const own = area(found.plain, {'aria-label': 'Data', class: 'data', rows: 16, autofocus: true});
     const theirs = h('div');
@@ -59,7 +61,7 @@ export async function editData(path) {
             const now = await ask('node', {path: node.path}).catch(() => null);
             if (!now || now.version === version) throw error;
             version = now.version;
-            fill(theirs, h('pre', {class: 'data', 'aria-label': 'There now'}, text(decode(now.data)) ?? 'No text'));
+            fill(theirs, h('pre', {class: 'data', 'aria-label': 'Current data'}, text(decode(now.data)) ?? 'Binary data'));
             throw new Error('Somebody has changed this node since you read it, to the text above. '
                 + 'Save again to replace it.');
         }
@@ -69,11 +71,10 @@ export async function editData(path) {
 export async function editACL(path) {
     const node = await begin(path);
     if (!node) return false;
-    const lines = node.acl.map(({scheme, id, permissions}) => `${scheme}:${id}:${permissions}`);
-    const list = area(lines.join('\n'), {'aria-label': 'ACL', rows: Math.max(4, lines.length + 1), autofocus: true});
-    return confirm(`Who may use ${visible(node.path)}?`, [
+    const list = area(aclText(node.acl), {'aria-label': 'ACL', rows: Math.max(4, node.acl.length + 1), autofocus: true});
+    return confirm(`ACL of ${visible(node.path)}`, [
         list,
-        h('p', {class: 'dim'}, 'One entry a line. c creates and d deletes children, r reads, w writes, a sets the ACL. '
+        h('p', {class: 'dim'}, 'One entry per line. c creates and d deletes children, r reads, w writes, a sets the ACL. '
             + 'auth::cdrwa stands for you.'),
     ], 'Save', () => send('acl', {path: node.path, acl: list.value, version: node.aclVersion}), {wide: true});
 }
@@ -81,15 +82,17 @@ export async function editACL(path) {
 /** Resolves with the path of the new node, or null. */
 export async function addChild(parent) {
     if (!await allow()) return null;
+    // A parent's ACL may allow creating and not reading, or hide its password hashes.
+    const known = await ask('node', {path: parent}).then(({acl}) => acl, () => []);
+    const isUsable = known.length > 0 && !known.some(({scheme, id}) => scheme === 'digest' && id.endsWith(':x'));
     const name = h('input', {required: true, spellcheck: 'false', autocomplete: 'off', autofocus: true});
     const content = area('', {rows: 8});
-    const own = h('input', {type: 'checkbox'});
+    const list = area(isUsable ? aclText(known) : 'auth::cdrwa', {class: 'acl', rows: Math.max(2, known.length)});
     const path = () => `${parent === '/' ? '' : parent}/${name.value}`;
-    const isDone = await confirm(`A node below ${visible(parent)}`, [
+    const isDone = await confirm(`Add a child to ${visible(parent)}`, [
         field('Name', name), field('Data', content),
-        h('label', {class: 'choice'}, own, h('span', {}, 'Only I may use it')),
-    ], 'Create', () => send('create', {path: path(), data: encode(content.value),
-        acl: own.checked ? 'auth::cdrwa' : 'world:anyone:cdrwa'}), {wide: true});
+        field(isUsable ? 'ACL, copied from the parent; auth::cdrwa is only you' : 'ACL; auth::cdrwa is only you', list),
+    ], 'Create', () => send('create', {path: path(), data: encode(content.value), acl: list.value}), {wide: true});
     return isDone ? path() : null;
 }
 

@@ -1,113 +1,136 @@
 import {ask} from '/console/api.js';
-import {chart, fill, h} from '/console/dom.js';
-import {bytes, count, duration} from '/console/format.js';
+import {chart} from '/console/chart.js';
+import {fill, h} from '/console/dom.js';
+import {bytes, count, duration, visible} from '/console/format.js';
 
-const rates = [];
+const chartSeconds = 120;
+const states = {'in-sync': 'in sync', 'log-not-writable': 'disk full or hung', looking: 'not in the quorum',
+    down: 'down', unknown: 'unknown'};
+
+let rates = [];
 let before = null;
 
-/** One sentence on how things are. */
-function sentence(state, members) {
-    if (!state.serves) return 'No quorum: this server has no leader and is not serving clients.';
-    if (!state.logWritable) return 'The disk refuses writes: reads continue, and writes wait.';
-    if (members.length < 2) return 'A standalone server, and all is well.';
-    const voters = members.filter((member) => !member.observer);
-    const known = voters.filter((member) => member.inStep !== undefined);
-    if (known.length < voters.length) {
-        const leader = members.find((member) => member.leads);
-        return `One of ${members.length} members. The leader, server ${leader?.id ?? '?'}, has the others' status.`;
+/** Takes in the server's state, whichever page is open. */
+export function measure(state) {
+    const at = Date.now();
+    const seconds = (state.uptime - before?.uptime) / 1000;
+    if (seconds > 0.5 && seconds < 3 && state.requests >= before.requests) {
+        rates.push({at, value: (state.requests - before.requests) / seconds});
     }
-    const good = known.filter((member) => member.inStep).length;
-    const spare = good - (Math.floor(voters.length / 2) + 1);
-    const rest = spare > 0 ? `${spare} may fail` : 'one more failure loses quorum';
-    return `${good} of ${voters.length} voters in sync; ${rest}.`;
+    rates = rates.filter((rate) => rate.at > at - 1000 * chartSeconds);
+    before = state;
 }
 
-function measure(state) {
-    const now = performance.now();
-    if (before && state.requests >= before.requests) {
-        const seconds = (now - before.at) / 1000;
-        if (seconds > 0.2) rates.push((state.requests - before.requests) / seconds);
-        if (rates.length > 120) rates.shift();
+const servers = (members) => `${members.length > 1 ? 'servers' : 'server'} ${members.map(({id}) => id).join(', ')}`;
+
+/** One sentence on how things are, and how urgent that is. */
+function headline(state, {members, quorum, mayFail}) {
+    if (!state.logWritable) return ['This server cannot write its log: the disk is full or hung.', 'bad'];
+    if (members.length === 0) {
+        return state.serves ? ['Standalone server, serving clients.', ''] : ['Not serving clients.', 'bad'];
     }
-    before = {at: now, requests: state.requests};
+    const voters = members.filter((member) => !member.observer);
+    const inSync = `${voters.filter((member) => member.state === 'in-sync').length} of ${voters.length} voters in sync`;
+    if (quorum === 'lost') return [`Lost quorum: ${inSync}.`, 'bad'];
+    const own = members.find((member) => member.own);
+    if (own?.state !== 'in-sync') return [`This server is not in the quorum; ${inSync}.`, 'bad'];
+    const unknown = voters.filter((member) => member.state === 'unknown');
+    if (unknown.length) return [`${inSync}; the state of ${servers(unknown)} is unknown.`, 'warn'];
+    const urgency = members.every((member) => member.state === 'in-sync') ? '' : 'warn';
+    if (mayFail === null) return [`${inSync}.`, urgency];
+    return [`${inSync}; ${mayFail ? `${mayFail} may fail` : 'one more failure loses quorum'}.`, urgency];
+}
+
+function memberRow(member) {
+    const role = member.leads ? 'leader' : member.observer ? 'observer'
+        : member.mode === 'follower' ? 'follower' : 'voter';
+    const tone = {'in-sync': 'good', unknown: 'unknown'}[member.state] ?? 'bad';
+    return h('tr', {},
+        h('td', {}, member.id, member.own && h('span', {class: 'dim'}, ' this server')),
+        h('td', {}, visible(member.address)),
+        h('td', {class: member.leads && 'mark'}, role),
+        h('td', {title: member.problem}, h('span', {class: `status ${tone}`}, states[member.state]),
+            member.lag > 0 && !member.observer && h('span', {class: 'dim'}, ` lag ${member.lag.toLocaleString('en')}`)),
+        h('td', {}, member.zxid ?? '–'),
+        h('td', {class: 'number'}, member.connections?.toLocaleString('en') ?? '–'));
+}
+
+function diagnosis({findings, silent, skipped, examined, unexamined}) {
+    const finding = (urgency, problem, advice) => h('div', {class: `finding ${urgency}`},
+        h('strong', {}, urgency), h('div', {}, visible(problem), h('div', {class: 'dim'}, advice)));
+    const summary = examined.length ? `${count(silent, 'check')} found nothing on ${examined.join(', ')}.`
+        : 'No server could be examined.';
+    const rest = skipped.length > 4 ? ` Skipped ${skipped.length} checks.`
+        : skipped.length ? ` Skipped: ${skipped.join(', ')}.` : '';
+    return [h('h2', {}, 'Doctor'),
+        ...findings.map(({urgency, problem, advice}) => finding(urgency, problem, advice)),
+        ...unexamined.map((problem) => finding('unknown', problem)),
+        h('p', {class: 'dim summary'}, summary, rest,
+            unexamined.length > 0 && ' Members answer only the words in their 4lw.commands.whitelist.',
+            (rest || unexamined.length > 0) && ' Run aviary doctor for the rest.')];
 }
 
 export function ensemble(page) {
-    const title = h('h1', {}, 'Reading …');
+    const title = h('h1', {}, 'Loading …');
     const lead = h('p', {class: 'lead'});
-    const figures = h('dl', {class: 'figures'});
-    const traffic = h('div');
-    const list = h('div');
-    const found = h('div');
-    page.append(h('div', {class: 'column'}, title, lead, figures, found, traffic, list));
-    let members = null;
+    const [list, found, server] = [h('div', {class: 'members'}), h('div'), h('div')];
+    page.append(h('div', {class: 'column'}, title, lead, list, found, server));
+    let view = null;
+    let isReading = false;
     let age = 0;
 
+    function drawHeadline() {
+        if (view && before) [title.textContent, title.className] = headline(before, view);
+    }
+
+    /** Nothing stays on the page that may no longer be true. */
+    function clear(reason) {
+        view = null;
+        [title.textContent, title.className] = [reason, 'bad'];
+        for (const part of [list, found, server]) fill(part);
+    }
+
     async function read() {
+        if (isReading) return;
+        isReading = true;
         try {
-            members = (await ask('ensemble')).members;
-            drawMembers();
+            const [members, findings] = await Promise.all([ask('ensemble'), ask('findings')]);
+            view = members;
+            drawHeadline();
+            fill(list, view.members.length > 0 && [h('h2', {}, 'Members'), h('div', {class: 'scroll'}, h('table', {},
+                h('thead', {}, h('tr', {}, ['Server', 'Election address', 'Role', 'State', 'Last zxid'].map(
+                    (name) => h('th', {}, name)), h('th', {class: 'number'}, 'Connections'))),
+                h('tbody', {}, view.members.map(memberRow))))]);
+            fill(found, diagnosis(findings));
         } catch (error) {
-            title.textContent = error.message;
-        }
-    }
-
-    function drawMembers() {
-        if (members.length === 0) return list.replaceChildren();
-        list.replaceChildren(h('h2', {}, 'Members'), h('div', {class: 'scroll'}, h('table', {},
-            h('thead', {}, h('tr', {}, ['Server', 'Address', 'Role', 'Last zxid', 'Lag'].map(
-                (name) => h('th', {}, name)))),
-            h('tbody', {}, members.map((member) => h('tr', {},
-                h('td', {}, member.id, member.own && h('span', {class: 'dim'}, ' this one')),
-                h('td', {}, member.address),
-                h('td', {class: member.leads && 'mark'},
-                    member.leads ? 'leader' : member.observer ? 'observer' : 'follower'),
-                h('td', {}, member.zxid ?? h('span', {class: 'dim'}, 'ask the leader')),
-                h('td', {}, member.inStep === false ? 'not connected'
-                    : member.lag === undefined ? '' : member.lag === 0 ? 'in sync'
-                        : count(member.lag, 'transaction'))))))));
-    }
-
-    async function examine() {
-        try {
-            const {findings, silent, notMade} = await ask('findings');
-            const rest = notMade ? `; aviary doctor runs ${notMade} more` : '';
-            fill(found, h('h2', {}, 'What the doctor says'),
-                findings.map(({urgency, problem, advice}) => h('div', {class: `finding ${urgency}`},
-                    h('strong', {}, urgency), h('div', {}, problem, h('div', {class: 'dim'}, advice)))),
-                h('p', {class: 'dim'}, `${count(silent, 'check')} of this server found nothing${rest}.`));
-        } catch (error) {
-            fill(found, h('p', {class: 'dim'}, error.message));
+            clear(error.message);
+        } finally {
+            isReading = false;
         }
     }
 
     read();
-    examine();
     return {
         state(state) {
-            measure(state);
-            if (age % 10 === 9) examine();
-            if (age++ % 2 === 0) read();
-            if (members) title.textContent = sentence(state, members);
-            lead.textContent = `Aviary ${state.version}, running for ${duration(state.uptime)}, at `
-                + `transaction ${state.zxid}`;
+            if (age++ % 2 === 1) read();
+            drawHeadline();
+            lead.textContent = `${state.name ? `Ensemble ${visible(state.name)}, seen from ` : 'Seen from '}`
+                + `${visible(state.host)}: Aviary ${state.version}, up ${duration(state.uptime)}, zxid ${state.zxid}`;
+            const rate = rates.length ? Math.round(rates.at(-1).value).toLocaleString('en') : '–';
             const facts = [
-                ['Requests per second', Math.round(rates.at(-1) ?? 0).toLocaleString('en')],
-                ['Connections', state.connections.toLocaleString('en')],
+                ['Requests per second', rate], ['Connections', state.connections.toLocaleString('en')],
                 ['Nodes', state.nodes.toLocaleString('en')], ['Data', bytes(state.bytes)],
                 ['Watches', state.watches.toLocaleString('en')],
                 ['fsync p99', state.syncs ? `${state.syncMilliseconds} ms` : '–'],
             ];
-            figures.replaceChildren(...facts.map(([name, value]) =>
-                h('div', {}, h('dt', {}, name), h('dd', {}, value))));
-            if (rates.length > 1) traffic.replaceChildren(h('h2', {}, 'Requests per second, last two minutes'),
-                chart(rates, `Now ${Math.round(rates.at(-1) ?? 0)} requests per second`));
+            fill(server, h('h2', {}, 'This server'),
+                h('dl', {class: 'figures'}, facts.map(([name, value]) =>
+                    h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
+                h('h2', {}, 'Requests per second'), chart(rates, chartSeconds, `Now ${rate} requests per second`));
         },
+        lost() { clear('This server does not answer.'); },
         key(key) {
-            if (key === '.') {
-                read();
-                examine();
-            }
+            if (key === '.') read();
             return key === '.';
         },
     };

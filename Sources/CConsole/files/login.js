@@ -16,7 +16,7 @@ function show() {
     const isUnlocked = unlockedFor() > 0;
     accountButton.classList.toggle('mark', isUnlocked);
     accountButton.title = isUnlocked ? `Writing is unlocked for ${duration(unlockedFor())}` : '';
-    fill(accountButton, account.user ? h('bdi', {}, visible(account.user)) : 'Log in', isUnlocked && h('span', {}, ' writes'));
+    fill(accountButton, account.user ? h('bdi', {}, visible(account.user)) : 'Log in', isUnlocked && h('span', {}, ' (unlocked)'));
 }
 
 function take(answer) {
@@ -47,20 +47,20 @@ async function byCertificate(event) {
 }
 
 async function logIn() {
-    if (account.refusal) return notice('Nobody can log in from here', account.refusal);
+    if (account.refusal) return notice('Cannot log in from here', account.refusal);
     const user = h('input', {required: true, autocomplete: 'username', spellcheck: 'false', autofocus: !account.certificate});
     const password = h('input', {type: 'password', autocomplete: 'current-password'});
     await confirm('Log in', [
         account.certificate && h('p', {}, h('button',
             {type: 'button', class: 'do certificate', autofocus: true, onclick: byCertificate},
             `Log in as ${visible(account.certificate)}`)),
-        h('p', {class: 'dim'}, `${account.certificate ? 'Or as' : 'As'} a client does with the scheme digest or SASL.`),
+        h('p', {class: 'dim'}, `${account.certificate ? 'Or use' : 'Use'} a digest or SASL user.`),
         field('User', user), field('Password', password),
     ], 'Log in', async () => {
         take(await send('login', {user: user.value, password: password.value}));
         if (account.verified || account.nodes > 0) return;
         password.select();
-        throw new Error('No node knows this user with this password. Try again, or close this to go on as it is.');
+        throw new Error('No node knows this user with this password. Try again, or cancel to stay logged in as this user.');
     });
     return account.user !== null;
 }
@@ -90,8 +90,8 @@ function open() {
         h('h1', {}, visible(account.user)), h('p', {class: 'dim'}, known),
         h('div', {class: 'choices'},
             !account.readOnly && h('button', {class: 'quiet', onclick: act(isUnlocked ? 'lock' : 'unlock')},
-                isUnlocked ? `Lock writing, which is open for ${duration(unlockedFor())}` : 'Unlock writing for 10 minutes'),
-            account.snapshot && h('a', {class: 'quiet', href: account.snapshot, download: ''}, 'Save a snapshot of the tree'),
+                isUnlocked ? `Lock writing (${duration(unlockedFor())} left)` : 'Unlock writing for 10 minutes'),
+            account.snapshot && h('a', {class: 'quiet', href: account.snapshot, download: ''}, 'Download a snapshot'),
             h('button', {class: 'quiet', onclick: act('logout')}, 'Log out'),
             h('button', {class: 'quiet', onclick: () => box.close()}, 'Close')));
     document.body.append(box);

@@ -1,4 +1,5 @@
-import {ask} from '/console/api.js';
+import {ask, exported} from '/console/api.js';
+import {notice} from '/console/dialog.js';
 import {fill, h} from '/console/dom.js';
 import {addChild, deleteNode, editACL, editData} from '/console/editing.js';
 import {ago, bytes, count, decode, forms, moment, visible} from '/console/format.js';
@@ -37,8 +38,30 @@ function history(path) {
             note(error.message);
         }
     }
-    fill(element, h('button', {class: 'quiet', onclick: read}, 'Who changed it?'));
+    fill(element, h('button', {class: 'quiet', onclick: read}, 'Show history'));
     return element;
+}
+
+const omissions = {
+    unreadable: (number) => `${count(number, 'subtree')} that you may not read`,
+    ephemeral: (number) => count(number, 'ephemeral node'),
+    passwordHashes: (number) => `the password hashes in ${count(number, 'ACL')} (seeing them needs the ADMIN permission)`,
+};
+
+/** Saves a subtree as a file for the shell's import, and says what it lacks. */
+async function download(path) {
+    let lines;
+    try {
+        lines = await exported(path);
+    } catch (error) {
+        return notice(`Cannot export ${visible(path)}`, error.message);
+    }
+    const href = URL.createObjectURL(new Blob([lines], {type: 'application/jsonl'}));
+    h('a', {href, download: `${path.slice(1).replaceAll('/', '-') || 'root'}.jsonl`}).click();
+    setTimeout(() => URL.revokeObjectURL(href), 60000);
+    const omitted = Object.entries(JSON.parse(lines.slice(0, lines.indexOf('\n'))).omitted ?? {});
+    if (omitted.length === 0) return;
+    notice('The export is incomplete', `It omits ${omitted.map(([kind, number]) => omissions[kind](number)).join('; ')}.`);
 }
 
 /** Calls `written` with the path of a node that was made, changed or deleted here. */
@@ -67,33 +90,37 @@ export function nodeView(written) {
                     onclick: () => {
                         form = name;
                         draw(node);
-                    }}, name)) : []), account.readOnly ? null : tools(node)),
+                    }}, name)) : []), tools(node)),
             data.length ? h('pre', {class: 'data', tabindex: 0}, chosen[1]) : h('p', {class: 'dim'}, empty),
-            node.isCut ? h('p', {class: 'dim'}, 'This is the beginning. Clients get the whole.') : null,
-            h('h2', {}, 'Who'),
+            node.isCut ? h('p', {class: 'dim'}, 'Truncated to the first 64 KiB.') : null,
+            h('h2', {}, 'Access and watches'),
             h('dl', {class: 'facts'},
                 fact('Access', node.acl.map((entry) => h('div', {}, words(entry)))),
                 node.owner && fact('Owner', `session ${node.owner}`
-                    + (node.ownerAddress ? ` from ${node.ownerAddress}` : ', of another server\'s client')
-                    + '; the node goes with it'),
+                    + (node.ownerAddress ? ` from ${node.ownerAddress}` : ', not connected to this server')
+                    + '; ephemeral'),
                 fact('Watched by', node.watchers.length
                     ? node.watchers.map((session) => h('div', {}, `session ${session}`))
                     : 'nobody on this server')),
-            h('h2', {}, 'When'),
+            h('h2', {}, 'Stat'),
             h('dl', {class: 'facts'},
-                fact('Created', `${moment(node.created)}, transaction ${node.czxid}`),
-                fact('Data changed', `${moment(node.changed)}, transaction ${node.mzxid}`),
-                fact('Children', `${count(node.children, 'child', 'children')}, last changed by ${node.pzxid}`)),
+                fact('Created', `${moment(node.created)}, czxid ${node.czxid}`),
+                fact('Data changed', `${moment(node.changed)}, mzxid ${node.mzxid}`),
+                fact('Children', `${count(node.children, 'child', 'children')}, pzxid ${node.pzxid}`)),
             past);
     }
 
     /** What can be done with a node, each by its key as well. */
-    const tools = (node) => h('div', {class: 'tools', role: 'group', 'aria-label': 'Change'},
+    const tools = (node) => h('div', {class: 'tools', role: 'group', 'aria-label': 'Actions'},
+        h('button', {class: 'quiet export', onclick: () => download(node.path)}, 'Export'),
+        !account.readOnly && writingTools(node));
+
+    const writingTools = (node) => [
         h('button', {class: 'quiet', onclick: edit}, 'Edit'),
-        h('button', {class: 'quiet', onclick: add}, 'Add below'),
-        h('button', {class: 'quiet', onclick: () => editACL(node.path).then((is) => is && written(node.path))}, 'Access'),
+        h('button', {class: 'quiet', onclick: add}, 'Add child'),
+        h('button', {class: 'quiet', onclick: () => editACL(node.path).then((is) => is && written(node.path))}, 'Edit ACL'),
         node.path !== '/' && h('button', {class: 'quiet', onclick: () => deleteNode(node.path)
-            .then((is) => is && written(node.path, true))}, 'Delete'));
+            .then((is) => is && written(node.path, true))}, 'Delete')];
 
     const edit = async () => {
         const {path} = current;

@@ -1,6 +1,6 @@
 import {ask, send} from '/console/api.js';
 import {confirm} from '/console/dialog.js';
-import {h, table} from '/console/dom.js';
+import {h, nodeLink, table} from '/console/dom.js';
 import {ago, count, duration, visible} from '/console/format.js';
 import {account, allow} from '/console/login.js';
 
@@ -8,12 +8,12 @@ async function close(row) {
     if (!await allow()) return;
     const nodes = row.ephemerals ? ` ${count(row.ephemerals, 'ephemeral node')} of it will be deleted.` : '';
     await confirm(`Close session ${row.session}?`,
-        h('p', {}, `Its client at ${row.address} will hear that the session has expired.${nodes}`),
+        h('p', {}, `Its client at ${row.address} will get a session expired error.${nodes}`),
         'Close the session', () => send('close', {session: row.session}));
 }
 
 export function sessions(page) {
-    const title = h('h1', {}, 'Reading …');
+    const title = h('h1', {}, 'Loading …');
     const list = h('div');
     const input = h('input', {type: 'search', placeholder: 'Filter', 'aria-label': 'Filter', oninput: draw});
     page.append(h('div', {class: 'column'}, title,
@@ -25,12 +25,12 @@ export function sessions(page) {
     const columns = [
         {title: 'Session', value: (row) => row.session, text: (row) => [row.session,
             account.administrator && !account.readOnly && h('button', {class: 'quiet',
-                onclick: () => close(row).then(read), 'aria-label': `Close session ${row.session}`}, 'close')]},
+                onclick: () => close(row).then(read), 'aria-label': `Close session ${row.session}`}, 'Close')]},
         {title: 'Address', value: (row) => row.address,
             text: (row) => [row.address, row.encrypted ? h('span', {class: 'mark'}, ' TLS') : null]},
-        {title: 'Who', value: (row) => row.identities.join(' '),
+        {title: 'Identities', value: (row) => row.identities.join(' '),
             text: (row) => row.identities.filter((name) => !name.startsWith('ip:')).map(visible).join(', ')
-                || h('span', {class: 'dim'}, 'anybody')},
+                || h('span', {class: 'dim'}, account.administrator ? 'anonymous' : 'hidden')},
         {title: 'Connected', value: (row) => -row.since, text: (row) => ago(row.since)},
         {title: 'Session timeout', value: (row) => row.timeout, text: (row) => duration(row.timeout)},
         {title: 'Requests', number: true, value: (row) => row.requests,
@@ -38,7 +38,7 @@ export function sessions(page) {
         {title: 'Mean latency', number: true, value: (row) => row.latency, text: (row) => `${row.latency.toFixed(1)} ms`},
         {title: 'Ephemeral nodes', value: (row) => row.ephemerals, text: (row) => row.ephemerals === 0 ? ''
             : h('details', {}, h('summary', {}, count(row.ephemerals, 'node')), row.paths.map((path) =>
-                h('div', {}, h('a', {href: `/?${new URLSearchParams({page: 'tree', path})}`}, visible(path)))))},
+                h('div', {}, nodeLink(path))))},
     ];
 
     function sort(column) {

@@ -9,7 +9,7 @@ function place({line, source, isDefault}) {
 }
 
 export function settings(page, parameters, go) {
-    const title = h('h1', {}, 'Reading …');
+    const title = h('h1', {}, 'Loading …');
     const lead = h('p', {class: 'lead'});
     const list = h('div');
     const input = h('input', {type: 'search', placeholder: 'Filter', 'aria-label': 'Filter', spellcheck: 'false',

@@ -39,7 +39,7 @@ function histogram({syncs, slower}) {
 }
 
 export function storage(page) {
-    const column = h('div', {class: 'column'}, h('h1', {}, 'Reading …'));
+    const column = h('div', {class: 'column'}, h('h1', {}, 'Loading …'));
     page.append(column);
     let age = 0;
 

@@ -86,7 +86,7 @@ export function tree(page, parameters, go) {
         return Promise.all([...starts].map((start) => fill(branch, start)));
     }
 
-    /** The list may not follow by itself: changes of nodes that are not for everybody are not announced. */
+    /** The list may not follow by itself: a node that this login may write and not read is not announced. */
     async function written(path, isGone = false) {
         const parent = path.slice(0, path.lastIndexOf('/')) || '/';
         await refresh(known.get(parent));
@@ -192,6 +192,21 @@ export function tree(page, parameters, go) {
 
     const stale = new Map();
 
+    /** Reads everything on screen again, after a login or changes that were not listed. */
+    function reload() {
+        const parents = rows.slice(...onScreen()).map((row) => row.parent);
+        for (const branch of new Set([root, known.get(selected), ...parents])) refresh(branch);
+        detail.show(selected);
+    }
+
+    function reloadSoon() {
+        if (stale.has(null)) return;
+        stale.set(null, setTimeout(() => {
+            stale.delete(null);
+            reload();
+        }, 2000));
+    }
+
     function glow(path) {
         let shown = path;
         while (shown !== '/' && !rows.some((row) => row.branch?.path === shown)) {
@@ -212,10 +227,11 @@ export function tree(page, parameters, go) {
             selected = path;
             select(path);
         },
-        changes({changes}) {
+        changes({changes, more}) {
+            if (more > 0) reloadSoon();
+            if (changes.some(({path}) => path === selected)) detail.show(selected);
             for (const {type, path} of changes) {
                 if (type !== 'children') glow(path);
-                if (type === 'changed' && path === selected) detail.show(path);
                 const parent = type === 'children' ? path : path.slice(0, path.lastIndexOf('/')) || '/';
                 const branch = known.get(parent);
                 if (type === 'changed' || !branch || stale.has(parent)) continue;
@@ -241,7 +257,7 @@ export function tree(page, parameters, go) {
                 return true;
             case 'Enter': if (branch) toggle(branch); return true;
             case 'y': navigator.clipboard?.writeText(selected); return true;
-            case '.': refresh(branch?.list ? branch : branch?.parent); detail.show(selected); return true;
+            case '.': reload(); return true;
             default: return detail.key(key);
             }
         },

@@ -83,11 +83,13 @@ class Browser(unittest.TestCase):
 
     def start_as_superuser(self):
         server = self.start(harness.SUPER_DIGEST)
-        user, password = harness.SUPER_USER.split(':')
+        self.log_in_as(*harness.SUPER_USER.split(':'))
+        return server
+
+    def log_in_as(self, user, password):
         name, value = self.admin.send('login', {'user': user, 'password': password})[2]['Cookie'].split('=', 1)
         self.browser.execute_cdp_cmd('Network.setCookie', {'name': name, 'value': value, 'url': self.admin.address})
         self.addCleanup(self.browser.execute_cdp_cmd, 'Network.clearBrowserCookies', {})
-        return server
 
     def leave(self):
         """Forgets the page of an earlier server, and what it asked for."""

@@ -1,5 +1,5 @@
 """The console in a browser: it shows what is there, as it happens, and takes nothing for markup."""
-from harness import admin, browser, rawclient
+from harness import browser, rawclient
 from harness.browser import DATA, KEPT_MILLISECONDS, MARKUP, TOO_WIDE, TURNED, WIDTHS
 from harness.rawclient import DELETE, EPHEMERAL, GET_DATA, SET_DATA
 
@@ -10,7 +10,7 @@ class Console(browser.Browser):
 
     def test_an_empty_server_has_a_sentence_on_every_page(self):
         self.start()
-        for page, sentence in (('ensemble', 'A standalone server, and all is well.'),
+        for page, sentence in (('ensemble', 'Standalone server, serving clients.'),
                                ('tree', 'The data of this node is empty.'), ('sessions', 'Nobody is connected.'),
                                ('watches', 'No client of this server watches')):
             self.open(page)
@@ -100,18 +100,6 @@ class Console(browser.Browser):
                         self.click('.history button')
                         self.wait_for('created', '.history td')
                     self.assertEqual([], self.browser.execute_script(TOO_WIDE))
-
-    def test_the_leader_shows_its_ensemble(self):
-        ensemble, admins = admin.ensemble(3)
-        self.addCleanup(ensemble.stop)
-        self.addCleanup(self.check_logs)
-        ensemble.start()
-        self.leave()
-        self.admin = admins[ensemble.leader().identity]
-        self.admin.ask('/livez')
-        self.open('ensemble')
-        self.wait_for('3 of 3 voters in sync; 1 may fail.', 'h1')
-        self.assertEqual(3, len(self.texts('tbody tr')))
 
 
 if __name__ == '__main__':

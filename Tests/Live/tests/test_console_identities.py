@@ -90,7 +90,7 @@ class Certificates(Case):
         self.start('admin.portUnification=true', *STORES)
         self.assertEqual(200, self.visitor(None).ask('/livez')[0])
         status, answer, _ = self.visitor('client.pem').send('login', BY_CERTIFICATE)
-        self.assertEqual((403, 'This browser has shown no certificate.'), (status, answer['error']))
+        self.assertEqual((403, 'This browser presented no client certificate.'), (status, answer['error']))
 
     def test_acls_name_certificates(self):
         client = self.start(*BOTH).client()
@@ -175,7 +175,7 @@ class Passwords(Case):
     def test_without_the_scheme_digest_a_password_can_be_wrong(self):
         self.start('DigestAuthenticationProvider.enabled=false', *with_bob(self))
         status, answer, _ = self.admin.send('login', {**BOB, 'password': 'wrong'})
-        self.assertEqual((403, 'No user has this name and this password.'), (status, answer['error']))
+        self.assertEqual((403, 'Wrong user name or password.'), (status, answer['error']))
         _, _, cookie = self.admin.send('login', BOB)
         self.admin.send('unlock', {}, cookie)
         self.assertEqual(200, self.admin.send('create', NODE, cookie)[0])

@@ -39,6 +39,7 @@ class ConsolePages(browser.Browser):
         client = self.client()
         self.open('activity')
         self.wait_for('Once a client creates')
+        self.wait_for('standalone', '.live')
         client.create('/closed', acl=CLOSED)
         client.create('/app')
         for value in (b'1', b'2', b'3'):
@@ -46,7 +47,7 @@ class ConsolePages(browser.Browser):
         client.call(DELETE, rawclient.version_record('/app'))
         for verb in ('created', 'written', 'deleted'):
             self.wait_for(verb, '.verb')
-        self.wait_for('5 writes in the last minute', 'h1')
+        self.wait_for('5 writes ', 'h1')
         self.assertNotIn('/closed', self.texts('main a'))
         self.click('main button')
         client.create('/later')
@@ -54,7 +55,7 @@ class ConsolePages(browser.Browser):
         self.click('main button')
         self.wait_for('/later', 'main a')
         self.open('activity', match='late')
-        self.wait_for('1 write in the last minute', 'h1')
+        self.wait_for('1 write ', 'h1')
         self.assertEqual({'/', '/later'}, set(self.texts('main a')))
 
     def test_storage_shows_syncs_and_files(self):
@@ -110,7 +111,7 @@ class ConsolePages(browser.Browser):
         self.assertIn('/' + MARKUP[0], self.texts('main a'))
         self.assert_nothing_taken()
         self.open('compare', **{'from': 'yesterday'})
-        self.wait_for('Write a moment as')
+        self.wait_for('Enter a zxid')
 
     def test_the_doctor_says_what_it_finds(self):
         client = self.client()

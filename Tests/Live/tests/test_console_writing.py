@@ -102,20 +102,24 @@ class InTheBrowser(browser.Browser):
 
     def test_nodes_come_and_go(self):
         client = self.start(harness.SUPER_DIGEST).client(timeout_milliseconds=KEPT_MILLISECONDS)
-        client.create('/app')
+        client.authenticate('digest', 'bob:secret')
+        client.create('/app', acl=(*BOBS, (1, 'world', 'anyone')))
         for number in range(3):
             client.create(f'/app/{number}')
         self.open('tree', path='/app')
-        self.wait_for('Add below', '.tools')
+        self.wait_for('Add child', '.tools')
         self.log_in(**SUPER)
         self.wait_for('super', '.account')
         self.press('a')
         self.unlock()
-        self.wait_for('A node below /app', 'dialog h1')
+        self.wait_for('Add a child to /app', 'dialog h1')
         self.type(**{'[required]': MARKUP[0], 'textarea': 'new'})
         self.submit()
         self.wait_for(MARKUP[0], 'h1')
         self.assertEqual(b'new', data(client, f'/app/{MARKUP[0]}'))
+        # It has its parent's ACL.
+        self.assertEqual(['digest bob may do everything.', 'Everybody may read.'],
+                         self.texts('.facts:first-of-type dd:first-of-type div'))
         self.assert_nothing_taken()
 
         self.open('tree', path='/app')
@@ -138,7 +142,7 @@ class InTheBrowser(browser.Browser):
         self.wait_for('/worker', 'td')
         self.assertEqual([], self.texts('td button'))
         self.log_in(**SUPER)
-        self.wait_for('close', 'td button')
+        self.wait_for('Close', 'td button')
         self.click(f'[aria-label="Close session {owner.session[0]:#x}"]')
         self.unlock()
         self.wait_for('1 ephemeral node of it will be deleted.', 'dialog')

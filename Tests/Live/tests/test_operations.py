@@ -73,6 +73,13 @@ class Secured(DeploymentCase):
 
 class View(Secured):
 
+    def console(self):
+        return json.loads(self.on_host(self.entry, "curl", "-s", "http://127.0.0.1:8080/api/ensemble").stdout)
+
+    def wait_until_the_console_agrees(self):
+        wait(lambda: {int(one["id"]): one["state"] for one in self.console()["members"]} == self.column("state"),
+             "that the console shows what aviary ensemble does")
+
     def test_one_address_shows_every_member_as_it_is(self):
         self.initialize()
         self.launch(*self.hosts)
@@ -80,6 +87,8 @@ class View(Secured):
         self.entry, other = (host for host in self.hosts if host is not leader)
         self.assertEqual(dict.fromkeys((1, 2, 3), "in-sync"), self.column("state"))
         self.assertEqual(1, self.view()["mayFail"])
+        self.wait_until_the_console_agrees()
+        self.assertLessEqual({"name": "orders", "host": self.entry.ip, "mayFail": 1}.items(), self.console().items())
 
         self.set_root("auth::cdrwa,world:anyone:cdrwa")
         self.assertEqual(["open-root"], list(self.findings(1)))
@@ -101,6 +110,7 @@ class View(Secured):
         other.kill()
         wait(lambda: self.column("state")[other.number] == "down", "that the member is seen to be down")
         self.assertEqual(0, self.view()["mayFail"])
+        self.wait_until_the_console_agrees()
         found = self.findings(1)
         self.assertEqual({"gone", "no-spare"}, found.keys())
         self.assertIn(f"Server {other.number} is not in sync", found["gone"])

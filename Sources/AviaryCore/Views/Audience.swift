@@ -1,0 +1,24 @@
+import AviaryWire
+
+/// Who may learn of a change to a node: those who could list its ancestors and read it at that moment.
+package struct Audience: Sendable, Hashable {
+    /// Each must grant READ. Nil: they are unknown, because the parent was deleted with the node.
+    let acls: [[ACL]]?
+
+    package static let everyone = Audience(acls: [])
+}
+
+extension ServerCore {
+    /// - Parameter acl: the node's own, which may have been deleted.
+    func audience(of path: Path, acl: [ACL]) -> Audience {
+        var acls = [acl]
+        let bytes = path.bytes
+        for end in bytes.indices where bytes[end] == UInt8(ascii: "/") {
+            guard let id = end == 0 ? .root : tree.find(bytes.raw.extracting(0..<end)) else {
+                return Audience(acls: nil)
+            }
+            if acls.last != tree.acl(of: id) { acls.append(tree.acl(of: id)) }
+        }
+        return Audience(acls: acls)
+    }
+}
