@@ -73,7 +73,7 @@ export function compare(page, parameters, go) {
         }});
     form.append(file, h('button', {type: 'button', class: 'quiet', onclick: () => file.click(),
         title: 'A snapshot that the page of another member has saved, beside this member at the same transaction'},
-    'Another member …'));
+    'Compare with a snapshot …'));
     page.append(h('div', {class: 'column'}, title, lead, form, list));
     let current = 0;
 

@@ -47,10 +47,10 @@ function memberRow(member) {
     const tone = {'in-sync': 'good', unknown: 'unknown'}[member.state] ?? 'bad';
     return h('tr', {},
         h('td', {}, member.id, member.own && h('span', {class: 'dim'}, ' this server')),
-        h('td', {}, visible(member.address)),
         h('td', {class: member.leads && 'mark'}, role),
         h('td', {title: member.problem}, h('span', {class: `status ${tone}`}, states[member.state]),
             member.lag > 0 && !member.observer && h('span', {class: 'dim'}, ` lag ${member.lag.toLocaleString('en')}`)),
+        h('td', {}, visible(member.address)),
         h('td', {}, member.zxid ?? '–'),
         h('td', {class: 'number'}, member.connections?.toLocaleString('en') ?? '–'));
 }
@@ -58,7 +58,7 @@ function memberRow(member) {
 function diagnosis({findings, silent, skipped, examined, unexamined}) {
     const finding = (urgency, problem, advice) => h('div', {class: `finding ${urgency}`},
         h('strong', {}, urgency), h('div', {}, visible(problem), h('div', {class: 'dim'}, advice)));
-    const summary = examined.length ? `${count(silent, 'check')} found nothing on ${examined.join(', ')}.`
+    const summary = examined.length ? `${count(silent, 'check')} found nothing on ${new Intl.ListFormat('en').format(examined)}.`
         : 'No server could be examined.';
     const rest = skipped.length > 4 ? ` Skipped ${skipped.length} checks.`
         : skipped.length ? ` Skipped: ${skipped.join(', ')}.` : '';
@@ -98,7 +98,7 @@ export function ensemble(page) {
             view = members;
             drawHeadline();
             fill(list, view.members.length > 0 && [h('h2', {}, 'Members'), h('div', {class: 'scroll'}, h('table', {},
-                h('thead', {}, h('tr', {}, ['Server', 'Election address', 'Role', 'State', 'Last zxid'].map(
+                h('thead', {}, h('tr', {}, ['Server', 'Role', 'State', 'Election address', 'Last zxid'].map(
                     (name) => h('th', {}, name)), h('th', {class: 'number'}, 'Connections'))),
                 h('tbody', {}, view.members.map(memberRow))))]);
             fill(found, diagnosis(findings));

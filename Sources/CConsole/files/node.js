@@ -107,7 +107,7 @@ export function nodeView(written) {
                 fact('Created', `${moment(node.created)}, czxid ${node.czxid}`),
                 fact('Data changed', `${moment(node.changed)}, mzxid ${node.mzxid}`),
                 fact('Children', `${count(node.children, 'child', 'children')}, pzxid ${node.pzxid}`)),
-            past);
+            h('h2', {}, 'History'), past);
     }
 
     /** What can be done with a node, each by its key as well. */
@@ -151,7 +151,8 @@ export function nodeView(written) {
             } catch (error) {
                 if (shown !== path) return;
                 current = null;
-                fill(element, h('h1', {}, visible(path)), h('p', {class: 'lead'}, error.message), past);
+                fill(element, h('h1', {}, visible(path)), h('p', {class: 'lead'}, error.message),
+                    h('h2', {}, 'History'), past);
             }
         },
     };

@@ -12,7 +12,7 @@ from harness.marks import needs_apache, only_in_full
 from harness.quorum_ports import ports, set_lines
 
 STATUS_REQUEST = struct.pack('>qq', -0x41560001, 2)
-ROWS = "return [...document.querySelectorAll('.members tbody tr')].map((row) => [2, 3].map(" \
+ROWS = "return [...document.querySelectorAll('.members tbody tr')].map((row) => [1, 2].map(" \
        "(column) => row.cells[column].firstChild.textContent))"
 
 
@@ -36,7 +36,7 @@ class InTheBrowser(browser.Browser):
         self.admin.ask('/livez')
         self.open('ensemble')
         self.wait_for('3 of 3 voters in sync; 1 may fail.', 'h1')
-        self.wait_for('found nothing on server 1, server 2, server 3, server 4.', '.summary')
+        self.wait_for('found nothing on server 1, server 2, server 3, and server 4.', '.summary')
         self.assertEqual(['<b>orders · 127.0.0.1'], self.texts('.place'))
         self.assert_nothing_taken()
         leader = ensemble.leader()
