@@ -295,7 +295,7 @@ class Pages(browser.Browser):
         self.click('.account')
         self.wait_for('The ACLs of 1 node name this user.', 'dialog')
         self.click('dialog .choices button')
-        self.wait_for('writes', '.account')
+        self.wait_for('(unlocked)', '.account')
 
     def test_a_login_shows_what_was_hidden(self):
         client = self.start(*DEMANDING, 'enforce.auth.schemes=digest').client(timeout_milliseconds=KEPT_MILLISECONDS)
