@@ -19,11 +19,16 @@ final class SnapshotSender {
 
     private var content: SnapshotContent
     private let channel: any Channel
+    private let words: FourLetterWords
 
-    private init(_ content: SnapshotContent, to channel: any Channel) {
+    private init(_ content: SnapshotContent, to channel: any Channel, _ words: FourLetterWords) {
         self.content = content
         self.channel = channel
+        self.words = words
     }
+
+    /// The transfer ends here, and not when the channel has closed: TLS may wait seconds for the peer.
+    deinit { words.snapshotTransfers.withLock { $0 -= 1 } }
 
     /// - Returns: the refusal; nil if the transfer has begun, which closes the channel at its end.
     static func start(
@@ -49,10 +54,9 @@ final class SnapshotSender {
         guard isAdmitted else {
             return "\(maximumTransfers) backups are already running; try again later\n"
         }
-        channel.closeFuture.whenComplete { _ in words.snapshotTransfers.withLock { $0 -= 1 } }
         monitor.audit(.snapshot, by: caller, isSuccess: true)
         channel.write(ByteBuffer(string: "snapshot \(snapshot.zxid)\n"), promise: nil)
-        SnapshotSender(SnapshotContent(snapshot), to: channel).sendNext()
+        SnapshotSender(SnapshotContent(snapshot), to: channel, words).sendNext()
         return nil
     }
 
