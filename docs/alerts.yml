@@ -40,7 +40,8 @@ groups:
             machine for swapping, a hung disk or a stopped process.
 
       - alert: ZooKeeperNoLeader
-        expr: up{job=~"zookeeper.*"} == 1 unless on (job, instance) znode_count
+        # A member that has left because of its disk raises AviaryLogNotWritable instead.
+        expr: up{job=~"zookeeper.*"} == 1 unless on (job, instance) znode_count unless on (job, instance) aviary_log_writable == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -121,10 +122,20 @@ groups:
         labels: {severity: critical}
         annotations:
           finding: stalled-writes
-          summary: "{{ $labels.instance }} cannot write its log: reads are answered, and writes wait."
+          summary: "{{ $labels.instance }} cannot write its log: writes wait, and a member soon leaves the quorum."
           description: >-
             The disk is full, or fails; the server's log says which. Delete replaced.* and torn.* in version-2, and
             directories that aviary data set-aside has renamed. The server goes on by itself.
+
+      - alert: AviaryDataDirNotWritable
+        expr: aviary_data_dir_writable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          finding: stalled-writes
+          summary: "{{ $labels.instance }} cannot write to its dataDir, and will drop out at the next election."
+          description: >-
+            The disk hangs or fails. Repair it, or replace the member, before any other work.
 
       - alert: AviaryDiskFilling
         expr: aviary_disk_free_bytes / aviary_disk_size_bytes < 0.1

@@ -41,6 +41,13 @@ package struct Diagnosis: Sendable {
     package var unexamined: [Finding] { unlisted + unreached + partlyExamined }
 
     private var unlisted: [Finding] {
+        if facts.configuration == nil, facts.members.count == 1, facts.members[0].now.isLeaderless {
+            return [
+                Self.unknown(
+                    "The other members were not examined: the member list needs a quorum.",
+                    "Name all members in --server.")
+            ]
+        }
         guard facts.configuration == nil,
             facts.serving.contains(where: { $0.now.mode != "standalone" })
         else { return [] }

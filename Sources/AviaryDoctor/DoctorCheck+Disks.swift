@@ -8,9 +8,9 @@ extension DoctorCheck {
     ]
 
     private static let stalledWrites = DoctorCheck("stalled-writes") { facts in
-        if facts.serving.isEmpty { return .lacking("srvr") }
         let advice = "Free disk space, or repair the disk; the server's log has the error."
-        let stalled = facts.serving.filter { !$0.now.isLogWritable }
+        let stalled = facts.members.filter { !$0.now.isLogWritable }
+        if stalled.isEmpty, facts.serving.isEmpty { return .lacking("srvr") }
         if stalled.isEmpty, facts.doSessionsTimeOut {
             return .all([
                 (
@@ -21,8 +21,19 @@ extension DoctorCheck {
             ])
         }
         return .all(
-            stalled.map {
-                (.serious, "\($0.name) cannot write its log: the disk is full or hung.", advice)
+            facts.members.compactMap { member in
+                if !member.now.isLogWritable {
+                    return (
+                        .serious, "\(member.name) cannot write its log: the disk is full or hung.",
+                        advice
+                    )
+                }
+                guard member.now.value("data_dir_writable") == 0 else { return nil }
+                return (
+                    .serious,
+                    "\(member.name) cannot write to its dataDir: it takes no snapshots, and will drop "
+                        + "out at the next election.", advice
+                )
             })
     }
 

@@ -38,7 +38,9 @@ extension DoctorCheck {
     }
 
     private static let leaderless = DoctorCheck("no-leader") { facts in
-        let names = facts.members.filter { $0.now.isLeaderless && $0.before.isLeaderless }
+        // A member that has left because of its disk has its own finding.
+        let names = facts.members
+            .filter { $0.now.isLeaderless && $0.before.isLeaderless && $0.now.isLogWritable }
             .map(\.name)
         if names.isEmpty { return .nothing }
         let (list, verb) = (names.joined(separator: ", "), names.count == 1 ? "runs" : "run")

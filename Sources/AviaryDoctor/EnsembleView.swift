@@ -6,7 +6,7 @@ package import Zab
 package struct EnsembleView: Sendable {
     package enum State: String, Sendable {
         case inSync = "in-sync"
-        /// It serves reads, but its disk is full or hangs.
+        /// Its disk is full or hangs. It serves reads until it leaves the quorum.
         case logNotWritable = "log-not-writable"
         /// It runs, but is not part of the quorum.
         case looking
@@ -83,10 +83,10 @@ extension EnsembleView.Status {
         let state: EnsembleView.State =
             if facts.reach != .answers {
                 .down
-            } else if !["leader", "follower", "observer"].contains(sample.mode) {
-                .looking
+            } else if !sample.isLogWritable {
+                .logNotWritable
             } else {
-                sample.isLogWritable ? .inSync : .logNotWritable
+                ["leader", "follower", "observer"].contains(sample.mode) ? .inSync : .looking
             }
         self.init(state, mode: sample.mode)
         zxid = sample.zxid

@@ -7,11 +7,13 @@ extension MemberSample {
     /// Takes what a server answers to a four letter word.
     package mutating func take(_ answer: String, to word: String) {
         if answer.contains("is not executed because") { return }
+        let lines = answer.split(whereSeparator: \.isNewline)
         if answer.contains("not currently serving") {
             isWithoutQuorum = true
+            // Aviary adds a line if its disk is the reason.
+            if word == "srvr" { server["Log"] = Self.fields(lines, ": ")["Log"] }
             return
         }
-        let lines = answer.split(whereSeparator: \.isNewline)
         switch word {
         case "srvr": server = Self.fields(lines, ": ")
         case "mntr":

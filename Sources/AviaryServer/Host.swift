@@ -255,6 +255,7 @@ final class Host: Sendable {
 
     var diskStatistics: DiskStatistics { disk.statistics }
     var isLogWritable: Bool { disk.isLogWritable }
+    var isDataDirWritable: Bool { disk.isDataDirWritable }
 
     var portStatistics: PortStatistics { ports.withLock { $0 } }
 

@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryStorage
+import AviarySystem
 import AviaryWire
 import Logging
 import NIOPosix
@@ -67,14 +68,18 @@ extension DiskThreads {
     func note(committed zxid: Zxid) {
         guard pendingNote.withLock({ exchange(&$0, with: zxid) }) == nil else { return }
         noteThread.submit { _ in
+            let start = Clock.now.monotonicMilliseconds
+            self.dataDirHealth.withLock { $0.busySince = start }
             do throws(StorageError) {
                 try self.member.withLock { member throws(StorageError) in
                     if let zxid = self.pendingNote.withLock({ $0.take() }) {
                         try member?.note(committed: zxid)
                     }
                 }
+                self.dataDirHealth.withLock { _ = $0.succeeded() }
             } catch {
-                self.logger.debug(
+                guard self.dataDirHealth.withLock({ $0.failed(at: start) }) else { return }
+                self.logger.warning(
                     "cannot record the last committed zxid", metadata: ["error": "\(error)"])
             }
         }

@@ -17,6 +17,8 @@ final class DiskThreads: Sendable {
     /// Notes what is committed in `dataDir`, so that the log never waits for that disk.
     let noteThread = NIOThreadPool(numberOfThreads: 1)
     let pendingNote = Mutex<Zxid?>(nil)
+    /// The notes are the only regular writes to `dataDir`, so they show the state of its disk.
+    let dataDirHealth = Mutex(Health())
     /// Nil once the threads have ended.
     private let locks: Mutex<DataDirectory.Locks?>
     let log: Mutex<TransactionLog<PosixFiles>>
@@ -248,7 +250,11 @@ final class DiskThreads: Sendable {
 
     /// To be called now and then from another thread: whether the disk has stopped answering.
     func lookAtHealth(of host: Host) {
-        let stalledFor = health.withLock { $0.newlyStalled(at: Clock.now.monotonicMilliseconds) }
+        let now = Clock.now.monotonicMilliseconds
+        if dataDirHealth.withLock({ $0.newlyStalled(at: now) }) != nil {
+            logger.error("the disk of dataDir is stalled; snapshots and elections will wait for it")
+        }
+        let stalledFor = health.withLock { $0.newlyStalled(at: now) }
         guard let stalledFor else { return }
         host.storage(isStalled: true)
         logger.error(
@@ -258,6 +264,7 @@ final class DiskThreads: Sendable {
 
     /// Whether writes can be made durable now.
     var isLogWritable: Bool { health.withLock { !$0.isStalled } }
+    var isDataDirWritable: Bool { dataDirHealth.withLock { !$0.isStalled } }
 
     private func write(_ snapshot: TreeSnapshot, _ host: Host) {
         let replacement = replacements.withLock { $0 }

@@ -38,7 +38,9 @@ final class FourLetterWords: Sendable {
         let (isServing, servesClients, isReadOnly) = host.enter { core, _, _ in
             (core.role != .looking || core.isReadOnly, core.servesClients, core.isReadOnly)
         }
-        if !isServing, let answer = Self.answerWithoutQuorum(to: word) { return answer }
+        if !isServing, let answer = Self.answerWithoutQuorum(to: word) {
+            return word == "srvr" ? answer + logLine : answer
+        }
         switch word {
         case "ruok": return "imok"
         case "isro": return isReadOnly ? "ro" : servesClients ? "rw" : "null"
@@ -85,9 +87,9 @@ final class FourLetterWords: Sendable {
 
     /// Deviation: a line is added while the log cannot be written, where Apache would have exited.
     /// Health checks can rely on no other command than `srvr`.
-    private func serverBlock() -> String {
-        figures() + (host.isLogWritable ? "" : "Log: not writable\n")
-    }
+    private var logLine: String { host.isLogWritable ? "" : "Log: not writable\n" }
+
+    private func serverBlock() -> String { figures() + logLine }
 
     private func figures() -> String {
         host.enter { core, _, _ in

@@ -2,6 +2,7 @@
 enum MetricHelp {
     /// Aviary's own in `mntr`, which are called `aviary_…` on the page.
     static let own: Set<String> = [
+        "data_dir_writable",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
         "tls_reload_failed", "audit_lines_dropped",
     ]
@@ -10,6 +11,9 @@ enum MetricHelp {
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
     ]
+
+    /// Gauges that stay while a member is not serving, since they may be the reason.
+    static let withoutQuorum: Set<String> = ["log_writable", "data_dir_writable"]
 
     /// Those that have a key, and so no samples before there is one.
     static let keyed: [(String, PrometheusText.Kind)] = [
@@ -42,6 +46,7 @@ enum MetricHelp {
         "connection_request_count": "Client handshakes.",
         "connection_revalidate_count": "Handshakes of clients that reconnected with their session.",
         "connection_token_deficit": "Tokens missing from the connection throttle at a handshake.",
+        "data_dir_writable": "0 if a member's writes to its dataDir fail or hang, otherwise 1.",
         "dbinittime": "Time to load the data at the start, in ms.",
         "diff_count": "Learners synchronized with a diff.",
         "digest_mismatches_count":

@@ -21,6 +21,7 @@ extension Metrics {
         add(host.portStatistics)
         // Aviary's own.
         gauge("log_writable", host.isLogWritable ? 1 : 0)
+        gauge("data_dir_writable", host.isDataDirWritable ? 1 : 0)
         if let days = configuration.certificateDaysLeft {
             gauge("tls_certificate_days_left", days)
             gauge("tls_reload_failed", configuration.hasFailedReload ? 1 : 0)

@@ -48,7 +48,7 @@ struct PrometheusText {
         }
         for name in order {
             guard let metrics = families[name], let kind = metrics[0].metric.value.kind,
-                isServing || kind != .gauge
+                isServing || kind != .gauge || MetricHelp.withoutQuorum.contains(name)
             else { continue }
             add(name, kind, metrics)
         }

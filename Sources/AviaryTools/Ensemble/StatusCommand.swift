@@ -78,9 +78,9 @@ extension MemberFacts {
     /// Follows the server's name; nil if it serves reads and writes.
     var reasonNotServing: String? {
         if let problem = reach.problem { return problem }
+        if !now.isLogWritable { return "cannot write its log: the disk is full or hung" }
         if now.mode == nil { return "has no quorum, or is still starting" }
-        if now.mode == "read-only" { return "has no quorum, and is read-only" }
-        return now.isLogWritable ? nil : "cannot write its log: the disk is full or hung"
+        return now.mode == "read-only" ? "has no quorum, and is read-only" : nil
     }
 
     /// Without the connection that asked.
