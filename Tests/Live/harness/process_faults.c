@@ -1,6 +1,7 @@
 // Gives a process a slow disk and a wrong clock, for as long as a file says so. It is loaded by LD_PRELOAD;
 // the file is named by AVIARY_FAULTS and holds three numbers of 64 bits: by how many seconds the wall clock is
-// wrong, how many milliseconds a sync takes longer, and on which device (0: all). Monotonic clocks stay right.
+// wrong, how many milliseconds a sync takes longer (-1: writes and syncs hang), and on which device (0: all).
+// Monotonic clocks stay right.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -84,9 +85,16 @@ int sem_timedwait(sem_t *restrict semaphore, const struct timespec *restrict end
 static void wait_for_disk(int file) {
     struct stat status;
     if (faults->device && (fstat(file, &status) != 0 || status.st_dev != faults->device)) return;
+    while (faults->sync_milliseconds < 0) usleep(10000);
     int64_t milliseconds = faults->sync_milliseconds;
     struct timespec rest = {milliseconds / 1000, milliseconds % 1000 * 1000000};
     while (milliseconds > 0 && nanosleep(&rest, &rest) != 0) {}
+}
+
+ssize_t pwrite(int file, const void *bytes, size_t count, off_t offset) {
+    NEXT(pwrite);
+    if (faults->sync_milliseconds < 0) wait_for_disk(file);
+    return next(file, bytes, count, offset);
 }
 
 int fsync(int file) {

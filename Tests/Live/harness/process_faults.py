@@ -6,6 +6,8 @@ import struct
 import subprocess
 
 SOURCE = pathlib.Path(__file__).with_name('process_faults.c')
+# As `sync_milliseconds`: writes and syncs do not return.
+FROZEN = -1
 
 
 def compiler() -> str | None:
@@ -28,5 +30,5 @@ class Conditions:
         self.environment = {'LD_PRELOAD': str(library), 'AVIARY_FAULTS': str(path)}
 
     def become(self, clock_seconds: int = 0, sync_milliseconds: int = 0, device: int = 0) -> None:
-        """`device` limits the slow syncs to one file system."""
+        """`device` limits the fault of the disk to one file system."""
         struct.pack_into('=qqQ', self.shared, 0, clock_seconds, sync_milliseconds, device)

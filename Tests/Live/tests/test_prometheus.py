@@ -8,7 +8,7 @@ import unittest
 import urllib.parse
 
 import harness
-from harness import admin, rawclient
+from harness import admin, manual, rawclient
 from harness.rawclient import GET_DATA, SET_DATA
 
 RULES = harness.ROOT / 'docs' / 'alerts.yml'
@@ -104,6 +104,15 @@ class Prometheus(unittest.TestCase):
             with self.subTest(query):
                 self.assertEqual(set(), names(query) - served)
                 self.assertEqual(set(), {name for name in names(query) if not name.startswith('aviary_')} - recorded)
+        self.assert_manual_names_are_served(served)
+
+    def assert_manual_names_are_served(self, served):
+        text = manual.section('monitor.md', 'Alerts')
+        own = re.findall(r'`(\w+)`', re.search(r'(?s)^- (`.*?)begin with `aviary_`', text, re.MULTILINE)[1])
+        keys = re.findall(r'`zk_(\w+)`', text[text.index('| key |'):])
+        self.assertGreater(len(keys), 12)
+        expected = {f'aviary_{key}' if key in own else key.removeprefix('p99_') for key in keys if key != 'avg_fsynctime'}
+        self.assertEqual(set(), {*expected, 'fsynctime_sum', 'fsynctime_count'} - served)
 
     def test_every_panel_has_data_and_no_rule_fires(self):
         clients = [member.client() for member in self.ensemble.members]
