@@ -42,7 +42,7 @@ snapCount: 100000
 maxClientCnxns: 60
 maxSessionTimeout: 40000
 fourlwCommandsWhitelist: srvr, mntr, ruok
-# quorumListenOnAllIPs, which service meshes need.
+# quorumListenOnAllIPs, which service meshes need. Behind a proxy all clients share an address: raise maxClientCnxns.
 listenOnAllIPs: false
 autopurge:
   snapRetainCount: 10

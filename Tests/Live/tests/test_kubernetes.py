@@ -145,6 +145,21 @@ class Chart(ChartCase):
         self.resume(0)
         self.assert_healthy(5, first_id=10)
 
+    @marks.only_in_full
+    def test_without_any_volume_only_bootstrap_starts_an_empty_tree(self):
+        self.upgrade()
+        self.start_workload()
+        self.upgrade(bootstrap=False)
+        self.crash(0, 1, 2)
+        for ordinal in range(3):
+            self.lose_volume(ordinal)
+        self.resume(0, 1, 2)
+        self.wait_for_log(0, "no pod has data; waiting")
+        self.assertEqual([], self.workload.violations)
+        self.upgrade(bootstrap=True)
+        self.assertIn("founded a new ensemble", self.pod(0).log.read_text())
+        self.assertEqual([1, 2, 3], self.workload.voters(self.pod(1)))
+
     # Takeover
 
     def take_over(self, count):
@@ -240,6 +255,24 @@ class Chart(ChartCase):
         for ordinal in range(3):
             self.assertLessEqual(acknowledged, self.workload.nodes(self.kubelet.latest(f"copy-zookeeper-{ordinal}")))
         self.succeed("helm", "test", "copy")
+        job = self.kubelet.latest("copy-zookeeper-restore").spec["containers"][0]
+        again = self.kubelet.latest("copy-zookeeper-0").container.execute(*job["command"], *job["args"])
+        self.assertEqual(1, again.returncode)
+        self.assertIn("nothing was restored", again.stdout)
+
+    @marks.only_in_full
+    @marks.needs_openssl
+    def test_members_change_to_tls_in_three_upgrades(self):
+        folder = certificates.Folder()
+        self.addCleanup(shutil.rmtree, folder.path)
+        self.tls_secret(folder, "member", folder.issue("ca", ext=certificates.CA),
+                        f"subjectAltName=DNS:*.{self.name}-headless.{self.namespace}.svc.cluster.local\n")
+        self.upgrade()
+        self.start_workload()
+        for config in ({"sslQuorum": False, "portUnification": True}, {"portUnification": True}, {}):
+            self.upgrade("--wait", tls={"quorum": {"enabled": True, "existingSecret": "member"}}, config=config)
+            self.assert_healthy(3)
+        self.assertEqual(1, len(self.workload.sessions))
 
     @marks.only_in_full
     @marks.needs_kazoo
