@@ -80,6 +80,13 @@ package struct Backup: Sendable {
         let newest = try copySnapshots(files, &target)
         try copyLogs(neededBy: newest, logFiles, &target, pause)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
+        // The server may have committed more by now than the copied logs hold.
+        let committed = source.past?.committed ?? .zero
+        if let later = try LineageFile.load(last: .zero, in: target), later.committed > committed {
+            try LineageFile.note(committed: committed, in: &target)
+            try target.sync(LineageFile.name)
+            try target.close(LineageFile.name)
+        }
         try target.syncDirectory()
         try Recovery(source).checkCommitted(max(newest, lastCopied ?? newest), logFiles)
         return try verify(target, source)
