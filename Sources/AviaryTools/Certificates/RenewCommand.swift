@@ -53,6 +53,7 @@ struct RenewCommand: ParsableCommand {
             let due = known.filter { all || !names.isEmpty || $0.facts.daysLeft < Self.soonDays }
             let revoked = due.map(\.file).filter { !$0.isActive }.map(\.holder).withoutRepetitions
             try ensemble.renew(due.map(\.file))
+            if !revoked.isEmpty { try ensemble.updateConnectString(readmitted: revoked) }
             let paths = due.map(\.file.path)
             let days = try due.map { try $0.file.certificate().facts.lastDay }
             if json {

@@ -50,6 +50,7 @@ struct RevokeCommand: ParsableCommand {
         try SecuredEnsemble.change(at: directory) { ensemble, output in
             let revoked = try certificates(in: ensemble)
             let paths = try ensemble.revoke(revoked)
+            try ensemble.updateConnectString()
             let sides = EnsembleCA.Side.allCases.filter {
                 revoked.contains(where: ensemble[$0].hasIssued)
             }

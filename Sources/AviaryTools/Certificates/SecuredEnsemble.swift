@@ -128,6 +128,23 @@ struct SecuredEnsemble {
         }
     }
 
+    /// Takes revoked servers out of the connect string, where the doctor would report them as down forever.
+    ///
+    /// - Parameter readmitted: the folders of servers that were revoked, and have been renewed.
+    func updateConnectString(readmitted: [String] = []) throws {
+        let old = try connectString().split(separator: ",").map(String.init)
+        var new = old
+        for folder in try servers() {
+            let address = [folder.server].connectString
+            if folder.isRevoked { new.removeAll { $0 == address } }
+            if readmitted.contains(folder.server.folder), !new.contains(address) {
+                new.append(address)
+            }
+        }
+        if new.isEmpty || new == old { return }
+        try FileText.replace("\(path)/\(Self.connectFile)", with: new.joined(separator: ",") + "\n")
+    }
+
     var clients: [String] {
         let folder = "\(path)/\(Self.clientsFolder)"
         return (Files.names(in: folder) ?? []).filter {
