@@ -1,16 +1,13 @@
 """The runbooks for lost data: backup, undoing a deleteall, a corrupt log, and the loss of a majority."""
 
-import json
 import os
 import re
 import shutil
-import socket
-import ssl
 import subprocess
 import unittest
 
 import harness
-from harness.deployment import DeploymentCase, wait
+from harness.deployment import DeploymentCase
 from harness.tools import ToolCase
 
 
@@ -148,53 +145,6 @@ class SeparateLogDisk(ToolCase):
 
 
 class OnSeparateHosts(DeploymentCase, ToolCase):
-    def test_a_secure_ensemble_is_backed_up_and_restored_over_the_network(self):
-        self.ends(0, "init", "orders", "--servers", ",".join(host.ip for host in self.hosts), "--clients", "app")
-        for host in self.hosts:
-            host.directory = self.folder / "orders" / host.ip
-            host.configuration = host.directory / "zoo.cfg"
-            host.spawn()
-        admin, app = (("--client-dir", f"orders/clients/{name}") for name in ("admin", "app"))
-        for host in self.hosts:
-            wait(lambda host=host: self.run_tool("shell", *admin, "--server", host.ip, "sync", "/").returncode == 0,
-                 "a quorum")
-        self.ends(0, "shell", *admin, "create", "/vault", "x", "x509:CN=app,O=orders:cdrwa")
-        # More than the sockets' buffers hold.
-        lines = [json.dumps({"path": f"/n{number}", "data": "x" * 500_000}) for number in range(20)]
-        (self.folder / "large.jsonl").write_text("\n".join(lines))
-        self.ends(0, "shell", *admin, "import", "/vault", "large.jsonl")
-        before = self.ends(0, "shell", "-q", *admin, "export", "/vault")
-
-        for host in self.hosts:
-            backup = self.value("backup", f"backup{host.number}", *admin, "--server", host.ip)
-            self.assertGreater(backup["dataBytes"], 10_000_000)
-        self.assertEqual(backup["digest"], self.value("data", "verify", "backup3")["digest"])
-        self.assertEqual(0o700, (self.folder / "backup3").stat().st_mode & 0o777)
-        self.assertIn("superUser", self.run_tool("backup", "refused", *app).stderr)
-        self.ends(2, "backup", "refused")
-        self.assertEqual([], list(self.folder.glob("refused*")))
-
-        self.ends(0, "shell", *admin, "deleteall", "/vault")
-        self.ends(0, "data", "restore-subtree", "backup3", "/vault", *admin)
-        self.assertEqual(before, self.ends(0, "shell", "-q", *app, "export", "/vault"))
-
-        stalled = [self.begin_backup() for _ in range(2)]
-        command = ("backup", "again", *admin, "--server", self.hosts[0].ip)
-        self.assertIn("already running", self.run_tool(*command).stderr)
-        stalled[0].close()
-        wait(lambda: self.run_tool(*command).returncode == 0, "room for a backup")
-
-    def begin_backup(self):
-        """A client that asks for a snapshot and does not read it."""
-        context = ssl.create_default_context(cafile=self.folder / "orders/clients/admin/ca.pem")
-        context.load_cert_chain(self.folder / "orders/clients/admin/admin.pem")
-        address = self.hosts[0].ip
-        connection = context.wrap_socket(socket.create_connection((address, 2281), 60), server_hostname=address)
-        self.addCleanup(connection.close)
-        connection.sendall(b"snap")
-        self.assertEqual(b"snapshot", connection.recv(8))
-        return connection
-
     def test_one_member_survives_the_loss_of_the_others(self):
         leader, survivor, other = self.deploy("skipACL=yes")
         written = survivor.write(3)

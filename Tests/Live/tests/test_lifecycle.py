@@ -1,245 +1,307 @@
-"""An ensemble of `aviary init` on separate hosts goes through every change of certificates, by the commands that the
-tools print, while a client writes and keeps its session."""
+"""The life of an ensemble from `aviary init`, by the manual's commands and those that the tools print, under an
+application that writes and holds a lock."""
+
+import datetime
+import json
 import re
 import shlex
 import shutil
 import socket
 import ssl
-import subprocess
-import threading
 
 import harness
-from harness import deployment, process_faults, rawclient
-from harness.deployment import wait
-from harness.marks import needs_kazoo
+from harness import manual, rawclient
+from harness.deployment import WAIT_SECONDS, wait
+from harness.installed import ADMIN, DATA, LOG, NAMES, SECURE_PORT, SERVICE_UID, InstalledCase
 
-if harness.optional('kazoo'):
-    from kazoo.client import KazooClient
-    from kazoo.exceptions import ConnectionLoss
-
-NOBODY = 65534
-RELOADED = 'reloaded the certificates'
+RELOADED = "reloaded the certificates"
+APP = "--client-dir orders/clients/app"
 
 
-class Writer(threading.Thread):
-    """Keeps one session with an ephemeral node, and creates nodes."""
-
-    def __init__(self, hosts, folder):
-        super().__init__(daemon=True)
-        key = str(folder / 'app.pem')
-        self.client = KazooClient(','.join(f'{host.ip}:2281' for host in hosts), timeout=30, use_ssl=True,
-                                  ca=str(folder / 'ca.pem'), certfile=key, keyfile=key)
-        self.client.start(deployment.WAIT_SECONDS)
-        self.client.create('/app/alive', ephemeral=True, makepath=True)
-        self.session = self.client.client_id[0]
-        self.acknowledged = []
-        self.ending = threading.Event()
-
-    def run(self):
-        while not self.ending.wait(0.05):
-            try:
-                self.acknowledged.append(self.client.create('/app/n', sequence=True).removeprefix('/app/'))
-            except ConnectionLoss:
-                continue
-
-    def stop(self):
-        self.ending.set()
-        self.client.stop()
-
-
-@needs_kazoo
-class Lifecycle(deployment.DeploymentCase):
-
-    def setUp(self):
-        super().setUp()
-        self.folder.chmod(0o755)
-        self.machine = self.folder / 'machine'
-        self.machine.mkdir()
-        self.orders = self.folder / 'orders'
-        # A clone may be in a directory that only its owner can enter.
-        self.program = self.folder / 'aviary'
-        self.program.touch()
-        self.deployed = self.folder / 'deployed'
-        self.protection = f'mount --bind --read-only {self.machine}/etc {self.machine}/etc'
-
-    def tool(self, *words):
-        run = subprocess.run([harness.BIN / 'aviary', *map(str, words)], cwd=self.folder, text=True,
-                             capture_output=True, timeout=deployment.WAIT_SECONDS)
-        self.assertEqual(0, run.returncode, run.stdout + run.stderr)
-        return run.stdout
-
-    def on(self, host, path):
-        """Where the test sees a path of a host; `orders` is a folder in the home directory."""
-        return path.replace(str(self.machine), str(host.directory)) if path.startswith('/') else host.directory / 'etc'
-
-    def follow(self, printed):
-        """Copies the files that a command lists, and prepares the servers that it says to start."""
-        hosts = {}
-        for sources, ip, target in re.findall(r'(?m)^  scp -pr? (.*) ([\d.]+):(.*)$', printed):
-            hosts[ip] = host = next(host for host in self.hosts if host.ip == ip)
-            subprocess.run(['cp', '-r', *shlex.split(sources), self.on(host, target)], cwd=self.folder, check=True)
-        for host in hosts.values():
-            for line in re.findall(r'(?m)^  ((?:mkdir|install) .*)$', printed):
-                subprocess.run(shlex.split(line.replace(str(self.machine), str(host.directory))), check=True)
-        for name in re.findall(r'(?m)^  orders/clients/(\S+\.pem)$', printed):
-            shutil.copy(self.orders / 'clients' / name, self.deployed / name)
-        return printed
-
-    def launch(self, *hosts):
-        """As the packaged unit: no root, and a read-only configuration. Each host has its own files at one path."""
-        for host in hosts:
-            subprocess.run(['chown', '-R', f'{NOBODY}:{NOBODY}', host.directory], check=True)
-            script = (f'mount --bind {harness.BIN}/aviary {self.program}; '
-                      f'mount --bind {host.directory} {self.machine}; {self.protection}; cd {self.folder}; '
-                      f'exec setpriv --reuid {NOBODY} --regid {NOBODY} --clear-groups {self.program} server '
-                      f'{self.machine}/etc/zoo.cfg')
-            host.template = f'nsenter --net --target {host.keeper.pid} unshare --mount sh -ec {shlex.quote(script)}'
-            host.environment = {}
-            host.spawn()
-        wait(lambda: all(self.mode(host) for host in hosts), 'that the members serve')
-
-    def context(self, certificate):
-        context = ssl.create_default_context(cafile=self.deployed / 'admin/ca.pem')
-        context.load_cert_chain(certificate)
-        return context
-
-    def connect(self, host, certificate):
-        return rawclient.RawClient((host.ip, 2281), timeout_milliseconds=40000, tls=self.context(certificate))
-
-    def mode(self, host):
-        context = self.context(self.deployed / 'admin/admin.pem')
-        try:
-            with context.wrap_socket(socket.create_connection((host.ip, 2281), 5), server_hostname=host.ip) as link:
-                link.sendall(b'srvr')
-                found = re.search(r'Mode: (\w+)', link.makefile().read())
-        except OSError:
-            return None
-        return found and found[1]
-
-    def reloading(self, count, *commands):
-        """Runs commands of `aviary certificates`, and waits until each server has reloaded `count` sets of files."""
-        before = {host: host.log_text().count(RELOADED) for host in self.hosts}
-        for command in commands:
-            self.follow(self.tool('certificates', *command.split()))
-        wait(lambda: all(host.log_text().count(RELOADED) >= before[host] + count for host in self.hosts), 'a reload')
-
-    def restart_in_turn(self, hosts):
-        for host in sorted(hosts, key=lambda host: self.mode(host) == 'leader'):
-            host.terminate()
-            self.launch(host)
-            wait(lambda: all(map(self.mode, hosts)), 'that all members serve')
-
-    def write(self):
-        writer = Writer(self.hosts, self.deployed / 'app')
-        self.addCleanup(writer.stop)
-        writer.start()
-        return writer
-
-    def assert_nothing_lost(self, writer):
+class LifecycleCase(InstalledCase):
+    def assert_nothing_lost(self):
         """At every member, on a new connection."""
+        writer = self.writer
         count = len(writer.acknowledged)
-        wait(lambda: len(writer.acknowledged) > count, 'another write')
+        wait(lambda: len(writer.acknowledged) > count, "another write")
         self.assertEqual(writer.session, writer.client.client_id[0])
-        acknowledged = {'alive', *writer.acknowledged}
+        acknowledged = set(writer.acknowledged)
         for host in self.hosts:
-            client = self.connect(host, self.deployed / 'app/app.pem')
-            client.call(deployment.SYNC, rawclient.text('/app'))
-            body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record('/app')).body
-            self.assertEqual(set(), acknowledged - {body.text() for _ in range(body.unpack('>i'))})
+            client = self.connect(host, self.deployed / "app/app.pem")
+            client.call(rawclient.SYNC, rawclient.text("/app"))
+            body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record("/app")).body
+            self.assertEqual(set(), acknowledged - {body.text() for _ in range(body.unpack(">i"))})
+            lock = client.call(rawclient.EXISTS, rawclient.watch_record(f"/app/lock/{writer.lock.node}"))
+            self.assertEqual(writer.session, lock.body.stat()["ephemeralOwner"])
             client.close_session()
 
     def assert_refused(self, certificate):
         for host in self.hosts:
             self.assertRaises(OSError, self.connect, host, certificate)
 
-    def add_server(self):
-        host = deployment.Host(4, self.folder, process_faults.build(self.folder))
-        self.addCleanup(host.stop)
-        self.hosts.append(host)
-        return host, self.follow(self.tool('init', 'orders', '--servers', host.ip))
 
-    def run_printed(self, command, printed):
-        self.tool(*shlex.split(re.search(rf'(?m)^  aviary ({command} .*)$', printed)[1]))
+class Lifecycle(LifecycleCase):
+    def test_from_init_to_the_loss_of_a_majority(self):
+        self.install()
+        self.start_writer()
+        rival = self.application().Lock("/app/lock")
+        waiting = self.writer.client.handler.spawn(rival.acquire)
+        for step in (
+            self.grant_a_subtree,
+            self.grow_to_five,
+            self.replace,
+            self.transfer,
+            self.renew,
+            self.revoke,
+            self.rotate_the_cas,
+            self.back_up,
+            self.undo_a_deleteall,
+            self.restart_in_turn,
+            self.shrink,
+            self.lose_a_majority,
+            self.grow_back_to_three,
+        ):
+            step()
+            self.assert_nothing_lost()
+            self.assertFalse(rival.is_acquired)
+            self.assert_all_vote()
+        self.assert_as_installed()
+        self.writer.lock.release()
+        waiting.join(WAIT_SECONDS)
+        self.assertTrue(rival.is_acquired)
 
-    def test_servers_and_certificates_change_under_a_client_that_writes(self):
-        self.follow(self.tool(
-            'init', 'orders', '--servers', ','.join(host.ip for host in self.hosts), '--clients', 'app,jobs',
-            '--closed-root',
-            '--at', self.machine / 'etc', '--data-dir', self.machine / 'lib', '--log-dir', self.machine / 'log'))
-        shutil.copytree(self.orders / 'clients', self.deployed)
-        self.launch(*self.hosts)
-        wait(lambda: any('closed the root' in host.log_text() for host in self.hosts), 'the closed root')
-        writer = self.write()
-        self.assertEqual('CN=app,O=orders', writer.client.get_acls('/app')[0][0].id.id)
-        self.assertTrue(list((self.hosts[0].directory / 'log/version-2').glob('log.*')))
+    def assert_all_vote(self):
+        view = json.loads(self.workstation.run(f"aviary ensemble status --json {ADMIN}"))
+        self.assertEqual(
+            [(host.number, "participant", "in-sync") for host in self.hosts],
+            [(member["id"], member["role"], member["state"]) for member in view["members"]],
+        )
+        self.assertEqual((len(self.hosts) - 1) // 2, view["mayFail"])
 
-        fourth, printed = self.add_server()
-        self.launch(fourth)
-        self.run_printed('ensemble add', printed)
-        self.assertIn(b'server.4=198.51.100.14:2888:3888:participant', writer.client.get('/zookeeper/config')[0])
-        self.run_printed('shell', self.tool('init', 'orders', '--clients', 'late'))
-        late = self.connect(fourth, self.orders / 'clients/late/late.pem')
-        late.call(deployment.SYNC, rawclient.text('/'))
-        self.assertEqual(rawclient.OK, late.create('/late/a').error)
-        self.assert_nothing_lost(writer)
-
-        self.renew_and_revoke(writer)
-        old = shutil.copy(self.deployed / 'app/app.pem', self.folder / 'old-app.pem')
-        (self.deployed / 'late').mkdir()
-        for step in ('add', 'reissue', 'retire'):
-            self.reloading(2, f'rotate-ca orders {step}')
-            self.assert_nothing_lost(writer)
-        self.assert_refused(old)
-        self.restart_in_turn(self.hosts)
-        self.assert_nothing_lost(writer)
-
-    def renew_and_revoke(self, writer):
-        leaked = self.deployed / 'jobs/jobs.pem'
-        self.tool('ensemble', 'remove', '3', '--server', f'{self.hosts[0].ip}:2281', '--ca', 'deployed/admin/ca.pem',
-                  '--cert', 'deployed/admin/admin.pem')
-        removed = self.hosts[2]
-        wait(lambda: self.mode(removed), 'that the removed member follows')
-        self.hosts = [host for host in self.hosts if host is not removed]
-        thieves = [self.connect(host, leaked) for host in self.hosts]
-        innocent = self.connect(self.hosts[0], self.deployed / 'app/app.pem')
-        self.follow(self.tool('certificates', 'renew', 'orders', 'app', self.hosts[1].ip))
-        self.reloading(2, f'revoke orders jobs {removed.ip}')
-        for thief in thieves:
-            self.assertEqual(b'', thief.socket.recv(1))
-        self.assertEqual(rawclient.OK, innocent.create('/app/innocent').error)
-        self.assert_refused(leaked)
-        wait(lambda: not self.mode(removed), 'that the revoked member loses its leader')
-        removed.terminate()
-        self.assert_nothing_lost(writer)
-
-    def test_a_directory_of_a_release_is_told_what_it_lacks(self):
-        shutil.copytree(harness.FIXTURES / 'releases/a2b7526/init/orders', self.orders)
-        # It keeps its data beside the zoo.cfg.
-        self.protection = 'true'
-        # Its certificates will expire one day.
-        self.tool('certificates', 'renew', 'orders', '--all')
-        for step in ('add', 'reissue', 'retire'):
-            self.tool('certificates', 'rotate-ca', 'orders', step)
-        self.tool('init', 'orders', '--clients', 'jobs')
-        shutil.copytree(self.orders / 'clients', self.deployed)
+    def assert_as_installed(self):
+        """Nothing was edited, root owns no data, and other hosts reach only TLS ports."""
         for host in self.hosts:
-            shutil.copytree(self.orders / host.ip, host.directory / 'etc')
-        self.launch(*self.hosts)
-        writer = self.write()
-        members = list(self.hosts)
-        printed = self.follow(self.tool('certificates', 'revoke', 'orders', 'jobs'))
-        fourth, joining = self.add_server()
-        lines = re.findall(r'(?m)^  ([\w.]+=\S+)$', printed + joining)
-        self.assertEqual(['ssl.crlFile=clients-crl.pem', 'reconfigEnabled=true', 'standaloneEnabled=false'], lines)
-        for host in members:
-            with open(host.directory / 'etc/zoo.cfg', 'a', encoding='utf-8') as file:
-                file.write('\n'.join(lines) + '\n')
-        self.restart_in_turn(members)
-        self.launch(fourth)
-        self.run_printed('ensemble add', joining)
-        self.assert_refused(self.deployed / 'jobs/jobs.pem')
-        self.assert_nothing_lost(writer)
+            original = self.orders / host.name / "zoo.cfg"
+            self.assertEqual(original.read_text(), host.path("/etc/aviary/zoo.cfg").read_text())
+            self.assertTrue(list(host.path(LOG).glob("version-2/log.*")))
+            files = [file for disk in (DATA, LOG) for file in host.path(disk).glob("version-2/*")]
+            self.assertEqual({SERVICE_UID}, {file.stat().st_uid for file in files})
+            ports = {port for address, port in host.listeners() if not address.endswith("0100007F")}
+            self.assertEqual({SECURE_PORT, 3888}, ports - {2888})
+            for port in ports:
+                self.assertNotIn("Zookeeper", rawclient.try_ask((host.ip, port), "srvr\n" * 10))
+                context = self.context()
+                context.load_verify_locations(self.orders / host.name / "members-ca.pem")
+                with socket.create_connection((host.ip, port), WAIT_SECONDS) as link:
+                    context.minimum_version = ssl.TLSVersion.TLSv1_3
+                    context.wrap_socket(link, server_hostname=host.ip).close()
+
+    def set_members(self, hosts):
+        self.hosts = sorted(hosts, key=lambda host: host.number)
+        self.writer.client.set_hosts(self.connect_string())
+
+    def reloads(self):
+        return {host: host.log_text().count(RELOADED) for host in self.hosts}
+
+    def wait_for_reloads(self, before):
+        """A server reloads the files for clients and those for members separately."""
+        wait(lambda: all(count >= before[host] + 2 for host, count in self.reloads().items()), "the reloads")
+
+    def install(self):
+        # The package starts a standalone server.
+        for number in (1, 2, 3):
+            self.machine(NAMES[number][0]).run("systemctl start aviary")
+        self.initialize()
+
+    def grant_a_subtree(self):
+        self.assertEqual("CN=app,O=orders", self.writer.client.get_acls("/app")[0][0].id.id)
+        ((command, _),) = manual.blocks("security.md", "Add a server or client")
+        self.follow(self.workstation.run(command))
+        self.workstation.run("aviary shell --client-dir orders/clients/jobs create /jobs/a")
+        self.workstation.run(f"aviary shell {APP} create /jobs/b", code=1)
+
+    def grow_to_five(self):
+        ((_, command),) = manual.blocks("security.md", "Add a server or client")
+        self.set_members(self.hosts + self.follow(self.workstation.run(command)))
+        self.assertEqual(5, len(self.hosts))
+        self.assertIn(b"server.4=zk4.example:2888:3888:participant", self.writer.client.get("/zookeeper/config")[0])
+        client = self.connect(self.hosts[-1], self.deployed / "jobs/jobs.pem")
+        self.assertEqual(rawclient.OK, client.create("/jobs/c").error)
+        client.close_session()
+        self.assert_as_installed()
+
+    def replace(self):
+        place = ("security.md", "Replace or remove a server")
+        new = self.follow(self.workstation.run(manual.inline(*place, "aviary init")), commands=False)
+        (replace, revoke), _ = manual.blocks(*place)
+        self.workstation.run(replace)
+        self.replaced = old = self.hosts[1]
+        self.set_members({*self.hosts, *new} - {old})
+        wait(lambda: self.mode(old), "that the removed member follows")
+        self.reloads_before_revocation = self.reloads()
+        self.follow(self.workstation.run(revoke))
+
+    def renew(self):
+        ((due, named),) = manual.blocks("security.md", "Renew")
+        self.assertEqual([], self.follow(self.workstation.run(due)))
+        (self.renewed,) = self.follow(self.workstation.run(named))
+
+    def revoke(self):
+        leaked = self.deployed / "jobs/jobs.pem"
+        thieves = [self.connect(host, leaked, limit=WAIT_SECONDS) for host in self.hosts]
+        innocent = self.connect(self.hosts[0], self.deployed / "app/app.pem")
+        ((command,),) = manual.blocks("security.md", "Revoke")
+        self.follow(self.workstation.run(command))
+        for thief in thieves:
+            self.assertEqual(b"", thief.socket.recv(1))
+        self.assertEqual(rawclient.OK, innocent.create("/app/innocent").error)
+        self.assert_refused(leaked)
+
+        # Servers look at their files every ten seconds, so the last steps have shared that wait.
+        self.wait_for_reloads(self.reloads_before_revocation)
+        wait(lambda: not self.mode(self.replaced), "that the revoked member loses its leader")
+        self.replaced.run("systemctl stop aviary")
+        with self.send_word(self.renewed, b"ruok") as link:
+            shown = ssl.DER_cert_to_PEM_cert(link.getpeercert(binary_form=True))
+        self.assertIn(shown.strip(), (self.orders / self.renewed.name / "server.pem").read_text())
+
+    def rotate_the_cas(self):
+        old = shutil.copy(self.deployed / "app/app.pem", self.folder / "old-app.pem")
+        (commands,) = manual.blocks("security.md", "Rotate the CAs")
+        for command in commands:
+            before = self.reloads()
+            self.follow(self.workstation.run(command))
+            self.wait_for_reloads(before)
+            self.assert_nothing_lost()
+        self.assert_refused(old)
+
+    def back_up(self):
+        run = self.workstation.run
+        run(f"aviary shell {ADMIN} create /vault x x509:CN=app,O=orders:cdrwa")
+        # More than the sockets' buffers hold.
+        lines = [json.dumps({"path": f"/n{number}", "data": "x" * 500_000}) for number in range(20)]
+        self.workstation.path("large.jsonl").write_text("\n".join(lines))
+        run(f"aviary shell {ADMIN} import /vault large.jsonl")
+        before = run(f"aviary shell -q {ADMIN} export /vault")
+
+        ((mkdir, local),) = manual.blocks("operate.md", "Back up")
+        self.hosts[0].run(f"{mkdir}; {local}; aviary data verify /backup/*", "/etc/aviary")
+        run(f"{mkdir}; {manual.blocks('tools.md', 'backup')[-1][0]}")
+        self.assertEqual(0o700, self.workstation.path("/backup/today").stat().st_mode & 0o777)
+        # A finished backup no longer counts towards the limit of two.
+        for host in (*self.hosts[1:], *[self.hosts[0]] * 3):
+            backup = json.loads(run(f"rm -rf copy; aviary backup copy --json {ADMIN} --server {host.name}"))
+            self.assertGreater(backup["dataBytes"], 10_000_000)
+            self.assertEqual(backup["digest"], json.loads(run("aviary data verify copy --json"))["digest"])
+        self.assert_backups_are_limited()
+
+        run(f"aviary shell {ADMIN} deleteall /vault")
+        run(f"aviary data restore-subtree /backup/today /vault {ADMIN}")
+        self.assertEqual(before, run(f"aviary shell -q {APP} export /vault"))
+
+    def assert_backups_are_limited(self):
+        attempt, host = self.workstation.attempt, self.hosts[0]
+        self.assertIn("superUser", attempt(f"aviary backup refused {APP}").stderr)
+        self.workstation.run("aviary backup refused", code=2)
+        self.assertEqual([], list(self.workstation.path(".").glob("refused*")))
+        command = f"aviary backup again {ADMIN} --server {host.name}"
+        # These ask for a snapshot, and do not read it.
+        with self.send_word(host, b"snap") as first, self.send_word(host, b"snap") as second:
+            self.assertEqual([b"snapshot"] * 2, [first.recv(8), second.recv(8)])
+            self.assertIn("already running", attempt(command).stderr)
+            first.close()
+            wait(lambda: attempt(command).returncode == 0, "room for a backup")
+
+    def undo_a_deleteall(self):
+        run, member = self.workstation.run, self.hosts[-1]
+        run(f"aviary shell {APP} create /app/config; aviary shell {APP} create /app/config/db postgres auth::cdrwa")
+        exported = run(f"aviary shell -q {APP} export /app/config")
+        run(f"aviary shell {APP} deleteall /app/config")
+        run(f"aviary shell {APP} --server {member.name} sync /")
+
+        shutil.copytree(self.orders / "clients/admin", member.path("admin"))
+        ((find, *commands),) = manual.blocks("operate.md", "Undo a deletion")
+        pattern = re.compile(r"(?m)^0x\w+  (\S+)Z.*\s+delete ")
+        deletion = wait(lambda: pattern.search(member.run(find, "/etc/aviary")), "the deletion in the log")
+        before = datetime.datetime.fromisoformat(deletion[1]) - datetime.timedelta(milliseconds=1)
+        variables = f"before={before.isoformat(timespec='milliseconds')}Z; export AVIARY_CLIENT_DIR=/root/admin"
+        self.assertIn("\npostgres\n", member.run("\n".join([variables, *commands]), "/etc/aviary"))
+        self.assertEqual(exported, run(f"aviary shell -q {APP} export /app/config"))
+
+    def shrink(self):
+        _, (apply, revoke) = manual.blocks("security.md", "Replace or remove a server")
+        self.workstation.run(apply)
+        staying = self.follow(self.workstation.run(revoke))
+        self.assertEqual(3, len(staying))
+        for host in set(self.hosts) - set(staying):
+            host.run("systemctl stop aviary")
+        self.set_members(staying)
+
+    def lose_a_majority(self):
+        survivor, *self.lost = self.hosts
+        # Writes that only the lost members have are lost, so the application waits for the survivor to have them all.
+        with self.writer.pause:
+            self.connect(survivor).close_session()
+            for host in self.lost:
+                host.kill()
+        wait(lambda: not self.mode(survivor), "the loss of quorum")
+        self.set_members([survivor])
+        (commands,) = manual.blocks("operate.md", "A majority is lost for good")
+        printed = ""
+        for command in commands:
+            confirmation = re.search(r"--lost \S+", printed)
+            printed = survivor.run(command.replace("--lost 2,3", confirmation[0]) if confirmation else command)
+        self.wait_until_serving()
+
+    def grow_back_to_three(self):
+        names = " ".join(host.name for host in self.lost)
+        self.follow(self.workstation.run(f"aviary certificates revoke orders {names}"))
+        servers = ",".join("=".join(NAMES[number]) for number in (7, 8))
+        self.set_members(self.hosts + self.follow(self.workstation.run(f"aviary init orders --servers {servers}")))
+        self.workstation.run(f"aviary doctor {ADMIN} --seconds 0 --only gone,no-leader,no-spare,trees-differ")
+        # A renewal lets a revoked server back in.
+        listed = self.orders / "clients/servers.txt"
+        before = listed.read_text().strip()
+        self.workstation.run(f"aviary certificates renew orders {self.lost[0].name}")
+        self.assertEqual(f"{before},{self.lost[0].name}:{SECURE_PORT}\n", listed.read_text())
 
 
-if __name__ == '__main__':
+class EarlierRelease(LifecycleCase):
+    def start_in_home(self, number):
+        """That release keeps the data beside the zoo.cfg."""
+        address = f"198.51.100.{10 + number}"
+        host = self.add_machine(number, address, address)
+        host.template = shlex.join(host.command("exec aviary server orders/zoo.cfg"))
+        shutil.copytree(self.orders / address, host.path("orders"))
+        host.run("systemctl start aviary")
+        return host
+
+    def test_its_directory_is_told_what_it_lacks(self):
+        run = self.workstation.run
+        shutil.copytree(harness.FIXTURES / "releases/a2b7526/init/orders", self.orders)
+        # Its certificates will expire one day.
+        run("aviary certificates renew orders --all")
+        for step in ("add", "reissue", "retire"):
+            run(f"aviary certificates rotate-ca orders {step}")
+        run("aviary init orders --clients jobs")
+        shutil.copytree(self.orders / "clients", self.deployed)
+        self.hosts = [self.start_in_home(number) for number in (1, 2, 3)]
+        self.wait_until_serving()
+        self.start_writer()
+        revoked = run("aviary certificates revoke orders jobs")
+        self.follow(revoked)
+        joining = run("aviary init orders --servers 198.51.100.14")
+        lines = re.findall(r"(?m)^  ([\w.]+=\S+)$", revoked + joining)
+        self.assertEqual(["ssl.crlFile=clients-crl.pem", "reconfigEnabled=true", "standaloneEnabled=false"], lines)
+        for host in self.hosts:
+            with host.path("orders/zoo.cfg").open("a") as file:
+                file.write("\n".join(lines) + "\n")
+        self.restart_in_turn()
+        self.hosts.append(self.start_in_home(4))
+        run(re.search(r"(?m)^  (aviary ensemble add .*)$", joining)[1])
+        self.assert_refused(self.deployed / "jobs/jobs.pem")
+        self.assert_nothing_lost()
+
+
+if __name__ == "__main__":
     harness.main()
