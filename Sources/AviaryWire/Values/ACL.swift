@@ -49,7 +49,9 @@ public struct ACL: WireRecord, Hashable, Sendable {
         // A null scheme is no scheme that anyone provides; a null id is fine where ids mean nothing.
         let scheme = try reader.readString() ?? ""
         let id = try reader.readString()
-        guard let id = id ?? (scheme == "auth" ? "" : nil) else { throw .unexpectedNull }
+        guard let id = id ?? (scheme == "auth" || scheme == "" ? "" : nil) else {
+            throw .unexpectedNull
+        }
         identity = Identity(scheme: scheme, id: id)
     }
 
