@@ -29,7 +29,11 @@ extension JSONWriter {
     package mutating func add(data: [UInt8]?, withBytes: Bool) {
         add("dataLength", data?.count ?? 0)
         guard withBytes else { return }
-        if let data { add("data", Base64.encode(data).description) } else { addNull("data") }
+        // The shell has text in `data`, so only `base64` means the same everywhere.
+        let text = data.map { Base64.encode($0).description }
+        for key: StaticString in ["data", "base64"] {
+            if let text { add(key, text) } else { addNull(key) }
+        }
     }
 
     /// As a string if the bytes are text, and always in base64.

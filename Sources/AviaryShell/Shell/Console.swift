@@ -10,7 +10,12 @@ final class Console {
     /// Takes the line that is being typed off the screen, and puts it back.
     var editor: (any ScreenLine)?
 
-    nonisolated init() {}
+    /// Whether standard error gets JSON objects too.
+    var isJSON: Bool
+
+    nonisolated init(isJSON: Bool = false) {
+        self.isJSON = isJSON
+    }
 
     func line(_ text: String) { output.line(text) }
 
@@ -23,9 +28,15 @@ final class Console {
     func json(_ write: (inout JSONWriter) -> Void) { output.json(write) }
 
     /// A line on standard error, after all that was printed before.
-    func error(_ text: String) {
+    func error(_ text: String, fields: (inout JSONWriter) -> Void = { _ in }) {
         output.flush()
-        writeToStandardError(text + "\n")
+        guard isJSON else { return writeToStandardError(text + "\n") }
+        var json = JSONWriter()
+        json.beginObject()
+        json.add("message", text)
+        fields(&json)
+        json.endObject()
+        writeToStandardError(String(decoding: json.bytes, as: UTF8.self) + "\n")
     }
 
     /// Prints something that nobody waits for, as a watch's event.

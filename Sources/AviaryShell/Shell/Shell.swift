@@ -24,11 +24,13 @@ final class Shell {
     }
 
     let settings: Settings
-    let console = Console()
+    let console: Console
     let jobs = BackgroundJobs()
     var session: ShellSession?
     /// How the command that runs prints its answer.
-    private(set) var form: Form
+    private(set) var form: Form {
+        didSet { console.isJSON = form == .json }
+    }
     var printsWatches = true
     /// Set when nothing more is to be said, nor asked.
     var isOver = false
@@ -39,6 +41,7 @@ final class Shell {
 
     nonisolated init(_ settings: Settings) {
         self.settings = settings
+        console = Console(isJSON: settings.form == .json)
         form = settings.form
     }
 
@@ -88,7 +91,7 @@ final class Shell {
 
     func execute(_ words: [String]) async throws(ShellError) {
         guard let command = Command.named(words[0]) else {
-            console.error(Command.list)
+            if form != .json { console.error(Command.list) }
             let hint = Spelling.closest(to: words[0], in: Command.all.map(\.name))
                 .map { "\nDid you mean '\($0)'?" }
             throw ShellError(
@@ -103,7 +106,7 @@ final class Shell {
         if command.needsConnection {
             if session == nil && !settings.isInteractive { try connect(settings.connectString) }
             guard let session, !session.state.isFinal else {
-                console.line("Not connected")
+                form == .json ? console.error("Not connected") : console.line("Not connected")
                 return
             }
             try await session.waitForConnection()
@@ -113,7 +116,14 @@ final class Shell {
 
     private func fail(_ error: ShellError) {
         exitCode = error.exitCode
-        console.error(error.message)
+        console.error(error.message) { json in
+            json.add("exitStatus", error.exitCode)
+            if let code = error.code {
+                json.add("error", "\(code)")
+                json.add("code", code.rawValue)
+            }
+            if let path = error.path { json.add("path", path) }
+        }
     }
 
     /// Runs an earlier line again, which takes the place of the line that asked for it.

@@ -4,6 +4,9 @@ import AviaryClient
 struct ShellError: Error {
     let message: String
     let exitCode: Int32
+    /// ZooKeeper's code for the failure, and its node, if a request failed.
+    private(set) var code: ZooKeeperError?
+    private(set) var path: Path?
 
     init(_ message: String, exitCode: Int32 = 1) {
         self.message = message
@@ -20,11 +23,19 @@ struct ShellError: Error {
         case .refused(let reason):
             let detail = error.detail.map { "; \($0)" } ?? ""
             self.init(Self.text(reason, error.path) + detail)
-        case .connectionLost: self.init(Self.code(.connectionLoss, error.path))
-        case .sessionExpired: self.init(Self.code(.sessionExpired, error.path))
-        case .authenticationFailed: self.init(Self.code(.authFailed, error.path))
+        case .connectionLost: self.init(Self.text(of: .connectionLoss, error.path))
+        case .sessionExpired: self.init(Self.text(of: .sessionExpired, error.path))
+        case .authenticationFailed: self.init(Self.text(of: .authFailed, error.path))
         default: self.init(error.message)
         }
+        path = error.path
+        code =
+            switch error.code {
+            case .connectionLost: .connectionLoss
+            case .sessionExpired: .sessionExpired
+            case .authenticationFailed: .authFailed
+            default: error.refusal
+            }
     }
 
     /// Source: org.apache.zookeeper.cli.CliWrapperException.getMessage, 3.9.5.
@@ -41,11 +52,11 @@ struct ShellError: Error {
         case .badArguments: "Arguments are not valid : \(name)"
         case .badVersion: "version No is not valid : \(name)"
         case .quotaExceeded: "Quota has exceeded : \(name)"
-        default: code(reason, path)
+        default: text(of: reason, path)
         }
     }
 
-    static func code(_ reason: ZooKeeperError, _ path: Path?) -> String {
+    static func text(of reason: ZooKeeperError, _ path: Path?) -> String {
         "KeeperErrorCode = \(reason.zooKeeperName)" + (path.map { " for \($0)" } ?? "")
     }
 }

@@ -61,7 +61,7 @@ extension Shell {
                 _ = try await client.submit(.setACL(path, acl, version: version)).value
             } catch {
                 guard let refusal = error.refusal else { throw ShellError(error) }
-                console.line(ShellError.code(refusal, path))
+                console.line(ShellError.text(of: refusal, path))
             }
         }
         if form != .plain { answer(.done) }

@@ -43,7 +43,7 @@ extension Command {
         ]
     ) { shell, invocation async throws(ShellError) in
         let config = try await shell.ask(try reconfiguration(invocation))
-        shell.console.line("Committed new configuration:")
+        if shell.form != .json { shell.console.line("Committed new configuration:") }
         shell.answer(
             .data(Path("/zookeeper/config"), config, stat: invocation.has("s"), .text))
     }
@@ -95,8 +95,10 @@ extension Command {
         } catch {
             throw ShellError("Error processing \(file): \(error.reason)")
         }
-        return text.split(whereSeparator: \.isNewline).map(String.init)
-            .filter { $0.hasPrefix("server.") }
+        return text.split(whereSeparator: \.isNewline).map {
+            String($0.drop(while: \.isWhitespace))
+        }
+        .filter { ["server.", "group.", "weight."].contains(where: $0.hasPrefix) }
     }
 
     private static let sync = Command(
@@ -107,7 +109,9 @@ extension Command {
         do throws(ClientError) {
             _ = try await shell.client.submit(.sync(path), timeout: .seconds(30)).value
         } catch {
-            shell.console.line("Sync has failed. rc=\(error.refusal?.rawValue ?? -4)")
+            if shell.form != .json {
+                shell.console.line("Sync has failed. rc=\(error.refusal?.rawValue ?? -4)")
+            }
             throw ShellError(error)
         }
         shell.answer(.text("Sync is OK", "sync"))
@@ -126,7 +130,7 @@ extension Command {
 
 /// The text of a configuration.
 enum ConfigText {
-    /// The members' client addresses, and the version.
+    /// The members' plaintext client addresses, and the version.
     ///
     /// Source: org.apache.zookeeper.server.util.ConfigUtils.getClientConfigStr, 3.9.5.
     static func connectString(_ text: String) -> String {
@@ -137,8 +141,9 @@ enum ConfigText {
             if sides.count < 2 { continue }
             if sides[0] == "version" {
                 version = sides[1]
-            } else if sides[0].hasPrefix("server."), let semicolon = sides[1].lastIndex(of: ";") {
-                hosts.append(sides[1][sides[1].index(after: semicolon)...])
+            } else if sides[0].hasPrefix("server.") {
+                let fields = sides[1].split(separator: ";", omittingEmptySubsequences: false)
+                if fields.count > 1, !fields[1].isEmpty { hosts.append(fields[1]) }
             }
         }
         return "\(hosts.joined(separator: ",")) \(version)"

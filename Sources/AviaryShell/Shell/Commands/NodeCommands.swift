@@ -68,7 +68,7 @@ extension Command {
     /// zkCli.sh says it twice.
     @ShellActor
     private static func invalidACL(_ path: Path?, _ shell: Shell) -> ShellError {
-        shell.console.error(ShellError.code(.invalidACL, path))
+        shell.console.error(ShellError.text(of: .invalidACL, path))
         return ShellError("Acl is not valid : \(path?.description ?? "null")")
     }
 

@@ -48,7 +48,7 @@ extension Command {
             chosen.first { invocation.has($0.0) } ?? ("a", .any, ShellWatches.Kind.allCases)
         // The client knows what is watched, as ZooKeeper's does.
         if !kinds.contains(where: { shell.watches.has($0, path) }) {
-            throw ShellError(ShellError.code(.noWatcher, path))
+            throw ShellError(ShellError.text(of: .noWatcher, path))
         }
         try await shell.ask(.removeWatches(path, kind: kind))
         shell.watches.remove(kinds, path)

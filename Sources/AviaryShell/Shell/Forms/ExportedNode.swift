@@ -91,8 +91,16 @@ struct ExportedNode {
 
 /// The members of one line of an export.
 private struct Members: Decodable {
-    private enum Key: CodingKey {
+    private enum Key: CodingKey, CaseIterable {
         case path, kind, data, base64, acl, ttlMilliseconds, createdChildren
+    }
+
+    private struct AnyKey: CodingKey {
+        let stringValue: String
+        var intValue: Int? { nil }
+
+        init(stringValue: String) { self.stringValue = stringValue }
+        init?(intValue: Int) { nil }
     }
 
     let path: String
@@ -106,24 +114,40 @@ private struct Members: Decodable {
     private let base64: String?
 
     init(from decoder: any Decoder) throws {
+        try Self.checkSpelling(of: decoder.container(keyedBy: AnyKey.self).allKeys)
         let all = try decoder.container(keyedBy: Key.self)
         guard let path = try? all.decode(String.self, forKey: .path), path.hasPrefix("/") else {
             throw ShellError("\"path\" is missing, or does not begin with /")
         }
         self.path = path
         if all.contains(.kind) { kind = try Self.kind(try? all.decode(String.self, forKey: .kind)) }
-        do {
-            text = try all.decodeIfPresent(String.self, forKey: .data)
-        } catch {
-            throw ShellError("\"data\" is neither text in quotes nor null")
+        func value<Value: Decodable>(_ key: Key, _ expected: String) throws(ShellError) -> Value? {
+            do {
+                return try all.decodeIfPresent(Value.self, forKey: key)
+            } catch {
+                throw ShellError("\"\(key.stringValue)\" is neither \(expected) nor null")
+            }
         }
-        base64 = try? all.decode(String.self, forKey: .base64)
-        ttl = try? all.decode(Int64.self, forKey: .ttlMilliseconds)
-        createdChildren = (try? all.decode(Int64.self, forKey: .createdChildren)) ?? 0
+        text = try value(.data, "text in quotes")
+        base64 = try value(.base64, "text in quotes")
+        ttl = try value(.ttlMilliseconds, "a number without quotes")
+        createdChildren = try value(.createdChildren, "a number without quotes") ?? 0
         if all.contains(.acl) {
             acl = try Self.acl((try? all.decode([[String]].self, forKey: .acl)) ?? [])
         }
         hasOldKeys = !all.contains(.base64) && all.contains(.kind) && all.contains(.acl)
+    }
+
+    /// Other keys are ignored, but ignoring "ACL" would create a node that is open to everyone.
+    private static func checkSpelling(of keys: [AnyKey]) throws(ShellError) {
+        for written in keys.map(\.stringValue).sorted() {
+            let meant = Key.allCases.map(\.stringValue).first {
+                $0.lowercased() == written.lowercased()
+            }
+            if let meant, meant != written {
+                throw ShellError("\"\(written)\" must be written \"\(meant)\"")
+            }
+        }
     }
 
     private static func kind(_ word: String?) throws(ShellError) -> ExportedNode.Kind {
