@@ -50,6 +50,7 @@ package struct Restoration: Sendable {
         case .zxid(let zxid): limited.limit = zxid
         case .time(let time): limited.limit = try Self.lastZxid(before: time, logFiles)
         }
+        if limited.limit == nil { limited.past = try LineageFile.load(last: .zero, in: files) }
         recovery = Recovery(limited)
         var tree: DataTree
         do throws(StorageError) {

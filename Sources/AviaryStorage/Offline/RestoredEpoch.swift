@@ -29,7 +29,8 @@ package enum RestoredEpoch {
         }
         throw StorageError(
             .failed,
-            "clients may have seen epoch \(known); name one from \(known + 1) to \(highest)")
+            "clients may have seen epoch \(known); name one from \(known + 1) to \(highest), and "
+                + "restore every member with it, also those that are restored already")
     }
 }
 

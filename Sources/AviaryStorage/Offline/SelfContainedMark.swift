@@ -1,14 +1,35 @@
-/// Tells a directory that needs no transaction log from a `dataDir` whose log is elsewhere.
+package import AviaryWire
+
+/// Says that a directory alone holds everything up to a transaction. That tells it from a `dataDir` whose log is
+/// elsewhere, and a backup that lost its end from a log with a write that was never acknowledged.
 ///
-/// Tools write the mark beside a snapshot that they produce. A server removes it at its start, because it
+/// Tools write the mark into a directory that they produce. A server removes it at its start, because it
 /// may log to another directory.
 package enum SelfContainedMark {
     package static let name = "self-contained"
 
+    private static let lead = "This directory holds everything up to 0x"
+
     package static func write<Files: FileSystem & ~Copyable>(
-        in files: inout Files
+        upTo zxid: Zxid, in files: inout Files
     ) throws(StorageError) {
-        try files.replace(name, with: "No transaction log belongs to the snapshot here.\n")
+        try files.replace(name, with: "\(lead)\(zxid.hexadecimal)\n")
+    }
+
+    /// - Throws: `missing` if the directory was written with more than it has now.
+    package static func check<Files: FileSystem & ~Copyable>(
+        _ last: Zxid, in files: borrowing Files
+    ) throws(StorageError) {
+        guard let entry = try files.list().first(where: { $0.name == name }) else { return }
+        let bytes = try files.read(name, at: 0, count: min(entry.size, 2 * lead.utf8.count))
+        let digits = String(decoding: bytes, as: UTF8.self).dropFirst(lead.count)
+        guard let end = Int64(digits.prefix(while: \.isHexDigit), radix: 16).map({ Zxid($0) }),
+            last < end
+        else { return }
+        throw StorageError(
+            .missing,
+            "\(files.directory) was written with everything up to \(end), but its files end at \(last); "
+                + "copy it again, or accept the loss with aviary restore --to-zxid \(last)")
     }
 
     package static func exists<Files: FileSystem & ~Copyable>(

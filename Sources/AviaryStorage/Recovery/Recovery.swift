@@ -144,6 +144,10 @@ package struct Recovery: Sendable {
         snapshotTime = loaded - began
         logTime = settings.clock() - loaded
         try checkThatNothingIsMissed(tree.lastProcessedZxid, files)
+        // A member that lacks something gets it from its leader.
+        if settings.limit == nil && !settings.keepsOrphans {
+            try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
+        }
         try checkCommitted(tree.lastProcessedZxid, logFiles)
         let isNothing = candidates.isEmpty && tree.lastProcessedZxid == .zero
         isUninitialized = isNothing && !settings.trustsEmptyDatabase

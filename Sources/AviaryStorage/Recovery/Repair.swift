@@ -110,7 +110,9 @@ extension StorageError {
     /// With advice that is safe for a member, if the files are a member's.
     package func advising<Files: FileSystem & ~Copyable>(for files: borrowing Files) -> StorageError
     {
-        guard isDamage, (try? LineageFile.load(last: .zero, in: files)) != nil else { return self }
+        guard isDamage, (try? LineageFile.load(last: .zero, in: files)) != nil,
+            (try? SelfContainedMark.exists(in: files)) != true
+        else { return self }
         return StorageError(
             code,
             "\(finding); check that the log directory is right. If so, do not truncate or restore this member's files "

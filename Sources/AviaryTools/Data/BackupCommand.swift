@@ -16,7 +16,8 @@ package struct BackupCommand: AsyncParsableCommand {
             aviary backup <out> --client-dir <directory> [--server <host:port>] [--json]
             """,
         discussion: """
-            The backup contains every write that was acknowledged before the command started. It is \
+            The backup contains every write that its server had acknowledged before the command started; \
+            over the network, every write that the ensemble had. It is \
             built beside OUT, synced, verified by the recovery that a server starts with, and only \
             then renamed to OUT. OUT is a dataDir without myid, for `aviary restore` and `aviary data \
             restore-subtree`.
@@ -84,6 +85,10 @@ package struct BackupCommand: AsyncParsableCommand {
 
     func validate() throws {
         if paths.count > (dataDir == nil ? 2 : 1) { throw ValidationError(Self.sourceAdvice) }
+        if source == nil, FileKind(out) == .file {
+            throw ValidationError(
+                "The destination is missing: aviary backup \(Words.forShell(out)) OUT.")
+        }
         if source == nil, all || logDir != nil {
             throw ValidationError("--all and --log-dir need the server's zoo.cfg or dataDir.")
         }
@@ -129,7 +134,8 @@ package struct BackupCommand: AsyncParsableCommand {
         let tree = try backup.make(of: files, logs: logs, to: &copy) {
             Clock.sleep(milliseconds: 50)
         }
-        if backup.logs.isEmpty { try SelfContainedMark.write(in: &copy) }
+        try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
+        try SelfContainedMark.write(upTo: tree.lastProcessedZxid, in: &copy)
         return Result(
             snapshots: backup.snapshots.map { ($0.name, $0.byteCount) },
             logs: backup.logs.map { ($0.name, $0.byteCount) }, epochs: backup.epochs,
@@ -153,7 +159,7 @@ package struct BackupCommand: AsyncParsableCommand {
         if case .differs = recovery.digestVerdict(of: tree) {
             throw StorageError(.corrupt, "the snapshot's digest does not match; try another server")
         }
-        try SelfContainedMark.write(in: &copy)
+        try SelfContainedMark.write(upTo: tree.lastProcessedZxid, in: &copy)
         let size = try copy.list().first { $0.name == name }?.size ?? 0
         return Result(snapshots: [(name, size)], notes: recovery.notes, tree: tree.snapshot)
     }

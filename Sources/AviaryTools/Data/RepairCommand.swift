@@ -80,20 +80,30 @@ struct RepairCommand: ParsableCommand {
         let files = try Place.open(try directories.snapshots(), progress)
         let logs = try Place.open(try directories.logs(), progress)
         guard let cause = try damage(files, logs) else { return nil }
-        guard let dataDir = aside.moves.first.map({ String($0.from.dropLast("/version-2".count)) }),
-            aside.moves[0].from == files.directory
-        else { throw StorageError(.missing, "\(cause.finding); restore a backup") }
+        guard aside.moves.first?.from == files.directory else {
+            throw StorageError(.missing, "\(cause.finding); restore a backup")
+        }
         var salvage = LogSalvage()
         let printer = LogPrinter(output: output, isJSON: json, withData: false)
         var tree = try salvage.recover(snapshots: files, logs: logs, settings: .tools) {
             printer.print($0)
         }
         let last = tree.lastProcessedZxid
-        let target = RestoredDirectory(dataDir: dataDir)
+        let target = RestoredDirectory(
+            dataDir: String(files.directory.dropLast(Recovery.versionDirectory.count + 1)))
         let epoch = try target.chooseEpoch(named: nil, files, logs)
         tree.beginEpoch(epoch)
         if !dryRun {
-            _ = try target.write(tree, epoch: epoch, epochsFrom: files, makeRoom: aside.carryOut)
+            do throws(StorageError) {
+                _ = try target.write(
+                    tree, epoch: epoch, epochsFrom: files, makeRoom: aside.carryOut)
+            } catch {
+                guard aside.moves.contains(where: { Files.exists($0.to) }) else { throw error }
+                throw StorageError(
+                    error.code,
+                    "\(error.message); do not start the server, which may have no data now, before "
+                        + "you run: \(aside.undo)")
+            }
         }
         return Result(salvage: salvage, cause: cause, last: last, epoch: epoch, undo: aside.undo)
     }

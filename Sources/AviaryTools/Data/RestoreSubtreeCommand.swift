@@ -79,7 +79,10 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
             try await servers.withSession { zk in try await run(restore, zk) }
         } catch let error as ExitCode {
             throw error
-        } catch let error as ClientError where error.refusal == .noAuth {
+        } catch let error as ClientError
+            where [.noAuth, .sessionClosedRequireAuth].contains(error.refusal)
+            || error.code == .authenticationFailed
+        {
             throw ToolExit.unusable(
                 "\(error); run the command again as the superuser, with --client-dir or --auth")
         } catch {

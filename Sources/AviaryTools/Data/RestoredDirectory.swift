@@ -32,7 +32,7 @@ struct RestoredDirectory {
             var copy = try PosixFiles(directory: target.temporaryPath)
             let epochs = try Restoration.write(
                 tree.snapshot, epoch: epoch, epochsFrom: files, to: &copy)
-            try SelfContainedMark.write(in: &copy)
+            try SelfContainedMark.write(upTo: tree.lastProcessedZxid, in: &copy)
             var recovery = Recovery(.tools)
             let written = try recovery.rehearse(snapshots: copy, logs: copy)
             guard written.digest == tree.digest, written.nodeCount == tree.nodeCount else {

@@ -19,10 +19,10 @@ enum SnapshotFetch {
         _ servers: ServerOptions, tls: ClientTLS, into directory: String
     ) async throws -> String {
         // After a sync, this server's tree has all of them, even if it is a follower.
-        let server = try await servers.withSession { zk in
+        let (server, synced) = try await servers.withSession { zk in
             let server = zk.connectedServer
             try await zk.submit(.sync()).value
-            return server == zk.connectedServer ? server : nil
+            return (server == zk.connectedServer ? server : nil, zk.lastZxid)
         }
         guard let server else {
             throw StorageError(.failed, "the connection to the server was lost; try again")
@@ -37,7 +37,7 @@ enum SnapshotFetch {
             do {
                 try channel.pipeline.syncOperations.addHandlers(
                     IdleStateHandler(readTimeout: stallLimit),
-                    Receiver(from: server, into: directory, done))
+                    Receiver(from: server, atLeast: synced, into: directory, done))
             } catch {
                 done.fail(error)
             }
@@ -53,14 +53,19 @@ enum SnapshotFetch {
         private static let maximumLineByteCount = 1024
 
         private let server: String
+        private let synced: Zxid
         private let directory: String
         private let done: EventLoopPromise<String>
         private var firstLine: [UInt8] = []
         private var file: (name: String, descriptor: Descriptor)?
         private var failure: (any Error)?
 
-        init(from server: String, into directory: String, _ done: EventLoopPromise<String>) {
+        init(
+            from server: String, atLeast synced: Zxid, into directory: String,
+            _ done: EventLoopPromise<String>
+        ) {
             self.server = server
+            self.synced = synced
             self.directory = directory
             self.done = done
         }
@@ -95,6 +100,13 @@ enum SnapshotFetch {
             let prefix = "snapshot 0x"
             guard line.hasPrefix(prefix), let zxid = UInt64(line.dropFirst(prefix.count), radix: 16)
             else { throw StorageError(.failed, "\(server) refused the backup: \(line)") }
+            // One name may lead to several servers, and this connection to another than the session's.
+            guard Zxid(Int64(bitPattern: zxid)) >= synced else {
+                throw StorageError(
+                    .failed,
+                    "the snapshot from \(server) lacks acknowledged writes up to \(synced); name a "
+                        + "member itself in --server, not a load balancer")
+            }
             let name = "snapshot.\(String(zxid, radix: 16))"
             let descriptor = try attempt("create \(directory)/\(name)") {
                 try Descriptor.open("\(directory)/\(name)", .overwrite, permissions: 0o600)
