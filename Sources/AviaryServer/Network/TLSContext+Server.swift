@@ -21,19 +21,17 @@ extension TLSContext {
             // Opening a store takes thousands of rounds of hashing.
             NIOThreadPool.singleton.submit { state in
                 guard case .active = state else { return }
+                var isNew = false
+                // Revocation lists count even if new keys beside them are refused.
+                defer { if isNew || self.hasFailedReload { self.closeRevoked(logger) } }
                 do throws(TLSFileError) {
-                    let isNew = try self.refresh { next throws(TLSFileError) in
+                    isNew = try self.refresh { next throws(TLSFileError) in
                         try checks.checkReload(from: self, to: next)
                         try trial?.checkReload(from: self, to: next)
                     }
                     guard isNew else { return }
                     logger.notice("reloaded the certificates", metadata: self.metadata)
                     for notice in self.notices { logger.warning("\(notice)") }
-                    for (name, all) in Dictionary(grouping: self.closeRevoked(), by: \.self) {
-                        logger.notice(
-                            "closed the connections of a revoked certificate",
-                            metadata: ["certificate": "\(name)", "connections": "\(all.count)"])
-                    }
                 } catch {
                     logger.error(
                         "certificate reload failed; keeping the old certificates",
@@ -44,6 +42,14 @@ extension TLSContext {
         loop.scheduleRepeatedTask(initialDelay: .zero, delay: .hours(24)) { _ in
             guard let expiry = self.expiry else { return }
             logger.warning("\(expiry.text)")
+        }
+    }
+
+    private func closeRevoked(_ logger: Logger) {
+        for (name, all) in Dictionary(grouping: closeRevoked(), by: \.self) {
+            logger.notice(
+                "closed the connections of a revoked certificate",
+                metadata: ["certificate": "\(name)", "connections": "\(all.count)"])
         }
     }
 

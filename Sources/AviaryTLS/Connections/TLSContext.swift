@@ -11,6 +11,7 @@ package final class TLSContext: Sendable {
         let keys: [TLSRole: KeyEntry]
         let verifier: CertificateVerifier
         let notices: [String]
+        let revocationByteCount: Int
         /// What the files were like when they were read.
         let stamps: [FileStamp?]
         /// Why the files as they are now are not in use.
@@ -26,10 +27,14 @@ package final class TLSContext: Sendable {
     private static let closingLimit = TimeAmount.seconds(1)
 
     /// - Parameter roles: the sides that this process takes with these files.
-    package init(_ settings: TLSSettings, as roles: Set<TLSRole>) throws(TLSFileError) {
+    package convenience init(_ settings: TLSSettings, as roles: Set<TLSRole>) throws(TLSFileError) {
+        self.init(settings, roles, try Self.read(settings, roles))
+    }
+
+    private init(_ settings: TLSSettings, _ roles: Set<TLSRole>, _ material: Material) {
         self.settings = settings
         self.roles = roles
-        material = Mutex(try Self.read(settings, roles))
+        self.material = Mutex(material)
     }
 
     /// What an administrator should know about the files.
@@ -44,6 +49,9 @@ package final class TLSContext: Sendable {
     package var hasKeyPerRole: Bool { own(.client)?.certificate != own(.server)?.certificate }
 
     package var hasFailedReload: Bool { material.withLock { $0.reloadFailure != nil } }
+
+    /// The size of the revocation lists in use.
+    package var revocationByteCount: Int { material.withLock { $0.revocationByteCount } }
 
     var verifier: CertificateVerifier { material.withLock { $0.verifier } }
 
@@ -61,7 +69,12 @@ package final class TLSContext: Sendable {
         if material.withLock({ $0.stamps == stamps && $0.reloadFailure == nil }) { return false }
         do throws(TLSFileError) {
             let candidate = try TLSContext(settings, as: roles)
-            try check(candidate)
+            do throws(TLSFileError) {
+                try check(candidate)
+            } catch {
+                refreshTrust(check: check)
+                throw error
+            }
             let next = candidate.material.withLock { $0 }
             material.withLock { $0 = next }
             return true
@@ -71,6 +84,19 @@ package final class TLSContext: Sendable {
             }
             throw error
         }
+    }
+
+    /// Takes the changed trust store and revocation lists alone. Members that got a new CA and its certificates at
+    /// once would otherwise each wait forever for the others to trust it.
+    private func refreshTrust(check: (TLSContext) throws(TLSFileError) -> Void) {
+        let current = material.withLock { $0 }
+        // The caller reports why the files are refused as a whole.
+        guard current.stamps != Self.stamps(settings),
+            var next = try? Self.read(settings, roles, keeping: current.keys),
+            (try? check(TLSContext(settings, roles, next))) != nil
+        else { return }
+        next.reloadFailure = current.reloadFailure
+        material.withLock { [next] in $0 = next }
     }
 
     /// Closes the connections whose peer's certificate the current revocation lists name.
@@ -106,7 +132,7 @@ package final class TLSContext: Sendable {
     }
 
     private static func read(
-        _ settings: TLSSettings, _ roles: Set<TLSRole>
+        _ settings: TLSSettings, _ roles: Set<TLSRole>, keeping kept: [TLSRole: KeyEntry]? = nil
     ) throws(TLSFileError) -> Material {
         // Before the files: one that changes meanwhile is read again.
         let stamps = stamps(settings)
@@ -121,7 +147,7 @@ package final class TLSContext: Sendable {
         var keys: [TLSRole: KeyEntry] = [:]
         var contexts: [TLSRole: NIOSSLContext] = [:]
         for role in roles {
-            keys[role] = store?.entry(for: role)
+            keys[role] = kept?[role] ?? store?.entry(for: role)
             do {
                 contexts[role] = try context(role, settings, keys[role], trust)
             } catch {
@@ -132,7 +158,8 @@ package final class TLSContext: Sendable {
         return Material(
             contexts: contexts, keys: keys,
             verifier: CertificateVerifier(trust: trust, revocations: revocations),
-            notices: trust.notices + (revocations?.notices ?? []), stamps: stamps)
+            notices: trust.notices + (revocations?.notices ?? []),
+            revocationByteCount: revocations?.byteCount ?? 0, stamps: stamps)
     }
 
     private static let signatureAlgorithms: [SignatureAlgorithm] = [

@@ -37,7 +37,7 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
     init(_ error: any Error, refusal: CertificateRefusal?) {
         if let refusal {
             self.init(
-                "shows a certificate that is not accepted: \(refusal)", cause: refusal.cause)
+                "presents a certificate that is not accepted: \(refusal)", cause: refusal.cause)
             return
         }
         if let known = error as? TLSFailure {
@@ -65,12 +65,13 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
     private static let explanations: [(String, String, Cause)] = [
         (
             "PEER_DID_NOT_RETURN_A_CERTIFICATE",
-            "shows no certificate, and one is needed; clients also withhold one that no trusted CA has issued, or "
+            "presents no certificate, and one is required; clients also withhold one that no trusted CA has issued, or "
                 + "whose key is not RSA, ECDSA or Ed25519",
             .certificate
         ),
         (
-            "KEY_USAGE_BIT_INCORRECT", "shows a certificate whose key usage lacks digitalSignature",
+            "KEY_USAGE_BIT_INCORRECT",
+            "presents a certificate whose key usage lacks digitalSignature",
             .certificate
         ),
         ("UNSUPPORTED_PROTOCOL", "has no TLS version in common with us", .nothingInCommon),

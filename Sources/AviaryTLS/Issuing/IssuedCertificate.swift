@@ -27,5 +27,8 @@ package struct IssuedCertificate: Sendable, Hashable {
     }
 
     /// In hexadecimal.
-    package var serialNumber: String { certificate.serialNumber.description }
+    package var serialNumber: String {
+        certificate.serialNumber.bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(
+            separator: ":")
+    }
 }

@@ -25,6 +25,8 @@ struct RevocationList: Sendable {
     }
 
     private var lists: [List] = []
+    /// Of the lists in DER.
+    private(set) var byteCount = 0
     /// What an administrator should know. The lists count all the same.
     private(set) var notices: [String] = []
 
@@ -61,6 +63,7 @@ struct RevocationList: Sendable {
                 )
             }
             lists.append(list)
+            byteCount += der.count
         }
     }
 
