@@ -163,6 +163,7 @@ package struct ServerCore: ~Copyable, Sendable {
             closeSessionless()
             if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
                 drive(.deadlinePassed)
+                if isLeading { handOverIfRequested() }
             }
             if let readOnlyFrom, readOnlyFrom <= now.monotonicMilliseconds {
                 beginReadOnly()

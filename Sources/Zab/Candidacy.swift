@@ -7,7 +7,8 @@ struct Candidacy: Hashable, Sendable {
     var own = Vote.nobody
     /// What a leader must have, if this server lost its data or may only join.
     var required: Past?
-    /// Until when this server lets others go first, because its tree is suspect or its disk has stalled.
+    /// Until when this server lets others go first, because its tree is suspect, its disk has stalled, or an
+    /// operator has asked for another leader.
     var yieldsUntil: Instant?
     /// The best candidate that this server heard of while it had no data. That one may be the only copy of
     /// what was committed, so no shorter log is backed before `floorUntil`, even if it crashes. Until then

@@ -52,8 +52,8 @@ package struct FastLeaderElection: Hashable, Sendable {
     var failed = FailedLeaders()
     /// Whether the last role ended before it served, so that what is known of the others is recent.
     var hasFailedToFollow = false
-    /// Whether the last role ended because of this server's disk.
-    var hasStalledDisk = false
+    /// Whether the last role ended because of this server's disk, or at an operator's request.
+    var yields = false
     /// Whether a reconfiguration has named the leader.
     private(set) var isAppointment = false
     /// Servers without a vote that were answered while looking, and when.
@@ -103,7 +103,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         if settings.joinsOnly, candidacy.stands, lastZxid <= .zero, currentEpoch == 0 {
             candidacy.required = Past(last: .zero, committed: .zero)
         }
-        if condition == .suspect || hasStalledDisk && currentEpoch > 0 {
+        if condition == .suspect || yields && currentEpoch > 0 {
             candidacy.yieldsUntil = now.adding(milliseconds: settings.silenceLimit)
         }
         initialVote = ownVote

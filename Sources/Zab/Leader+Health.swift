@@ -56,6 +56,14 @@ extension Leader {
         return handler.phase < .accepted || handler.hasAcceptedHere
     }
 
+    /// Steps down as for a stalled disk, provided that the followers can elect a leader among themselves.
+    mutating func handOver(requestedIn requested: Int64, _ durable: borrowing DurableState) {
+        guard isBroadcasting, epoch == requested, durable.membership.proposed == nil,
+            othersAreQuorum(servers { $0.phase == .active && !$0.isObserver }, durable)
+        else { return }
+        resign(.handOverRequested)
+    }
+
     // MARK: The disk
 
     /// Whether the others could start an epoch, and wait only for this server's disk. Comparing with them

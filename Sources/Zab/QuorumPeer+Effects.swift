@@ -52,6 +52,8 @@ extension QuorumPeer {
         /// The log has been read, up to the zxid the peer was made with.
         case started
         case deadlinePassed
+        /// An operator has asked the leader of this epoch to let another voter lead.
+        case handOverRequested(epoch: Int64)
 
         // The election port.
         case vote(Notification, from: ServerID)

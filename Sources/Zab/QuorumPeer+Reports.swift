@@ -13,6 +13,8 @@ extension QuorumPeer {
         /// Enough voters wish for another leader.
         case notWanted
         case zxidsUsedUp
+        /// An operator has asked for another leader.
+        case handOverRequested
         /// After a reconfiguration another server leads.
         case replaced(by: ServerID)
         /// A voter has accepted a later epoch, and can only follow in one that is later still.

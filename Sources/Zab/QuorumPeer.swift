@@ -172,7 +172,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         beginLooking(at: now)
         election.update(durable.membership)
         election.hasFailedToFollow = failures > 0
-        election.hasStalledDisk = lastResignation == .diskStalled
+        election.yields = lastResignation == .diskStalled || lastResignation == .handOverRequested
         election.start(
             lastZxid: durable.persisted, currentEpoch: durable.currentEpoch, past: durable.past,
             condition: durable.condition, at: now, into: &electionEffects)
@@ -392,6 +392,7 @@ extension Leader {
             logRead(log, for: link, at: now, durable, into: &effects)
         case .answerSync(let link): sync(for: link, durable, into: &effects)
         case .confirmLeadership: requestConfirmation(into: &effects)
+        case .handOverRequested(let epoch): handOver(requestedIn: epoch, durable)
         case .digestMismatch: if lastCommitted > epochZxid { hasMismatch = true }
         case .answer(let message, let link): answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
@@ -448,7 +449,7 @@ extension Learner {
         case .vote(let vote, let sender): heard(vote, from: sender, at: now, durable)
         case .voterLost(let server): if server == leader { isLeaderHeard = false }
         case .voterFound(let server): if server == leader { isLeaderHeard = true }
-        case .started, .answerSync, .confirmLeadership: break
+        case .started, .answerSync, .confirmLeadership, .handOverRequested: break
         }
     }
 }

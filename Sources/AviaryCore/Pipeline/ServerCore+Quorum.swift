@@ -51,6 +51,14 @@ extension ServerCore {
         }
     }
 
+    /// Checked at each heartbeat, which keeps it off the path of writes.
+    mutating func handOverIfRequested() {
+        guard let node = tree.find(ReservedPath.handOver),
+            tree.data(of: node) == Array(settings.server.description.utf8)
+        else { return }
+        drive(.handOverRequested(epoch: Int64(tree.stat(of: node).mzxid.epoch)))
+    }
+
     /// Tells the quorum peer, and carries out what it orders.
     mutating func drive(_ event: QuorumPeer.Event) {
         var ordered = spareEffects.popLast() ?? []

@@ -233,6 +233,8 @@ package enum ReservedPath {
     package static let zookeeper: Path = "/zookeeper"
     package static let quota: Path = "/zookeeper/quota"
     package static let config: Path = "/zookeeper/config"
+    /// Aviary's own: asks the leader whose id it holds to hand over, if it was written in that leader's epoch.
+    package static let handOver: Path = "/zookeeper/config/hand-over"
 
     /// Whether a node is `/zookeeper` or below it.
     package static func covers(_ path: Path) -> Bool {

@@ -89,6 +89,7 @@ extension QuorumPeer.Resignation {
         case .noQuorum: "no quorum of followers"
         case .notWanted: "too few voters are left to form a quorum"
         case .zxidsUsedUp: "zxid rollover; the next leader begins a new epoch"
+        case .handOverRequested: "an administrator has asked for another leader"
         case .diskStalled: "this server's disk is stalled or too slow; check the disk"
         case .digestMismatch:
             "digest mismatch: this server's tree differs from the quorum's, and will be replaced"
