@@ -55,9 +55,14 @@ package struct AdminServer: AdminService {
                     monitor: monitor, heartbeat: heartbeat,
                     browserGuard: BrowserGuard(isLocal: isLoopback(admin.metricsHost)),
                     commandPath: nil)
-                channels += try await open(
-                    admin.metricsHost, admin.metricsPort, routes, nil, admin, on: group, worker,
-                    &notes)
+                let secure = try AdminTLS(forMetrics: configuration, on: group.next(), logger)
+                for port in Set([admin.metricsPort, admin.metricsSecurePort]).sorted()
+                where port >= 0 {
+                    channels += try await open(
+                        admin.metricsHost, port, routes,
+                        port == admin.metricsSecurePort ? secure : nil,
+                        admin, on: group, worker, &notes)
+                }
             }
         } catch {
             for channel in channels { channel.close(promise: nil) }
@@ -110,7 +115,7 @@ package struct AdminServer: AdminService {
             let place = PeerAddress.Endpoint(host, port)
             let others =
                 routes.commandPath == nil ? "" : ", health checks and the console"
-            notes.append("metrics\(others) are at \(place), by HTTP")
+            notes.append("metrics\(others) are at \(place), by \(tls?.protocols ?? "HTTP")")
             return sockets.channels
         } catch {
             let isAskedFor =
@@ -121,9 +126,11 @@ package struct AdminServer: AdminService {
                     "\(reason); running without it; set admin.serverPort to use another port")
                 return []
             }
-            throw LaunchError(
-                message: "\(reason); set another admin.serverPort, or admin.enableServer=false",
-                exitCode: 1)
+            let remedy =
+                routes.commandPath == nil
+                ? "metricsProvider.httpPort or httpsPort"
+                : "admin.serverPort, or admin.enableServer=false"
+            throw LaunchError(message: "\(reason); set another \(remedy)", exitCode: 1)
         }
     }
 

@@ -55,8 +55,6 @@ package struct ClientEncryption: ParsableArguments {
             valueName: "file"), completion: .file())
     var clientConfiguration: String?
 
-    private static let securePort = 2281
-
     package init() {}
 
     // MARK: Servers
@@ -80,7 +78,8 @@ package struct ClientEncryption: ParsableArguments {
         let hosts = zip(parsed.hosts, written).map { host, written in
             if written.contains(":"), written.last?.isNumber == true { return host }
             let model = known.first { $0.name == host.name } ?? known.first
-            return Host(name: host.name, port: model?.port ?? securePort)
+            return Host(
+                name: host.name, port: model?.port ?? EncryptionConfiguration.usualSecurePort)
         }
         return hosts.map(\.description).joined(separator: ",") + text.drop { $0 != "/" }
     }

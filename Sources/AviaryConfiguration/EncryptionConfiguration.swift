@@ -4,16 +4,29 @@ import AviaryWire
 import Zab
 
 /// Whose connections a set of `ssl.` keys is for.
-package enum TLSSide: Sendable, Hashable, CaseIterable {
+package enum TLSSide: Sendable, Hashable {
     case clients
     case members
+    case metrics
+
+    /// The sides of ZooKeeper's own protocols, which have the same keys.
+    package static let zooKeeper = [clients, members]
 
     /// How the keys begin in a `zoo.cfg`.
-    package var prefix: String { self == .clients ? "ssl." : "ssl.quorum." }
+    package var prefix: String {
+        switch self {
+        case .clients: "ssl."
+        case .members: "ssl.quorum."
+        case .metrics: "metricsProvider.ssl."
+        }
+    }
 }
 
 /// The keys about encrypted connections.
 package struct EncryptionConfiguration: Sendable, Hashable {
+    /// The port that `aviary init` and the manual use for TLS.
+    package static let usualSecurePort = 2281
+
     /// The port for clients with TLS; -1: there is none. 0: the system chooses one.
     package var secureClientPort = -1
     /// A host name or address; nil: all addresses.
@@ -34,10 +47,23 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     package var memberSASL = MemberSASLKeys()
     package var clients = TLSKeys()
     package var members = TLSKeys()
+    package var metrics = TLSKeys()
 
     package subscript(side: TLSSide) -> TLSKeys {
-        get { side == .clients ? clients : members }
-        set { if side == .clients { clients = newValue } else { members = newValue } }
+        get {
+            switch side {
+            case .clients: clients
+            case .members: members
+            case .metrics: metrics
+            }
+        }
+        set {
+            switch side {
+            case .clients: clients = newValue
+            case .members: members = newValue
+            case .metrics: metrics = newValue
+            }
+        }
     }
 
     package var isUsedByClients: Bool { secureClientPort >= 0 || clientPortUnification }
@@ -156,7 +182,9 @@ extension ServerConfiguration {
         settings.versions = try versions(keys, side)
         settings.cipherSuites = try cipherSuites(keys, side)
         settings.clientCertificate =
-            TLSSettings.ClientCertificate(rawValue: keys.clientAuth.lowercased()) ?? .need
+            side == .metrics
+            ? admin.metricsClientCertificate
+            : TLSSettings.ClientCertificate(rawValue: keys.clientAuth.lowercased()) ?? .need
         return settings
     }
 

@@ -1,4 +1,5 @@
 package import AviaryCore
+import AviaryStorage
 import AviaryText
 import AviaryWire
 import NIOCore
@@ -87,6 +88,10 @@ extension ServerConfiguration {
 }
 
 extension ServerConfiguration {
+    /// The directories of the files themselves.
+    package var snapshotDirectory: String { "\(dataDir)/\(Recovery.versionDirectory)" }
+    package var logDirectory: String { "\(dataLogDir)/\(Recovery.versionDirectory)" }
+
     package var dataArguments: String {
         let words = [dataDir] + (dataLogDir == dataDir ? [] : ["--log-dir", dataLogDir])
         return words.map(Words.forShell).joined(separator: " ")

@@ -27,7 +27,7 @@ package struct ServerConfiguration: Sendable, Hashable {
     /// 0: nothing is purged.
     ///
     /// Deviation: ZooKeeper purges nothing unless it is told to, and every so many hours.
-    package var autopurgePurgeIntervalHours = 1
+    package var autopurgeIntervalMilliseconds: Int64 = 3_600_000
     /// Whether a member without data may vote.
     package var databaseAutocreate = true
     /// Whether a data directory that does not exist is made.

@@ -10,6 +10,8 @@ package enum Setting: Sendable {
     case integer(NumberField, in: ClosedRange<Int>, of: String)
     /// A number that is raised, with a warning, if it is too low.
     case raisedInteger(NumberField, atLeast: Int, of: String)
+    /// Hours, or a number with a unit. The field has milliseconds, and 0 for less.
+    case interval(Field<Int64>)
     case fraction(Field<Double>)
     case boolean(Field<Bool>)
     /// ZooKeeper reads some switches as `yes` and `no`, and takes `true` for no.
@@ -33,6 +35,7 @@ package enum Setting: Sendable {
     /// Below it stands -1 for "as if it were not set", or "no limit".
     static let naturalOrMinusOne = -1...Int(Int32.max)
     static let port = 0...65_535
+    static let portOrMinusOne = -1...65_535
     /// The default of maxSessionTimeout must still be a wire timeout.
     static let tickTime = 1...Int(Int32.max) / ServerConfiguration.maxTicks
 
@@ -72,6 +75,7 @@ package enum Setting: Sendable {
         switch self {
         case .integer(_, _, "a port"): nil
         case .integer(_, _, let unit), .raisedInteger(_, _, let unit): unit
+        case .interval: "hours, or with `ms`, `s`, `m`, `h` or `d`"
         default: nil
         }
     }
@@ -81,6 +85,7 @@ package enum Setting: Sendable {
         switch self {
         case .integer(let field, _, _), .raisedInteger(let field, _, _):
             "\(field.get(configuration))"
+        case .interval(let field): IntervalText.text(milliseconds: configuration[keyPath: field])
         case .fraction(let field): "\(configuration[keyPath: field])"
         case .boolean(let field): "\(configuration[keyPath: field])"
         case .yesOrNo(let field): configuration[keyPath: field] ? "yes" : "no"

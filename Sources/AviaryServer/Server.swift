@@ -3,6 +3,7 @@ import AviaryCore
 import AviarySockets
 import AviaryStorage
 import AviarySystem
+import AviaryText
 import AviaryWire
 package import Logging
 import NIOCore
@@ -33,8 +34,8 @@ package struct Server: Sendable {
         OwnProcess.raiseFileLimit()
         Memory.tune(loops: loopCount)
         var configuration = configuration
-        let authentication = try authentication(configuration, logger)
-        let tls = try ClientPortTLS(configuration, logger)
+        var authentication = try authentication(configuration, logger)
+        var tls = try ClientPortTLS(configuration, logger)
         let memberTLS = try MemberTLS(configuration, tls, logger)
         let memberSASL = try MemberSASL(configuration)
         let auditLog = try AuditLog(configuration, logger)
@@ -42,6 +43,11 @@ package struct Server: Sendable {
         for note in data.notes { logger.warning("recovery", metadata: ["note": "\(note)"]) }
         let replayed = data.replayed
         configuration.adopt(data.membership)
+        if tls == nil, configuration.encryption.isUsedByClients {
+            // Only the stored members name the secure port.
+            authentication = try Self.authentication(configuration, logger)
+            tls = try ClientPortTLS(configuration, logger)
+        }
         let core = ServerCore(
             settings: configuration.coreSettings(fileLimit: OwnProcess.fileLimit), tree: data.tree,
             authentication: authentication,
@@ -62,7 +68,7 @@ package struct Server: Sendable {
         let loop = group.next()
         let clients = ClientPorts(configuration, tls, on: group, host, words, logger)
         do throws(LaunchError) {
-            try await host.join(configuration, memberTLS, memberSASL, disk, clients.plain)
+            try await host.join(configuration, memberTLS, memberSASL, disk, clients)
         } catch {
             await end(host, disk, group, logger)
             throw error
@@ -72,13 +78,8 @@ package struct Server: Sendable {
             core.step(.started, at: now, into: &effects)
             if replayed > 0 { core.orderSnapshot(into: &effects) }
         }
-        lookAfter(host, disk, on: loop)
-        tls?.context.lookAfter(CertificateChecks(configuration, .clients), on: loop, logger)
-        memberTLS?.context.lookAfter(
-            CertificateChecks(configuration, .members, clients: tls?.context),
-            trial: memberTLS?.isSpoken == true
-                ? HandshakeTrial(host: host, own: configuration.core.server, loop: loop) : nil,
-            on: loop, logger)
+        lookAfter(host, disk, on: loop, logger)
+        reloadCertificates(tls, memberTLS, configuration, host, on: loop, logger)
         do throws(LaunchError) {
             await InitialTreeWriter(words.monitor, on: loop, logger)?.start()
             let socket = try await clients.open()
@@ -118,7 +119,10 @@ package struct Server: Sendable {
     }
 
     /// What is to be done now and then, as long as the server runs.
-    private static func lookAfter(_ host: Host, _ disk: DiskThreads, on loop: any EventLoop) {
+    private static func lookAfter(
+        _ host: Host, _ disk: DiskThreads, on loop: any EventLoop, _ logger: Logger
+    ) {
+        MemoryWarning.start(on: loop, logger)
         let interval = TimeAmount.seconds(Memory.intervalSeconds)
         loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
             disk.tidyMemory()
@@ -126,6 +130,18 @@ package struct Server: Sendable {
             host.reportHeldBack()
             host.reportMissingVoters()
         }
+    }
+
+    private static func reloadCertificates(
+        _ tls: ClientPortTLS?, _ memberTLS: MemberTLS?, _ configuration: ServerConfiguration,
+        _ host: Host, on loop: any EventLoop, _ logger: Logger
+    ) {
+        tls?.context.lookAfter(CertificateChecks(configuration, .clients), on: loop, logger)
+        memberTLS?.context.lookAfter(
+            CertificateChecks(configuration, .members, clients: tls?.context),
+            trial: memberTLS?.isSpoken == true
+                ? HandshakeTrial(host: host, own: configuration.core.server, loop: loop) : nil,
+            on: loop, logger)
     }
 
     /// The port that clients connect to; 0 once it is closed.
@@ -188,9 +204,8 @@ extension ServerConfiguration {
     fileprivate func inspection(after error: StorageError) -> String? {
         guard error.code == .corrupt || error.code == .missing else { return nil }
         if let file = error.file, file.hasPrefix("log.") {
-            return "aviary log --verify \(dataLogDir)/\(Recovery.versionDirectory)/\(file)"
+            return "aviary log --verify " + Words.forShell("\(logDirectory)/\(file)")
         }
-        let logs = dataLogDir == dataDir ? "" : " --log-dir \(dataLogDir)"
-        return "aviary data verify \(dataDir)\(logs)"
+        return "aviary data verify \(dataArguments)"
     }
 }

@@ -294,8 +294,9 @@ func refusalOfMember(
     func `members are in one file`(line: String) throws {
         #expect(
             try refusalOfMember(of: Self.lines + [line], files: files(Self.members))
-                == "zoo.cfg:7: \(line) belongs into /etc/zoo.cfg.dynamic.10000000a, which "
-                + "dynamicConfigFile names; move it")
+                == "zoo.cfg:7: \(line) belongs in /etc/zoo.cfg.dynamic.10000000a, which "
+                + "dynamicConfigFile names; move it, or remove dynamicConfigFile "
+                + "if this server is to join with other members")
     }
 
     @Test func `one member in it is a standalone server with its client port`() throws {

@@ -29,9 +29,9 @@ import Testing
         #expect(warnings.allSatisfy { $0.isNote })
         #expect(
             warnings.map(\.description) == [
-                "JVMFLAGS: jute.maxbuffer=4000000 counts, as zoo.cfg does not set it",
-                "JVMFLAGS: 4lw.commands.whitelist=ruok, mntr counts, as zoo.cfg does not set it",
-                "KAFKA_OPTS: skipACL=yes counts, as zoo.cfg does not set it",
+                "JVMFLAGS: jute.maxbuffer=4000000 applies, since no zoo.cfg overrides it",
+                "JVMFLAGS: 4lw.commands.whitelist=ruok, mntr applies, since no zoo.cfg overrides it",
+                "KAFKA_OPTS: skipACL=yes applies, since no zoo.cfg overrides it",
             ])
     }
 

@@ -100,7 +100,7 @@ private func refusal(after lines: String...) throws -> String {
         expected.fsyncWarningThresholdMilliseconds = 20
         expected.snapshotTrustEmpty = true
         expected.autopurgeSnapRetainCount = 4
-        expected.autopurgePurgeIntervalHours = 24
+        expected.autopurgeIntervalMilliseconds = 24 * 3_600_000
         expected.core.maximumFrameLength = 4096
         expected.core.globalOutstandingLimit = 9
         expected.fourLetterWords = .words(["ruok", "mntr"])
@@ -130,7 +130,7 @@ private func refusal(after lines: String...) throws -> String {
         #expect(configuration.core.maxCnxns == 0)
         #expect(configuration.core.snapSizeLimitBytes == 0)
         #expect(configuration.core.globalOutstandingLimit == 0)
-        #expect(configuration.autopurgePurgeIntervalHours == 0)
+        #expect(configuration.autopurgeIntervalMilliseconds == 0)
         #expect(configuration.snapshotCompression == .gz)
     }
 

@@ -26,7 +26,8 @@ struct ClientReportsTests {
         #expect(recorder.count(.warning, text) == 5)
         #expect(recorder.count(.debug, text) == 15)
         reports.logHeldBack(to: recorder.logger, at: 50_000)
-        let held = "15 more in that minute: too many connections from an address"
+        let held =
+            "15 similar messages suppressed in that minute: too many connections from an address"
         #expect(recorder.count(.warning, held) == 0)
         reports.logHeldBack(to: recorder.logger, at: 61_000)
         reports.logHeldBack(to: recorder.logger, at: 61_000)

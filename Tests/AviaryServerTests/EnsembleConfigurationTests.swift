@@ -40,6 +40,8 @@ private func refusal(
         ("a:1:2;10.0.0.1:2181", "a:1:2:participant;10.0.0.1:2181"),
         ("a:1:65535:observer;b:0", "a:1:65535:observer;b:0"),
         ("a:1:2;0.0.0.0:2181", "a:1:2:participant;0.0.0.0:2181"),
+        ("a:1:2;2181;2281", "a:1:2:participant;0.0.0.0:2181;0.0.0.0:2281"),
+        ("a:1:2;;[::1]:2281", "a:1:2:participant;;[0:0:0:0:0:0:0:1]:2281"),
         // As ZooKeeper 3.8.0 printed it.
         (
             "[::1]:25288:25388;[::1]:25181",
@@ -107,8 +109,8 @@ private func refusal(
         ("a:1:2;x:y", "has \"y\" where the client port belongs"),
         ("a:1:2;::1:5", "has \"\" where a host belongs"),
         ("a:1:2;b:5:6", "has a client address that is not one; write host:2888:3888;2181"),
-        ("a:1:2;5;6", "has more than one ; in it; write one, before the client port"),
-        ("a:1:2;5;", "has more than one ; in it"),
+        ("a:1:2;5;6;7", "has more than two ; in it; write one before the client port"),
+        ("a:1:2;5;", "has \"\" where the secure client port belongs"),
         ("a:1:2|b:1:2", "has several addresses; write multiAddress.enabled=true too, or keep one"),
     ])
     func `a line that is not one is refused with advice`(line: String, reason: String) throws {

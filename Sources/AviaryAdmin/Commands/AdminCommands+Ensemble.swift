@@ -89,7 +89,7 @@ extension JSON {
 
 extension EnsembleConfiguration.Member {
     fileprivate var clientText: String {
-        clientAddress.map { HostText.text($0.host, ports: $0.port) } ?? ""
+        clientAddress?.text ?? ""
     }
 }
 

@@ -144,8 +144,8 @@ extension AdminCommands {
         let settings = monitor.settings
         return .members([
             ("client_port", .number(settings.clientPort)),
-            ("data_dir", .string(settings.dataDir + "/version-2")),
-            ("data_log_dir", .string(settings.dataLogDir + "/version-2")),
+            ("data_dir", .string(settings.snapshotDirectory)),
+            ("data_log_dir", .string(settings.logDirectory)),
             ("tick_time", .number(settings.core.tickTimeMilliseconds)),
             ("max_client_cnxns", .number(settings.core.maxClientCnxns)),
             ("min_session_timeout", .number(settings.core.minimumSessionTimeoutMilliseconds)),

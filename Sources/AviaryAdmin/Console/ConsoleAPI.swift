@@ -226,7 +226,7 @@ struct ConsoleAPI: Sendable {
         let clients = monitor.read { $0.connectionViews }
         let history: NodeHistory
         do throws(StorageError) {
-            let logs = monitor.settings.dataLogDir + "/version-2"
+            let logs = monitor.settings.logDirectory
             history = try NodeHistory(of: path, in: logs)
         } catch {
             return .json(

@@ -72,7 +72,7 @@ struct StorageReport {
         let paths = [configuration.dataDir, configuration.dataLogDir].map {
             "\($0)/\(Recovery.versionDirectory)"
         }
-        let purges = configuration.autopurgePurgeIntervalHours > 0
+        let purges = configuration.autopurgeIntervalMilliseconds > 0
         let kept = configuration.autopurgeSnapRetainCount
         // A purge follows a snapshot, which is one of those that it keeps.
         let all = try StoredFile.all(

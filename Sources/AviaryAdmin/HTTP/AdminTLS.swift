@@ -6,10 +6,12 @@ import AviaryWire
 import Logging
 import NIOCore
 
-/// HTTPS on the admin port: `admin.forceHttps` and `admin.portUnification`.
+/// HTTPS on the admin port (`admin.forceHttps`, `admin.portUnification`) or on the metrics port.
 struct AdminTLS: Sendable {
     private let context: TLSContext
     private let isForced: Bool
+    /// Whether a certificate's name is a ZooKeeper identity. The scrapers' CA vouches for none.
+    private var identifiesClients = true
     private var expectation = TLSExpectation(roles: [.client])
 
     /// Nil: the port has none.
@@ -33,6 +35,20 @@ struct AdminTLS: Sendable {
             CertificateChecks(configuration, side, isAdminPort: true), on: loop, logger)
     }
 
+    /// Nil without `metricsProvider.httpsPort`.
+    init?(forMetrics configuration: ServerConfiguration, on loop: any EventLoop, _ logger: Logger)
+        throws(LaunchError)
+    {
+        let admin = configuration.admin
+        guard admin.servesMetricsWithTLS else { return nil }
+        isForced = admin.metricsSecurePort != admin.metricsPort
+        identifiesClients = false
+        context = try TLSContext(configuration, .metrics, as: [.server], logger)
+        context.lookAfter(CertificateChecks(configuration, .metrics), on: loop, logger)
+    }
+
+    var protocols: String { isForced ? "HTTPS" : "HTTP and HTTPS" }
+
     /// To be put in front of the handlers for HTTP.
     func detector(for handler: AdminHandler, _ monitor: Monitor) -> FirstByte {
         FirstByte { byte, channel in
@@ -49,7 +65,8 @@ struct AdminTLS: Sendable {
                 channel, at: .after(detector), expecting: expectation, within: .seconds(10)
             ) {
                 switch $0 {
-                case .success(let peer): handler.secured(certificate: peer?.name)
+                case .success(let peer):
+                    handler.secured(certificate: identifiesClients ? peer?.name : nil)
                 case .failure(let failure):
                     guard failure.isRefusal else { return }
                     monitor.countRefusedCertificate()

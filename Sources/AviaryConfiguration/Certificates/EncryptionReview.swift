@@ -27,6 +27,7 @@ package struct EncryptionReview: Sendable {
         self.keys = keys
         let clients = review(.clients)
         if configuration.ensemble != nil { _ = review(.members, clients: clients) }
+        if configuration.admin.servesMetricsWithTLS { _ = review(.metrics) }
         addPorts()
         addIdentities()
     }
@@ -41,13 +42,13 @@ package struct EncryptionReview: Sendable {
     private mutating func review(_ side: TLSSide, clients: TLSContext? = nil) -> TLSContext? {
         let encryption = configuration.encryption
         let isUsed = side == .clients ? encryption.isUsedByClients : encryption.isUsedByMembers
-        guard isUsed else {
+        guard isUsed || side == .metrics else {
             addMissingUse(side)
             return nil
         }
         let context: TLSContext
         do throws(LaunchError) {
-            let roles: Set<TLSRole> = side == .clients ? [.server] : [.server, .client]
+            let roles: Set<TLSRole> = side == .members ? [.server, .client] : [.server]
             let silent = Logger(label: "aviary") { _ in SwiftLogNoOpLogHandler() }
             context = try TLSContext(configuration, side, as: roles, silent)
         } catch {
@@ -58,9 +59,11 @@ package struct EncryptionReview: Sendable {
             $0.rawValue.replacing("TLSv", with: "")
         }
         let place =
-            side == .clients
-            ? "on \(securePort)"
-            : encryption.sslQuorum ? "between members" : "from members that ask"
+            switch side {
+            case .clients: "on \(securePort)"
+            case .members: encryption.sslQuorum ? "between members" : "from members that ask"
+            case .metrics: "on \(configuration.admin.metricsSecurePort)"
+            }
         add(side, .right, "TLS \(versions.joined(separator: " and ")) \(place)")
         if let own = context.certificate, let file = context.settings.keyStore {
             let hosts = own.hosts.hostList
@@ -70,7 +73,7 @@ package struct EncryptionReview: Sendable {
             CertificateChecks(configuration, side, clients: clients).findings(of: context)
             + context.remarks
         findings += all.map { Finding(side: side, finding: $0) }
-        addVersions(side, context.settings.versions)
+        if side != .metrics { addVersions(side, context.settings.versions) }
         return context
     }
 

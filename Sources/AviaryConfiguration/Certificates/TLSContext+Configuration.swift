@@ -11,9 +11,13 @@ extension TLSContext {
         let key = "\(side.prefix)keyStore.location"
         if configuration.encryption[side].keyStoreLocation == nil {
             let use =
-                side == .clients
-                ? "secureClientPort or client.portUnification"
-                : "sslQuorum, portUnification, admin.forceHttps or admin.portUnification"
+                switch side {
+                case .clients:
+                    "secureClientPort, a secure port in a server line, or client.portUnification"
+                case .members:
+                    "sslQuorum, portUnification, admin.forceHttps or admin.portUnification"
+                case .metrics: "metricsProvider.httpsPort"
+                }
             throw LaunchError(
                 message:
                     "\(use) asks for TLS, and \(key) is not set; name a file with this server's "

@@ -39,8 +39,8 @@ extension ConfigurationKey {
             .raisedNumber(\.autopurgeSnapRetainCount, atLeast: 3, of: "snapshots"),
             "How many snapshots a purge keeps, with the logs that belong to them.")
         ConfigurationKey(
-            "autopurge.purgeInterval", .limit(\.autopurgePurgeIntervalHours, of: "hours"),
-            "Hours between two purges of old snapshots and logs; 0: never.",
+            "autopurge.purgeInterval", .interval(\.autopurgeIntervalMilliseconds),
+            "The time between two purges of old snapshots and logs; 0: never.",
             note: "Purges after each snapshot, unless it is 0. Apache's default is 0.")
         ConfigurationKey(
             "datadir.autocreate", .boolean(\.dataDirAutocreate),

@@ -3,7 +3,14 @@ import AviaryTLS
 /// What travels encrypted, and who members are to each other.
 extension ConfigurationKey {
     static let encryption =
-        ports + TLSSide.allCases.flatMap { stores(of: $0) + checks(of: $0) } + oneSided + memberSASL
+        ports + TLSSide.zooKeeper.flatMap { sharedKeys(of: $0) + checks(of: $0) } + oneSided
+        + memberSASL
+
+    static let metricsEncryption = sharedKeys(of: .metrics)
+
+    private static func sharedKeys(of side: TLSSide) -> [ConfigurationKey] {
+        stores(of: side) + handshake(of: side)
+    }
 
     @KeyList private static var ports: [ConfigurationKey] {
         ConfigurationKey(
@@ -79,7 +86,7 @@ extension ConfigurationKey {
             "\(prefix)trustStore.location", .optionalText(\.encryption[side].trustStoreLocation),
             "A file with the CAs, or the certificates themselves, that are trusted: PEM, DER, PKCS #7, "
                 + "JKS or PKCS #12.",
-            default: side == .clients ? "none" : "the system's CAs", example: "ca.pem")
+            default: side == .members ? "the system's CAs" : "none", example: "ca.pem")
         ConfigurationKey(
             "\(prefix)trustStore.password", .secret(\.encryption[side].trustStorePassword),
             "Its password.", example: "secret")
@@ -92,15 +99,8 @@ extension ConfigurationKey {
             "\(prefix)trustStore.type", .silent, "Its format, which is detected from the content.")
     }
 
-    @KeyList private static func checks(of side: TLSSide) -> [ConfigurationKey] {
+    @KeyList private static func handshake(of side: TLSSide) -> [ConfigurationKey] {
         let prefix = side.prefix
-        ConfigurationKey(
-            "\(prefix)clientAuth",
-            .oneOf(
-                \.encryption[side].clientAuth,
-                TLSSettings.ClientCertificate.allCases.map(\.rawValue)),
-            "Whether connecting peers `need` a certificate, may present one (`want`), or are not asked "
-                + "(`none`).")
         ConfigurationKey(
             "\(prefix)enabledProtocols", .optionalText(\.encryption[side].enabledProtocols),
             "The TLS versions, comma-separated.", default: "TLSv1.3,TLSv1.2", example: "TLSv1.3")
@@ -116,6 +116,17 @@ extension ConfigurationKey {
             "A file with certificate revocation lists (CRLs), in PEM or DER.",
             example: "ca.crl.pem",
             note: "Aviary's own key.")
+    }
+
+    @KeyList private static func checks(of side: TLSSide) -> [ConfigurationKey] {
+        let prefix = side.prefix
+        ConfigurationKey(
+            "\(prefix)clientAuth",
+            .oneOf(
+                \.encryption[side].clientAuth,
+                TLSSettings.ClientCertificate.allCases.map(\.rawValue)),
+            "Whether connecting peers `need` a certificate, may present one (`want`), or are not asked "
+                + "(`none`).")
         ConfigurationKey(
             "\(prefix)crl", .refused(withoutFetching(side), unless: "false"),
             "Whether CRLs are fetched from a certificate's distribution points.", default: "false")

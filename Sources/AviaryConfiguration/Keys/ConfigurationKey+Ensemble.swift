@@ -6,7 +6,7 @@ extension ConfigurationKey {
     @KeyList static var ensemble: [ConfigurationKey] {
         ConfigurationKey(
             "server.*", .family,
-            "A member: `host:quorumPort:electionPort[:observer][;[address:]clientPort]`.",
+            "A member: `host:quorumPort:electionPort[:observer][;[address:]clientPort[;[address:]secureClientPort]]`.",
             example: "zk1.example.com:2888:3888")
         ConfigurationKey(
             "group.*", .family, "A group of a hierarchical quorum, as in `group.1=1:2:3`.",

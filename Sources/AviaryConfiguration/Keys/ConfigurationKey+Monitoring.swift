@@ -33,6 +33,10 @@ extension ConfigurationKey {
             "admin.snapshot.enabled", .boolean(\.admin.servesSnapshots),
             "Whether administrators can copy the tree by HTTP.")
         ConfigurationKey(
+            "networkBackup.enabled", .boolean(\.admin.servesBackups),
+            "Whether the superuser can copy the tree from the TLS client port, with `aviary backup`.",
+            default: "`admin.snapshot.enabled`", note: "Aviary's own key.")
+        ConfigurationKey(
             "admin.rateLimiterIntervalInMS",
             .number(\.admin.rateLimitMilliseconds, in: Setting.natural, of: "milliseconds"),
             "The minimum time between two snapshots by HTTP.",
@@ -57,10 +61,21 @@ extension ConfigurationKey {
             "metricsProvider.httpHost", .text(\.admin.metricsHost), "The address of that port.")
         ConfigurationKey(
             "metricsProvider.httpPort",
-            .number(\.admin.metricsPort, in: Setting.port, of: "a port"),
-            "That port.")
+            .number(\.admin.metricsPort, in: Setting.portOrMinusOne, of: "a port"),
+            "That port, for HTTP.", default: "7000, or none with `httpsPort`")
         ConfigurationKey(
-            "metricsProvider.*", .none("the metrics port has no TLS, and no settings of Java's"),
+            "metricsProvider.httpsPort",
+            .number(\.admin.metricsSecurePort, in: Setting.portOrMinusOne, of: "a port"),
+            "Its port for HTTPS. It may equal `httpPort`, which then serves both.", default: "none",
+            example: "7443")
+        ConfigurationKey(
+            "metricsProvider.ssl.need.client.auth", .boolean(\.admin.metricsNeedsClientCertificate),
+            "Whether a scraper needs a certificate for HTTPS.")
+        ConfigurationKey(
+            "metricsProvider.ssl.want.client.auth", .boolean(\.admin.metricsWantsClientCertificate),
+            "If it needs none, whether it is asked for one.")
+        ConfigurationKey(
+            "metricsProvider.*", .none("the metrics port has no such setting"),
             "All else about it.")
         ConfigurationKey(
             "audit.enable", .boolean(\.core.audits),

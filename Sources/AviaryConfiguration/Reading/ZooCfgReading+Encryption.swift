@@ -8,7 +8,8 @@ extension ZooCfgReading {
         if let name = encryption.members.protocolName, TLSSettings.Version(rawValue: name) == nil {
             warn("ssl.quorum.protocol", "has no effect: only TLSv1.2 and TLSv1.3 are supported")
         }
-        for side in TLSSide.allCases {
+        finishMetrics()
+        for side in TLSSide.zooKeeper {
             warnAboutSuites(of: side)
             let isUsed =
                 (side == .clients ? encryption.isUsedByClients : encryption.isUsedByMembers)
@@ -18,6 +19,20 @@ extension ZooCfgReading {
                 let missing = side == .clients ? "secureClientPort=2281" : "sslQuorum=true"
                 warn(key, "has no effect without a line such as \(missing)")
             }
+        }
+    }
+
+    /// Source: PrometheusMetricsProvider, ZooKeeper 3.10.
+    private mutating func finishMetrics() {
+        if configuration.admin.metricsSecurePort >= 0 {
+            if configuration.origins["metricsProvider.httpPort"] == nil {
+                configuration.admin.metricsPort = -1
+            }
+            warnAboutSuites(of: .metrics)
+        } else if configuration.encryption.metrics.keyStoreLocation != nil {
+            warn(
+                "metricsProvider.ssl.keyStore.location",
+                "has no effect without a line such as metricsProvider.httpsPort=7443")
         }
     }
 

@@ -23,13 +23,17 @@ extension ZooCfgReading {
                 )
             }
             restoreLimits()
+            if let own = members.members.first { try finishSecureAddress(of: own, in: members) }
             return try finishClientAddress(members.members.first?.clientAddress)
         }
         configuration.ensemble = members
         try checkLimits()
         configuration.core.server = try serverID(members, file, readFile: readFile)
         guard let own = members.member(configuration.core.server) else { return }
-        try checkClientAddress(of: own)
+        try check(
+            "clientPort", configuration.clientPort, configuration.clientPortAddress,
+            against: own.clientAddress, of: own)
+        try finishSecureAddress(of: own, in: members)
         try finishClientAddress(own.clientAddress)
         warnAbout(own, among: members)
     }
@@ -44,7 +48,10 @@ extension ZooCfgReading {
             return (try read(memberEntries, file: file, version: .zero), file)
         }
         if let entry = memberEntries.first {
-            throw refusal(entry, "belongs into \(path), which dynamicConfigFile names; move it")
+            throw refusal(
+                entry,
+                "belongs in \(path), which dynamicConfigFile names; move it, or remove dynamicConfigFile "
+                    + "if this server is to join with other members")
         }
         configuration.proposedEnsemble = try proposedMembers(readFile: readFile)
         let text: String
@@ -289,24 +296,43 @@ extension ZooCfgReading {
     ///
     /// Source: QuorumPeerConfig.setupClientPort, ZooKeeper 3.9.5.
     /// Deviation: names are not looked up, so that two that differ are only warned about.
-    private mutating func checkClientAddress(
-        of own: EnsembleConfiguration.Member
+    private mutating func check(
+        _ key: String, _ port: Int, _ address: String?,
+        against listed: EnsembleConfiguration.ClientAddress?, of own: EnsembleConfiguration.Member
     ) throws(ConfigurationError) {
-        guard let listed = own.clientAddress, configuration.clientPort != -1 else { return }
-        guard configuration.clientPort == listed.port else {
-            throw contradiction(
-                "clientPort", "\(configuration.clientPort)", "\(listed.port)", own)
+        guard let listed, port != -1 else { return }
+        guard port == listed.port else {
+            throw contradiction(key, "\(port)", "\(listed.port)", own)
         }
-        guard let address = configuration.clientPortAddress else { return }
+        guard let address else { return }
         let host = HostText.canonical(address.withoutBrackets)
         if HostText.isWildcard(canonical: host) || host == listed.host { return }
         guard !HostText.isAddress(host) || !HostText.isAddress(listed.host) else {
-            throw contradiction("clientPortAddress", address, listed.host, own)
+            throw contradiction("\(key)Address", address, listed.host, own)
         }
         warn(
-            "clientPortAddress",
+            "\(key)Address",
             "is \(address.onOneLine), and the line server.\(own.id) has \(listed.host); "
                 + "the first counts here")
+    }
+
+    private mutating func finishSecureAddress(
+        of own: EnsembleConfiguration.Member, in members: EnsembleConfiguration
+    ) throws(ConfigurationError) {
+        guard let listed = own.secureClientAddress else { return }
+        let keys = configuration.encryption
+        try check(
+            "secureClientPort", keys.secureClientPort, keys.secureClientPortAddress,
+            against: listed, of: own)
+        // Only a reconfiguration can correct a committed line, so the member has to start.
+        if members.version.counter > 0, keys.clients.keyStoreLocation == nil {
+            return warn(
+                "ssl.keyStore.location",
+                "is not set, so the secure client port in the line server.\(own.id) stays closed")
+        }
+        configuration.encryption.secureClientPort = listed.port
+        configuration.encryption.secureClientPortAddress = Self.narrower(
+            keys.secureClientPortAddress, listed)
     }
 
     private func contradiction(
@@ -327,13 +353,16 @@ extension ZooCfgReading {
             guard let listed else { throw missing("clientPort", example: "2181") }
             configuration.clientPort = listed.port
         }
-        let own = configuration.clientPortAddress?.withoutBrackets
+        configuration.clientPortAddress = Self.narrower(configuration.clientPortAddress, listed)
+    }
+
+    /// The configured address, unless that is a wildcard and the listed one is not.
+    private static func narrower(
+        _ configured: String?, _ listed: EnsembleConfiguration.ClientAddress?
+    ) -> String? {
+        let own = configured?.withoutBrackets
         let isOpen = own.map { HostText.isWildcard(canonical: HostText.canonical($0)) } ?? true
-        // Of two addresses the narrower one wins.
-        if let listed, isOpen, !HostText.isWildcard(canonical: listed.host) {
-            configuration.clientPortAddress = listed.host.withoutBrackets
-        } else {
-            configuration.clientPortAddress = own
-        }
+        guard let listed, isOpen, !HostText.isWildcard(canonical: listed.host) else { return own }
+        return listed.host.withoutBrackets
     }
 }

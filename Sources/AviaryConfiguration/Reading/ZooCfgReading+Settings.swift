@@ -15,6 +15,8 @@ extension ZooCfgReading {
             let given = try number(entry, range, "a whole number", example)
             field.set(&configuration, max(given, least))
             if given < least { warn(entry, "is raised from \(given) to \(least), the least") }
+        case .interval(let field):
+            configuration[keyPath: field] = try interval(entry)
         case .fraction(let field):
             guard let value = Double(entry.value), (0...1).contains(value) else {
                 throw refusal(
@@ -58,6 +60,20 @@ extension ZooCfgReading {
             }
             configuration.peerType = type
         }
+    }
+
+    private func interval(_ entry: PropertiesText.Entry) throws(ConfigurationError) -> Int64 {
+        let hours = Int(javaNumber: entry.value).flatMap { Int32(exactly: $0) }
+        guard
+            let milliseconds = hours.map({ Int64($0) * IntervalText.hour })
+                ?? IntervalText.milliseconds(of: entry.value)
+        else {
+            throw refusal(
+                entry,
+                "is not an interval; write whole hours, or a whole number with ms, s, m, h or d, "
+                    + "as in \(entry.key)=30m")
+        }
+        return max(0, milliseconds)
     }
 
     /// A word that is not one is never answered, and the probe that asks for it fails.

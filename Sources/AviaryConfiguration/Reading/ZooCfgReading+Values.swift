@@ -61,7 +61,7 @@ extension ZooCfgReading {
 
 extension Int {
     /// What Java's `Integer.decode` reads, but for octal numbers.
-    fileprivate init?(javaNumber text: String) {
+    init?(javaNumber text: String) {
         let digits = text.hasPrefix("0x") || text.hasPrefix("0X") ? text.dropFirst(2) : nil
         guard let digits else {
             self.init(text)

@@ -49,7 +49,7 @@ struct ZooCfgReading {
             // An unknown key does not count, and may be a misspelled one with a password.
             let isKnown = ConfigurationKey.named(entry.key) != nil
             if isKnown, entry.source.map(JavaOptions.variables.contains) == true {
-                warn(entry, "counts, as \(file) does not set it", isNote: true)
+                warn(entry, "applies, since no zoo.cfg overrides it", isNote: true)
             }
         }
     }
@@ -114,6 +114,9 @@ extension ZooCfgReading {
         try finishEnsemble(readFile: readFile)
         try finishSessionTimeouts()
         finishEncryption()
+        if configuration.origins["networkBackup.enabled"] == nil {
+            configuration.admin.servesBackups = configuration.admin.servesSnapshots
+        }
         let jaasFile = configuration.security.jaasFile
         if let mistake = configuration.encryption.mistakeInMemberSASL(jaasFile: jaasFile) {
             throw ConfigurationError(file: file, line: nil, reason: mistake)

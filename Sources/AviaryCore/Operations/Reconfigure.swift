@@ -57,7 +57,7 @@ extension EnsembleConfiguration {
         for line in joining {
             let number = line.dropFirst("server.".count).prefix { $0 != "=" }
             guard let id = Int64(number), let joiner = next.member(ServerID(id)),
-                joiner.clientAddress != nil
+                joiner.clientAddress ?? joiner.secureClientAddress != nil
             else { throw .badArguments }
         }
         return next

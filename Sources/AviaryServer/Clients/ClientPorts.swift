@@ -2,6 +2,7 @@ package import AviaryConfiguration
 import Logging
 import NIOCore
 import NIOPosix
+import Zab
 
 /// Where clients connect: the port, the one for TLS, and the Unix socket, as far as there are any.
 struct ClientPorts: Sendable {
@@ -9,6 +10,7 @@ struct ClientPorts: Sendable {
     let secure: ClientPort?
     private let configuration: ServerConfiguration
     private let listener: ClientListener
+    private let logger: Logger
 
     init(
         _ configuration: ServerConfiguration, _ tls: ClientPortTLS?,
@@ -16,6 +18,7 @@ struct ClientPorts: Sendable {
         _ logger: Logger
     ) {
         self.configuration = configuration
+        self.logger = logger
         let loop = group.next()
         let listener = { (encryption: ClientListener.Encryption) in
             ClientListener(configuration, on: group, host, words, encryption: encryption)
@@ -81,6 +84,23 @@ struct ClientPorts: Sendable {
             throw LaunchError(
                 message: "cannot bind \(place): \(plainText(of: error))"
                     + (advice.map { "; \($0)" } ?? ""), exitCode: 1)
+        }
+    }
+
+    /// Follows a change of this server's line. A port that the line no longer names stays open.
+    func move(from old: EnsembleConfiguration.Member?, to new: EnsembleConfiguration.Member) {
+        for (port, before, after) in [
+            (plain, old?.clientAddress, new.clientAddress),
+            (secure, old?.secureClientAddress, new.secureClientAddress),
+        ] {
+            guard let after, after != before else { continue }
+            if let port {
+                port.move(to: after)
+            } else {
+                logger.warning(
+                    "this server's line has a new client port, which opens at the next start; TLS needs ssl.keyStore.location",
+                    metadata: ["address": "\(after.text)"])
+            }
         }
     }
 

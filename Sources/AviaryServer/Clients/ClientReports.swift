@@ -74,7 +74,7 @@ struct ClientReports {
         guard let level = kinds[kind]?.level,
             let count = kinds[kind]?.pace.takeHeldBack(at: time), count > 0
         else { return }
-        logger.log(level: level, "\(count) more in that minute: \(kind)")
+        logger.log(level: level, "\(count) similar messages suppressed in that minute: \(kind)")
     }
 }
 

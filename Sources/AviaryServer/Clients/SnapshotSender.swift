@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviaryWire
@@ -43,6 +44,11 @@ final class SnapshotSender {
             monitor.audit(.snapshot, by: caller, isSuccess: false)
             return
                 "a backup needs TLS and the certificate that X509AuthenticationProvider.superUser names\n"
+        }
+        guard monitor.settings.admin.servesBackups else {
+            monitor.audit(.snapshot, by: caller, isSuccess: false)
+            return
+                "network backups are disabled; set networkBackup.enabled=true, which overrides admin.snapshot.enabled\n"
         }
         let snapshot = monitor.read { $0.servesClients && !$0.isReadOnly ? $0.tree.snapshot : nil }
         guard let snapshot else { return "this server has no quorum\n" }

@@ -29,13 +29,13 @@ struct DataDirectory: ~Copyable {
     let membership: StoredMembership?
 
     init(_ configuration: ServerConfiguration) throws(StorageError) {
-        let dataPath = "\(configuration.dataDir)/\(Recovery.versionDirectory)"
-        let logPath = "\(configuration.dataLogDir)/\(Recovery.versionDirectory)"
+        let (dataPath, logPath) = (configuration.snapshotDirectory, configuration.logDirectory)
         if !configuration.dataDirAutocreate {
             for path in [dataPath, logPath] { _ = try PosixFiles(reading: path) }
         }
         var dataFiles = try PosixFiles(directory: dataPath)
         let dataLock = try DirectoryLock(dataFiles)
+        let logMark = try SeparateLogMark(configuration)
         var logFiles = try PosixFiles(directory: logPath)
         let areApart = logFiles.directory != dataFiles.directory
         let locks = Locks(data: dataLock, log: areApart ? try DirectoryLock(logFiles) : nil)
@@ -57,6 +57,7 @@ struct DataDirectory: ~Copyable {
                 configuration, notes: &notes)
             tree = try recovery.recover(snapshots: &dataFiles, logs: &logFiles)
         }
+        try logMark?.update(in: &dataFiles, logDirectory: logFiles.directory, notes: &notes)
         try SelfContainedMark.remove(in: &dataFiles)
         var statistics = DiskStatistics()
         statistics.recoveryTime.add(Clock.now.monotonicMilliseconds - start)

@@ -51,7 +51,7 @@ final class DiskThreads: Sendable {
         self.log = Mutex(log)
         self.snapshots = Mutex(snapshots)
         self.member = Mutex(member)
-        let purges = configuration.autopurgePurgeIntervalHours > 0
+        let purges = configuration.autopurgeIntervalMilliseconds > 0
         snapshotsToKeep = purges ? configuration.autopurgeSnapRetainCount : nil
         slowSyncMilliseconds = Int64(configuration.fsyncWarningThresholdMilliseconds)
         measured = Mutex(statistics)

@@ -42,11 +42,14 @@ struct MembershipFiles: ~Copyable, Sendable {
         if committed.version > saved, isComplete {
             let dynamic = "\(name).dynamic.\(committed.version.hexadecimal)"
             try files.replace(dynamic, with: committed.dynamicFile)
-            // The client address is with the members now, if it is there.
-            let isListed = committed.member(membership.server)?.clientAddress != nil
-            let rest = PropertiesText.text(try text) { key in
-                Self.isOfMembers(key)
-                    || isListed && ["clientPort", "clientPortAddress"].contains(key)
+            // Client addresses in this server's line replace those in the zoo.cfg.
+            let own = committed.member(membership.server)
+            let replaced =
+                (own?.clientAddress == nil ? [] : ["clientPort", "clientPortAddress"])
+                + (own?.secureClientAddress == nil
+                    ? [] : ["secureClientPort", "secureClientPortAddress"])
+            let rest = PropertiesText.text(try text) {
+                Self.isOfMembers($0) || replaced.contains($0)
             }
             let end = rest.isEmpty || rest.last?.isNewline == true ? "" : "\n"
             try PosixFiles.replace(

@@ -33,7 +33,7 @@ extension ConfigurationText {
 
     /// With its bytes, and when it was written.
     package var newestSnapshot: (zxid: Zxid, size: Int, seconds: Int64)? {
-        let directory = configuration.dataDir + "/version-2"
+        let directory = configuration.snapshotDirectory
         let prefix = "snapshot."
         let newest = (Files.names(in: directory) ?? []).compactMap { name -> (Int64, String)? in
             guard name.hasPrefix(prefix) else { return nil }

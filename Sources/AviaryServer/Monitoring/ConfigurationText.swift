@@ -32,6 +32,8 @@ package struct ConfigurationText: Sendable {
         }.first
     }
 
+    var revocationByteCount: Int { tls.map(\.revocationByteCount).reduce(0, +) }
+
     var hasFailedReload: Bool { tls.contains(where: \.hasFailedReload) }
 
     /// The answer to `conf`.
@@ -40,8 +42,8 @@ package struct ConfigurationText: Sendable {
     ///   - port: the one that is listened on.
     ///   - ensemble: the members; nil: the server is standalone.
     func text(port: Int, _ ensemble: EnsembleConfiguration?) -> String {
-        let data = configuration.dataDir + "/version-2"
-        let log = configuration.dataLogDir + "/version-2"
+        let data = configuration.snapshotDirectory
+        let log = configuration.logDirectory
         return """
             clientPort=\(port)
             secureClientPort=\(configuration.encryption.secureClientPort)
@@ -91,8 +93,8 @@ package struct ConfigurationText: Sendable {
     /// In bytes.
     package var directorySizes: (data: Int, log: Int) {
         (
-            Files.size(ofDirectory: configuration.dataDir + "/version-2"),
-            Files.size(ofDirectory: configuration.dataLogDir + "/version-2")
+            Files.size(ofDirectory: configuration.snapshotDirectory),
+            Files.size(ofDirectory: configuration.logDirectory)
         )
     }
 
@@ -123,7 +125,7 @@ package struct ConfigurationText: Sendable {
         guard let (idle, used) = Memory.idle else { return [] }
         return [
             ("os.memory.free", "\(idle >> 20)MB"),
-            ("os.memory.max", "\(Memory.machineBytes >> 20)MB"),
+            ("os.memory.max", "\(MemoryLimit.own.bytes >> 20)MB"),
             ("os.memory.total", "\((idle + used) >> 20)MB"),
         ]
     }

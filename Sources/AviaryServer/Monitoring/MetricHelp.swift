@@ -4,12 +4,13 @@ enum MetricHelp {
     static let own: Set<String> = [
         "data_dir_writable",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
-        "tls_reload_failed", "audit_lines_dropped",
+        "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
     ]
 
     /// In `mntr` for collectors that ask for them; the page has the same under other names.
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
+        "memory_resident_bytes", "tls_crl_bytes",
     ]
 
     /// Gauges that stay while a member is not serving, since they may be the reason.
@@ -79,6 +80,7 @@ enum MetricHelp {
         "max_file_descriptor_count": "Limit on open file descriptors.",
         "max_latency": "Longest time from a request to its reply, in ms.",
         "max_proposal_size": "Bytes of the longest proposal.",
+        "memory_limit_bytes": "The memory limit of the cgroup, or else the machine's memory.",
         "min_client_response_size": "Bytes of the shortest reply.",
         "min_latency": "Shortest time from a request to its reply, in ms.",
         "min_proposal_size": "Bytes of the shortest proposal.",

@@ -25,6 +25,7 @@ extension Metrics {
         if let days = configuration.certificateDaysLeft {
             gauge("tls_certificate_days_left", days)
             gauge("tls_reload_failed", configuration.hasFailedReload ? 1 : 0)
+            gauge("tls_crl_bytes", configuration.revocationByteCount)
         }
         if let count = host.droppedAuditLines { gauge("audit_lines_dropped", count) }
         let fullest = configuration.disks.min {
@@ -34,6 +35,8 @@ extension Metrics {
             gauge("disk_free_bytes", fullest.free)
             gauge("disk_size_bytes", fullest.size)
         }
+        if let memory = Memory.processBytes { gauge("memory_resident_bytes", memory.resident) }
+        gauge("memory_limit_bytes", MemoryLimit.own.bytes)
         gauge("fsync_threshold_exceed_count", host.diskStatistics.slowSyncs)
         gauge("open_file_descriptor_count", OwnProcess.openFileCount)
         gauge("max_file_descriptor_count", OwnProcess.fileLimit)

@@ -10,7 +10,7 @@ extension Host {
     /// Opens the ports for the other members, if there are any.
     func join(
         _ configuration: ServerConfiguration, _ tls: MemberTLS?, _ sasl: MemberSASL?,
-        _ disk: DiskThreads, _ clients: ClientPort?
+        _ disk: DiskThreads, _ clients: ClientPorts
     ) async throws(LaunchError) {
         if configuration.ensemble == nil { return }
         let loop = loops[0]
@@ -31,9 +31,8 @@ extension Host {
                         disk.readHistory(from: first, through: last, snapshotPart: part, answer)
                     },
                     deliver: { self.receive($0) }))
-            self.links.value?.clientAddress =
-                membership.committed.member(membership.server)?.clientAddress
-            if let clients { self.links.value?.moveClientPort = clients.move }
+            self.links.value?.ownLine = membership.committed.member(membership.server)
+            self.links.value?.moveClientPorts = clients.move
             self.links.value?.security.host = self
             self.links.value?.learnerQueues = self.learnerQueues
         }

@@ -35,10 +35,11 @@ final class PeerLinks {
     /// Where observers come while this server follows; see `ObserverMaster`.
     private let masterPort: MemberListener
     private let readLog: LogReading
-    /// In this server's line. While that stays the same, so does a narrower `clientPortAddress`.
-    var clientAddress: EnsembleConfiguration.ClientAddress?
-    /// Called when clients are to find this server at another address.
-    var moveClientPort: ((EnsembleConfiguration.ClientAddress) -> Void)?
+    /// This server's line. While an address in it stays the same, so does a narrower one in `zoo.cfg`.
+    var ownLine: EnsembleConfiguration.Member?
+    /// Called when a reconfiguration has changed `ownLine`.
+    var moveClientPorts:
+        ((_ from: EnsembleConfiguration.Member?, _ to: EnsembleConfiguration.Member) -> Void)?
 
     /// Where it is noted what waits for learners.
     var learnerQueues: LearnerQueues? {
@@ -225,9 +226,9 @@ final class PeerLinks {
                     "version": "\(membership.committed.version.hexadecimal)",
                 ])
         }
-        if let client = membership.committed.member(own)?.clientAddress, client != clientAddress {
-            clientAddress = client
-            moveClientPort?(client)
+        if let line = membership.committed.member(own), line != ownLine {
+            moveClientPorts?(ownLine, line)
+            ownLine = line
         }
         guard let after, after != before else { return }
         electionPort.close()

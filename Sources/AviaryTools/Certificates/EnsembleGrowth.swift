@@ -91,8 +91,9 @@ struct EnsembleGrowth {
         text.set("clientPortAddress", model.settings["clientPortAddress"] ?? "127.0.0.1")
         let shift = server.portOffset - model.server.portOffset
         if shift != 0 { text.set("admin.serverPort", "\(server.adminPort)") }
-        if let port = model.settings["metricsProvider.httpPort"].flatMap({ Int($0) }) {
-            text.set("metricsProvider.httpPort", "\(port + shift)")
+        for key in ["metricsProvider.httpPort", "metricsProvider.httpsPort"] {
+            guard let port = model.settings[key].flatMap({ Int($0) }), port > 0 else { continue }
+            text.set(key, "\(port + shift)")
         }
         for side in EnsembleCA.Side.allCases where model.settings[side.revocationKey] == nil {
             text.set(side.revocationKey, model.layout.place + side.revocationFile)

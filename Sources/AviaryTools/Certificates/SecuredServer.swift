@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviarySockets
 import AviaryTLS
 import NIOCore
@@ -22,7 +23,13 @@ struct SecuredServer: Sendable, Hashable {
         (memberNames + ["localhost", "127.0.0.1", "::1"]).withoutRepetitions
     }
 
-    static let firstSecurePort = 2281
+    static let firstSecurePort = EncryptionConfiguration.usualSecurePort
+    private static let firstQuorumPort = 2888
+
+    /// All ports of a server move by the same offset.
+    static func securePort(besideQuorumPort port: Int) -> Int {
+        port - firstQuorumPort + firstSecurePort
+    }
 
     var securePort: Int { Self.firstSecurePort + portOffset }
     var plainPort: Int { 2181 + portOffset }
@@ -31,7 +38,7 @@ struct SecuredServer: Sendable, Hashable {
 
     /// As in a `zoo.cfg`; with the port for health checks if whoever reaches the server can ask there.
     var line: String {
-        let ports = HostText.text(host, ports: 2888 + portOffset, 3888 + portOffset)
+        let ports = HostText.text(host, ports: Self.firstQuorumPort + portOffset, 3888 + portOffset)
         return "server.\(id)=\(ports)" + (isLocal ? ";127.0.0.1:\(plainPort)" : "")
     }
 
@@ -64,7 +71,7 @@ struct ServerNames {
         firstOffset = present.map(\.portOffset).min() ?? firstPort - SecuredServer.firstSecurePort
         var names: [[String]] = []
         for part in text.split(separator: ",") {
-            let words = part.split(separator: "=").map { String($0).filter { !$0.isWhitespace } }
+            let words = part.split(separator: "=").map { String($0).trimmed }
             for word in words where !Self.isHost(word) || SecuredEnsemble.isReserved(word) {
                 throw UsageError(
                     "\"\(word)\" is not a host or an address; write --servers as in "

@@ -46,10 +46,13 @@ struct ServerTexts {
         enforce.auth.schemes=x509
         X509AuthenticationProvider.superUser=CN=\(SecuredEnsemble.administrator),O=\(ensemble)
         \(initialTree)\(isMember ? members : "")\(metrics)
-        # For this machine only: pages for the browser, metrics and health checks. Log in as \(SuperPassword.user) with the
+        # For this machine only: the web console, metrics and health checks. Log in as \(SuperPassword.user) with the
         # password in \(SuperPassword.file).
         \(adminAddress)
         DigestAuthenticationProvider.superDigest=\(superDigest)
+
+        # The administrator's certificate may download a copy of all data, with aviary backup.
+        networkBackup.enabled=true
 
         # For Apache, which would otherwise give copies of all data to everybody on this machine. With Aviary alone,
         # take the last two lines out: administrators can then copy and restore the tree.

@@ -11,11 +11,14 @@ package struct EnsembleConfiguration: Sendable, Hashable {
         package let isObserver: Bool
         /// Where clients connect, if the member's line says so.
         package let clientAddress: ClientAddress?
+        /// Where clients connect with TLS. Only an operator's line sets it, never `secureClientPort`:
+        /// ZooKeeper 3.9 and earlier releases of Aviary cannot read such a line.
+        package let secureClientAddress: ClientAddress?
 
         /// - Precondition: there is an address.
         package init(
             id: ServerID, addresses: [QuorumAddress], isObserver: Bool = false,
-            clientAddress: ClientAddress? = nil
+            clientAddress: ClientAddress? = nil, secureClientAddress: ClientAddress? = nil
         ) {
             precondition(!addresses.isEmpty, "a member can be reached")
             self.id = id
@@ -25,6 +28,7 @@ package struct EnsembleConfiguration: Sendable, Hashable {
             }
             self.isObserver = isObserver
             self.clientAddress = clientAddress
+            self.secureClientAddress = secureClientAddress
         }
     }
 
@@ -54,6 +58,8 @@ package struct EnsembleConfiguration: Sendable, Hashable {
             self.host = HostText.canonical(host)
             self.port = port
         }
+
+        package var text: String { HostText.text(host, ports: port) }
     }
 
     /// Of a hierarchical quorum.
@@ -166,21 +172,22 @@ extension EnsembleConfiguration.Member {
                     HostText.text($0.host.lowercased(), ports: $0.electionPort),
                 ]
             }
-        guard let client = clientAddress, !HostText.isLocal(canonical: client.host) else {
-            return quorum
-        }
-        return quorum + [HostText.text(client.host.lowercased(), ports: client.port)]
+        let clients = [clientAddress, secureClientAddress].compactMap(\.self)
+            .filter { !HostText.isLocal(canonical: $0.host) }
+        return quorum + clients.map { HostText.text($0.host.lowercased(), ports: $0.port) }
     }
 
     /// What stands behind `server.N=`.
     ///
-    /// Source: QuorumPeer.QuorumServer.toString, ZooKeeper 3.9.5.
+    /// Source: QuorumPeer.QuorumServer.toString, ZooKeeper 3.10.
     package var text: String {
         let addresses = addresses.map {
             HostText.text($0.host, ports: $0.quorumPort, $0.electionPort)
         }
         let role = isObserver ? "observer" : "participant"
-        let client = clientAddress.map { ";" + HostText.text($0.host, ports: $0.port) } ?? ""
-        return addresses.joined(separator: "|") + ":" + role + client
+        let clients =
+            secureClientAddress.map { [clientAddress?.text ?? "", $0.text] }
+            ?? clientAddress.map { [$0.text] } ?? []
+        return ([addresses.joined(separator: "|") + ":" + role] + clients).joined(separator: ";")
     }
 }

@@ -2,8 +2,9 @@ package import AviaryWire
 
 /// Reads what stands behind `server.N=`.
 ///
-/// `host:quorumPort:electionPort[:role]`, more of these after `|`, then `;[host:]clientPort`.
-/// Source: QuorumPeer.QuorumServer, ZooKeeper 3.9.5.
+/// `host:quorumPort:electionPort[:role]`, more of these after `|`, then `;[host:]clientPort`
+/// and `;[host:]secureClientPort`. The client port may be empty if the secure one follows.
+/// Source: QuorumPeer.QuorumServer, ZooKeeper 3.10.
 package enum MemberLine {
     /// Why a line cannot be used; reads on from the line.
     package struct Mistake: Error, Hashable {
@@ -21,11 +22,13 @@ package enum MemberLine {
     package static func member(
         _ id: ServerID, _ text: String, allowsSeveral: Bool
     ) throws(Mistake) -> EnsembleConfiguration.Member {
-        let halves = text.split(separator: ";", omittingEmptySubsequences: false)
-        guard halves.count <= 2 else {
-            throw Mistake(reason: "has more than one ; in it; write one, before the client port")
+        let fields = text.split(separator: ";", omittingEmptySubsequences: false)
+        guard fields.count <= 3 else {
+            throw Mistake(
+                reason: "has more than two ; in it; write one before the client port, and one "
+                    + "before the secure client port")
         }
-        let parts = halves[0].split(separator: "|", omittingEmptySubsequences: false)
+        let parts = fields[0].split(separator: "|", omittingEmptySubsequences: false)
         guard parts.count == 1 || allowsSeveral else {
             throw Mistake(
                 reason: "has several addresses; write multiAddress.enabled=true too, or keep one")
@@ -41,9 +44,14 @@ package enum MemberLine {
             }
             isObserver = role
         }
+        let hasSecure = fields.count == 3
+        let hasPlain = hasSecure ? !fields[1].isEmpty : fields.count == 2
         let member = EnsembleConfiguration.Member(
             id: id, addresses: addresses, isObserver: isObserver ?? false,
-            clientAddress: halves.count == 2 ? try Self.client(String(halves[1])) : nil)
+            clientAddress: hasPlain ? try Self.client(fields[1], "client", example: "2181") : nil,
+            secureClientAddress: hasSecure
+                ? try Self.client(fields[2], "secure client", example: "2281", after: "2181;") : nil
+        )
         let announced = addresses.map(\.electionText.utf8.count).reduce(addresses.count - 1, +)
         guard announced <= InitialMessage.maximumAddressLength else {
             throw Mistake(
@@ -90,21 +98,22 @@ package enum MemberLine {
     }
 
     /// A port alone is for all interfaces.
-    private static func client(_ text: String) throws(Mistake) -> Client {
-        let example = "host:2888:3888;2181"
+    private static func client(
+        _ text: Substring, _ kind: String, example port: String, after others: String = ""
+    ) throws(Mistake) -> Client {
+        let start = "host:2888:3888;\(others)"
+        let (name, example) = ("\(kind) port", start + port)
         guard text.contains(":") else {
-            return Client(
-                port: try Self.port(text[...], "client port", in: 0...65_535, example: example))
+            return Client(port: try Self.port(text, name, in: 0...65_535, example: example))
         }
-        let (host, rest) = try Self.host(of: text)
+        let (host, rest) = try Self.host(of: String(text))
         guard rest.count == 1 else {
             throw Mistake(
-                reason: "has a client address that is not one; write \(example) or "
-                    + "host:2888:3888;127.0.0.1:2181, an IPv6 address in brackets")
+                reason: "has a \(kind) address that is not one; write \(example) or "
+                    + "\(start)127.0.0.1:\(port), an IPv6 address in brackets")
         }
         return Client(
-            host: host,
-            port: try Self.port(rest[0], "client port", in: 0...65_535, example: example))
+            host: host, port: try Self.port(rest[0], name, in: 0...65_535, example: example))
     }
 
     /// The host without its brackets, and what the colons behind it part.

@@ -48,6 +48,31 @@ class SeparateLogDisk(ToolCase):
         self.assertEqual("x\n", self.shell("get /precious"))
         self.ends(2, "data", "verify", data)
 
+    def test_the_server_does_not_start_without_its_log_disk(self):
+        self.shell("create /precious x")
+        self.server.kill()
+        self.logs.rename(self.folder / "unmounted")
+        self.logs.mkdir()
+        for _ in range(2):
+            with self.assertRaisesRegex(harness.StartRefused, "disk is mounted"):
+                self.server.start()
+        self.server.write_configuration([f"dataLogDir={self.folder}/unmounted"])
+        self.server.start()
+        self.assertEqual("x\n", self.shell("get /precious"))
+
+    def test_a_backup_that_lost_its_end_is_not_taken_for_whole(self):
+        self.shell(*(f"create /n{number} x" for number in range(20)))
+        self.ends(0, "backup", self.zoo_cfg, "out")
+        log = next((self.folder / "out/version-2").glob("log.*"))
+        os.truncate(log, log.stat().st_size // 2)
+        for words in (("data", "verify", "out"), ("backup", "out", "copy"), ("restore", "out", "new"),
+                      ("data", "restore-subtree", "out", "/n0", "--server", self.server.hosts)):
+            self.ends(1, *words)
+        last = re.search(r"--to-zxid (0x\w+)", self.run_tool("restore", "out", "new").stderr)[1]
+        self.ends(0, "restore", "out", "new", "--to-zxid", last)
+        log.unlink()
+        self.ends(1, "restore", "out", "other", "--log-dir", "out")
+
     @unittest.skipUnless(os.geteuid() == 0, "only root can give files away")
     def test_a_restore_by_root_belongs_to_the_owner_of_the_directory(self):
         self.shell("create /precious x")

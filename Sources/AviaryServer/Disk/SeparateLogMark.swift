@@ -1,0 +1,54 @@
+import AviaryConfiguration
+import AviaryStorage
+import AviarySystem
+
+/// Records beside a standalone server's snapshots where its log is, if that is elsewhere. Snapshots alone look
+/// complete, so the server could otherwise start without its log disk and lose acknowledged writes. A member needs no
+/// mark: it knows what was committed.
+struct SeparateLogMark {
+    private static let name = "separate-log"
+
+    private let configuration: ServerConfiguration
+    private var path: String { "\(configuration.snapshotDirectory)/\(Self.name)" }
+    /// Whether the log directory existed before this start.
+    private let hadLogDirectory: Bool
+
+    /// To be called before the log directory is created.
+    ///
+    /// - Throws: `missing` if the log is not where it was, and not where `zoo.cfg` has it now.
+    init?(_ configuration: ServerConfiguration) throws(StorageError) {
+        guard configuration.ensemble == nil else { return nil }
+        self.configuration = configuration
+        let directory = configuration.logDirectory
+        hadLogDirectory = Files.exists(directory)
+        let hasLogs = { Files.names(in: $0)?.contains(where: LogFile.isLog) }
+        // If the recorded directory is there and has no log, nothing was logged.
+        guard let recorded = try? readTextFile(path), hasLogs(directory) != true,
+            hasLogs(recorded) != false
+        else { return }
+        throw StorageError(
+            .failed,
+            "there is no transaction log in \(directory), but this data was last logged to \(recorded); check "
+                + "that dataLogDir is right and its disk is mounted. To start anyway, and lose all writes "
+                + "after the last snapshot, delete \(path)")
+    }
+
+    /// To be called after the recovery, while a `SelfContainedMark` is still there.
+    func update(in files: inout PosixFiles, logDirectory: String, notes: inout [String])
+        throws(StorageError)
+    {
+        let recorded = try? readTextFile(path)
+        guard logDirectory != files.directory else {
+            if recorded != nil { try files.remove(Self.name) }
+            return
+        }
+        if !hadLogDirectory, try !SnapshotFile.all(in: files).isEmpty,
+            try !SelfContainedMark.exists(in: files)
+        {
+            notes.append(
+                "\(logDirectory) did not exist, so the server starts from its snapshot alone; if it has "
+                    + "logged before, stop it now and check that the log disk is mounted")
+        }
+        if recorded != logDirectory { try files.replace(Self.name, with: logDirectory) }
+    }
+}

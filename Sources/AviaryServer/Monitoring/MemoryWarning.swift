@@ -1,0 +1,36 @@
+import AviarySystem
+import Logging
+import NIOCore
+import Synchronization
+
+/// Warns while there is still room: a snapshot, or a tree from the leader, can double the memory in use.
+struct MemoryWarning: Sendable {
+    /// Also in the doctor's check `memory`, and in docs/alerts.yml.
+    private static let firstPercent = 60
+    private static let stepPercent = 10
+
+    private var nextPercent = firstPercent
+
+    static func start(on loop: any EventLoop, _ logger: Logger) {
+        let warning = Mutex(MemoryWarning())
+        loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(Memory.intervalSeconds)) {
+            _ in
+            guard let resident = Memory.processBytes?.resident else { return }
+            let limit = MemoryLimit.own.bytes
+            guard warning.withLock({ $0.isDue(percent: resident * 100 / max(1, limit)) }) else {
+                return
+            }
+            logger.warning(
+                "memory use is approaching the limit; raise the limit to twice the use, or delete nodes",
+                metadata: ["residentMiB": "\(resident >> 20)", "limitMiB": "\(limit >> 20)"])
+        }
+    }
+
+    /// True once for each step upwards, and again after the use has fallen a step below the first.
+    mutating func isDue(percent: Int) -> Bool {
+        if percent < Self.firstPercent - Self.stepPercent { nextPercent = Self.firstPercent }
+        guard percent >= nextPercent else { return false }
+        nextPercent = percent - percent % Self.stepPercent + Self.stepPercent
+        return true
+    }
+}

@@ -1,0 +1,56 @@
+/// The memory that this process may use before the kernel kills it: the lowest limit of its cgroup and that
+/// group's ancestors, in cgroup v1 or v2, or else the machine's memory.
+package struct MemoryLimit: Sendable {
+    /// A process stays in its cgroup, but the limits may change while it runs.
+    package static let own = MemoryLimit(
+        groups: (try? readTextFile("/proc/self/cgroup")) ?? "",
+        mounts: (try? readTextFile("/proc/self/mountinfo")) ?? "")
+
+    /// The files that may hold a limit, innermost first.
+    package private(set) var files: [String] = []
+
+    /// - Parameters:
+    ///   - groups: the text of `/proc/self/cgroup`.
+    ///   - mounts: the text of `/proc/self/mountinfo`.
+    package init(groups: String, mounts: String) {
+        for group in groups.split(separator: "\n") {
+            // Hierarchy, controllers and path. Version 2 names no controllers.
+            let fields = group.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+            guard fields.count == 3 else { continue }
+            let isVersion2 = fields[1].isEmpty
+            guard isVersion2 || Self.hasMemory(fields[1]) else { continue }
+            let name = isVersion2 ? "memory.max" : "memory.limit_in_bytes"
+            for mount in mounts.split(separator: "\n") {
+                files += Self.directories(of: fields[2], in: mount, isVersion2: isVersion2)
+                    .map { "\($0)/\(name)" }
+            }
+        }
+    }
+
+    package var bytes: Int {
+        // Without a limit, version 2 says "max", and version 1 a number beyond any machine.
+        files.compactMap { (try? readTextFile($0)).flatMap { Int($0.prefix(while: \.isNumber)) } }
+            .reduce(Memory.machineBytes, min)
+    }
+
+    /// The directories of a group and its ancestors in a mount, which may show only a part of the hierarchy.
+    private static func directories(of group: Substring, in mount: Substring, isVersion2: Bool)
+        -> [String]
+    {
+        let fields = mount.split(separator: " ")
+        // Optional fields end with a dash. The type, the source and the options follow.
+        guard let dash = fields.firstIndex(of: "-"), dash > 4, dash + 3 < fields.count,
+            fields[dash + 1] == (isVersion2 ? "cgroup2" : "cgroup"),
+            isVersion2 || hasMemory(fields[dash + 3])
+        else { return [] }
+        let (root, path) = (fields[3].split(separator: "/"), group.split(separator: "/"))
+        guard path.starts(with: root), !path.contains("..") else { return [] }
+        return (root.count...path.count).reversed().map {
+            ([fields[4]] + path[root.count..<$0]).joined(separator: "/")
+        }
+    }
+
+    private static func hasMemory(_ list: Substring) -> Bool {
+        list.split(separator: ",").contains("memory")
+    }
+}

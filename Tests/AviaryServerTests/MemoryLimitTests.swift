@@ -1,0 +1,41 @@
+import AviarySystem
+import Testing
+
+@testable import AviaryServer
+
+@Suite struct MemoryLimitTests {
+    private static let version2 = "30 25 0:26 / /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw"
+
+    @Test func `the limit of a systemd unit may be that of its slice`() {
+        let limit = MemoryLimit(groups: "0::/system.slice/aviary.service\n", mounts: Self.version2)
+        #expect(
+            limit.files == [
+                "/sys/fs/cgroup/system.slice/aviary.service/memory.max",
+                "/sys/fs/cgroup/system.slice/memory.max", "/sys/fs/cgroup/memory.max",
+            ])
+    }
+
+    @Test func `a container's mount of version 1 begins at its own group`() {
+        let mounts = """
+            37 36 0:33 /docker/a1 /sys/fs/cgroup/cpu ro - cgroup cgroup rw,cpu,cpuacct
+            40 36 0:36 /docker/a1 /sys/fs/cgroup/memory ro master:9 - cgroup cgroup rw,memory
+            41 36 0:36 /docker/b2 /mnt/other ro - cgroup cgroup rw,memory
+            """
+        let limit = MemoryLimit(
+            groups: "4:memory:/docker/a1\n1:cpu,cpuacct:/docker/a1\n0::/\n", mounts: mounts)
+        #expect(limit.files == ["/sys/fs/cgroup/memory/memory.limit_in_bytes"])
+    }
+
+    @Test(arguments: ["", "0::/../outside\n", "no line of a cgroup"])
+    func `without a visible cgroup the machine's memory is the limit`(groups: String) {
+        #expect(MemoryLimit(groups: groups, mounts: Self.version2).bytes == Memory.machineBytes)
+    }
+
+    @Test func `the log warns once for each step, and again after the use has fallen`() {
+        var warning = MemoryWarning()
+        let warned = [10, 59, 60, 61, 58, 62, 75, 79, 80, 49, 63].filter {
+            warning.isDue(percent: $0)
+        }
+        #expect(warned == [60, 75, 80, 63])
+    }
+}
