@@ -27,18 +27,21 @@ enum FileText {
         }
     }
 
-    /// Creates or replaces a file atomically. A replaced file keeps its owner, since a server may be reading it.
+    /// Creates or replaces a file atomically. A replaced file keeps its owner, group and mode, since a server
+    /// may be reading it; but a new secret is never readable by everybody.
     static func replace(_ path: String, with text: String, isSecret: Bool = false)
         throws(StorageError)
     {
         let temporary = "\(path).unfinished-\(OwnProcess.id)"
         do throws(StorageError) {
             try write(text, to: temporary, isSecret: isSecret)
-            if let old = try? Files.status(of: path),
-                old.owner != (try? Files.status(of: temporary))?.owner
-            {
-                try attempt("keep the owner of \(path)") {
-                    try Files.setOwner(of: temporary, like: old)
+            if let old = try? Files.status(of: path) {
+                try attempt("keep the owner and mode of \(path)") {
+                    let new = try Files.status(of: temporary)
+                    if (old.owner, old.group) != (new.owner, new.group) {
+                        try Files.setOwner(of: temporary, like: old)
+                    }
+                    try Files.setMode(old.mode & (isSecret ? 0o660 : 0o666), of: temporary)
                 }
             }
             try rename(temporary, to: path)

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryCommandLine
+import AviaryConfiguration
 import AviaryText
 import Zab
 
@@ -98,7 +99,7 @@ package struct InitCommand: ParsableCommand {
     private static let ports = 1_124...63_900
 
     private var clientNames: [String] {
-        (clients ?? "").split(separator: ",").map { String($0).filter { !$0.isWhitespace } }
+        (clients ?? "").split(separator: ",").map { String($0).trimmed }
     }
 
     func validate() throws {

@@ -49,8 +49,10 @@ struct RevokeCommand: ParsableCommand {
     func run() throws {
         try SecuredEnsemble.change(at: directory) { ensemble, output in
             let revoked = try certificates(in: ensemble)
+            let active = ensemble.certificateFiles.filter(\.isActive)
             let paths = try ensemble.revoke(revoked)
             try ensemble.updateConnectString()
+            let lockedOut = active.filter { !$0.isActive }
             let sides = EnsembleCA.Side.allCases.filter {
                 revoked.contains(where: ensemble[$0].hasIssued)
             }
@@ -62,6 +64,7 @@ struct RevokeCommand: ParsableCommand {
             }
             output.line("")
             try Delivery(ensemble: ensemble, paths: paths).print(to: output)
+            printLockedOut(lockedOut, ensemble, to: output)
             printRemarks(revoked, missing, ensemble, to: output)
         }
     }
@@ -83,6 +86,23 @@ struct RevokeCommand: ParsableCommand {
                     + "nothing was revoked"
                 : "\(subject) has no certificate from the current CAs of \(directory); nothing was revoked"
         )
+    }
+
+    private func printLockedOut(
+        _ files: [CertificateFile], _ ensemble: SecuredEnsemble, to output: Output
+    ) {
+        for holder in files.map(\.holder).withoutRepetitions {
+            output.line(
+                "\(holder) has no valid certificate now. To give it a new one, run: aviary certificates renew "
+                    + "\(Words.forShell(ensemble.path)) \(holder.contains("/") ? holder : "./" + holder)"
+            )
+        }
+        if files.contains(where: { $0.side == .members }) {
+            output.line(
+                output.bold("Copying the lists cuts a revoked member off")
+                    + ": if it is still a voter, remove it first with aviary ensemble, or check that the others are a quorum."
+            )
+        }
     }
 
     private func printRemarks(
