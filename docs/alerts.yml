@@ -137,6 +137,17 @@ groups:
           description: >-
             The disk hangs or fails. Repair it, or replace the member, before any other work.
 
+      - alert: AviaryMemoryFilling
+        expr: process_resident_memory_bytes / aviary_memory_limit_bytes >= 0.6
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          finding: memory
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit."
+          description: >-
+            A snapshot or a sync with the leader can double the use. Raise the limit to twice the use, on all
+            members, or delete nodes.
+
       - alert: AviaryDiskFilling
         expr: aviary_disk_free_bytes / aviary_disk_size_bytes < 0.1
         for: 10m

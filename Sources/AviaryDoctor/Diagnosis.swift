@@ -66,8 +66,8 @@ package struct Diagnosis: Sendable {
                 let reason = facts.failedGuesses[id] ?? "its client address is unknown"
                 return Self.unknown(
                     "Server \(id) was not examined: \(reason).",
-                    "Check that it runs, and add its client address to --server. A TLS port needs "
-                        + "--ca and --cert.")
+                    "Check that it runs, and add its client address to --server."
+                        + (facts.isAuthenticated ? "" : " A TLS port needs --ca and --cert."))
             }
     }
 
@@ -79,7 +79,9 @@ package struct Diagnosis: Sendable {
             if words.isEmpty { return nil }
             return Self.unknown(
                 "\(member.name) did not answer \(words.joined(separator: ", ")).",
-                "Give it the same 4lw.commands.whitelist as the other members.")
+                words.contains(where: member.now.failedWords.contains)
+                    ? "It timed out, or was in an election; try again."
+                    : "Give it the same 4lw.commands.whitelist as the other members.")
         }
     }
 

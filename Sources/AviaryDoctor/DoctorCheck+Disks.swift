@@ -50,7 +50,7 @@ extension DoctorCheck {
                 return (
                     free == 0 ? .serious : .soon,
                     "The disk of \(member.name) has \(free >> 20) of \(size >> 20) MiB free.",
-                    "Set autopurge.purgeInterval=1, or use a larger disk that nothing else writes to."
+                    "Free space, or use a larger disk that nothing else writes to. Old logs pile up if autopurge.purgeInterval is 0."
                 )
             })
     }

@@ -6,7 +6,7 @@ extension DoctorCheck {
     static let load = [
         largeAnswers, largeRequests, endlessSession, pauses, watches, connectionLimit, leaks,
         uneven,
-        overload, descriptors,
+        overload, descriptors, memory,
     ]
 
     /// Java's clients refuse longer answers, and servers longer requests.
@@ -63,8 +63,8 @@ extension DoctorCheck {
         }
         return (
             .soon,
-            "\(member.name) stood still for \((longest / 1000).whole) s: sessions with shorter timeouts expired.",
-            "No swap, no overcommitted machine; for Apache's server more heap, or a smaller tree."
+            "\(member.name) was paused for \((longest / 1000).whole) s, which can expire sessions with shorter timeouts.",
+            "Disable swap, and do not overcommit the machine. Give Apache's server more heap, or shrink the tree."
         )
     }
 
@@ -175,6 +175,20 @@ extension DoctorCheck {
         return (
             .soon, "\(member.name) uses \(open.whole) of \(most.whole) file descriptors.",
             "Raise LimitNOFILE in its unit, or ulimit -n; check clients for leaked connections."
+        )
+    }
+
+    /// Apache's servers do not report a limit.
+    private static let memory = ofValues("memory") { member, _ in
+        guard let used = member.now.value("memory_resident_bytes"),
+            let limit = member.now.value("memory_limit_bytes"), limit > 0, used >= 0.6 * limit
+        else { return nil }
+        let mebibyte = Double(1 << 20)
+        return (
+            used >= 0.85 * limit ? .serious : .soon,
+            "\(member.name) uses \((used / mebibyte).whole) of \((limit / mebibyte).whole) MiB of memory; "
+                + "a snapshot or a sync with the leader can double that.",
+            "Raise the memory limit to twice the use, on all members; or delete nodes."
         )
     }
 }

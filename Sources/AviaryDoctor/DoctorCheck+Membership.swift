@@ -5,20 +5,30 @@ import Zab
 extension DoctorCheck {
     static let membership = [
         gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
-        elections,
+        elections, unfinishedChange,
     ]
 
     private static let gone = DoctorCheck("gone", comparesMembers: true) { facts in
         var found: [(Finding.Urgency, problem: String, advice: String)] = []
         for member in facts.members {
+            if facts.isOutsider(member) {
+                found.append(
+                    (
+                        .note, "\(member.name) is not a member.",
+                        "If it was removed, stop it, and take its address out of --server, servers.txt and the "
+                            + "clients' connect strings."
+                    ))
+                continue
+            }
             guard let problem = member.reach.problem else { continue }
             let advice =
                 switch member.reach {
                 case .silent: "Check that machine for swapping, a hung disk or a stopped process."
                 case .closed:
-                    "Look for a client on this machine that holds too many connections. A TLS port "
-                        + "needs --ca and --cert."
-                case .refused, .answers: "Start its server, or correct the address."
+                    "Look for a client on this machine that holds too many connections."
+                        + (facts.isAuthenticated ? "" : " A TLS port needs --ca and --cert.")
+                case .unreadable: "Correct the address; a TLS port needs --ca and --cert."
+                case .refused, .unreachable, .answers: "Start its server, or correct the address."
                 }
             found.append((.serious, "\(member.name) \(problem).", advice))
         }
@@ -49,7 +59,8 @@ extension DoctorCheck {
                 .serious,
                 "\(list) \(verb), but \(names.count == 1 ? "has" : "have") no quorum.",
                 "A quorum of voters must run and reach each other on the election port. Check their logs, "
-                    + "myid files and host names. Aviary's /readyz says whether its disk or data is the cause."
+                    + "myid files and host names. Aviary's /readyz says whether its disk or data is the cause. "
+                    + "If a majority is lost for good, see aviary data recover-quorum --help."
             )
         ])
     }
@@ -71,6 +82,14 @@ extension DoctorCheck {
 
     private static let noSpare = DoctorCheck("no-spare") { facts in
         let voters = facts.voterCount
+        if facts.configuration?.voters.count == 1, facts.leader != nil {
+            return .all([
+                (
+                    .note, "The ensemble has one voter, and tolerates no failure.",
+                    "Add two with aviary ensemble add."
+                )
+            ])
+        }
         guard let leader = facts.leader, voters > 1 else {
             let isHidden = facts.serving.contains { $0.now.mode == "follower" }
             return isHidden ? .missing("add the leader to --server") : .nothing
@@ -95,6 +114,16 @@ extension DoctorCheck {
             (
                 .note, "\(voters) voters tolerate no more failures than \(voters - 1).",
                 "Add a voter, or make one an observer."
+            )
+        ])
+    }
+
+    private static let unfinishedChange = DoctorCheck("unfinished-change") { facts in
+        guard let command = facts.unfinishedChange else { return .nothing }
+        return .all([
+            (
+                .soon, "A membership change has not finished: \(command).",
+                "Unless that command of aviary ensemble is still running, run it again."
             )
         ])
     }
@@ -229,21 +258,26 @@ extension DoctorCheck {
         if known.isEmpty { return .lacking("mntr") }
         // To restart all in turn takes as many elections as there are members.
         let expected = Double(max(3, facts.voterCount))
+        // A server also looks for a leader while it waits to be added. Only elections raise the epoch.
+        if let epoch = newest(facts.members.map(\.now)), Double(epoch) <= expected {
+            return .nothing
+        }
+        let tenure = facts.leader?.now.value("leader_uptime") ?? 0
         let often = known.compactMap { member -> (count: Double, minutes: Double)? in
             guard let count = member.now.value("looking_count"), count > expected,
-                let uptime = member.now.value("uptime")
+                let uptime = member.now.value("uptime"), uptime > tenure
             else { return nil }
             let minutes = uptime / 60_000
             return minutes / count < 60 ? (count, minutes) : nil
         }.max { $0.count < $1.count }
-        guard let often, facts.leader?.now.value("leader_uptime") ?? 0 < 3_600_000 else {
+        guard let often, tenure < 3_600_000 else {
             return .nothing
         }
         return .all([
             (
                 .soon,
                 "There have been \(often.count.whole) elections within "
-                    + "\(max(1, often.minutes).whole) minutes.", advice
+                    + "\(max(2, often.minutes).whole) minutes.", advice
             )
         ])
     }

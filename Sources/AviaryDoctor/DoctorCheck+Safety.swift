@@ -3,7 +3,7 @@ import Zab
 
 /// Who could do harm, and what ends soon.
 extension DoctorCheck {
-    static let safety = [openRoot, openToAll, lockedOut, versions, certificates]
+    static let safety = [openRoot, openToAll, lockedOut, versions, certificates, revocations]
 
     private static let logInRemedy =
         "log in with --cert or --auth as a user who may read the ACL of /"
@@ -84,6 +84,23 @@ extension DoctorCheck {
                 (.note, "The versions differ: \(list).", "Finish the upgrade, the leader last."))
         }
         return .all(found)
+    }
+
+    /// Members get copies of the same lists, and each revocation makes them longer.
+    private static let revocations = DoctorCheck("revocations") { facts in
+        if !facts.hasAnswer(to: "mntr") { return .lacking("mntr") }
+        let known = facts.serving.compactMap { member in
+            member.now.value("tls_crl_bytes").map { (member.name, $0) }
+        }
+        let longest = known.map(\.1).max() ?? 0
+        return .all(
+            known.filter { $0.1 < longest }.map { name, _ in
+                (
+                    .soon,
+                    "\(name) has shorter revocation lists than other members, and may accept revoked certificates.",
+                    "Copy the current CRL files to it, and check ssl.crlFile and ssl.quorum.crlFile."
+                )
+            })
     }
 
     private static let fewestDays = 30

@@ -15,6 +15,10 @@ package struct EnsembleFacts: Sendable {
     package var doSessionsTimeOut = false
     /// Why a member was not found at the address that was guessed for it.
     package var failedGuesses: [ServerID: String] = [:]
+    /// The members among those whose host did not respond at all.
+    package var unresponsive: [ServerID] = []
+    /// The `aviary ensemble` command that has begun and not finished.
+    package var unfinishedChange: String?
     /// Between the looks.
     package var seconds: Double
     /// How long it took to open a session, in milliseconds: two writes through the quorum.
@@ -27,7 +31,21 @@ package struct EnsembleFacts: Sendable {
         self.seconds = seconds
     }
 
-    var view: EnsembleView? { configuration.map { EnsembleView($0, servers: members) } }
+    var view: EnsembleView? {
+        configuration.map { EnsembleView($0, servers: members, unresponsive: unresponsive) }
+    }
+
+    /// Whether a named server is known not to be a member: it says so, or all members were found elsewhere.
+    func isOutsider(_ server: MemberFacts) -> Bool {
+        guard let view, server.listedAs == nil, server.now.mode != "standalone",
+            server.now.mode != "leader"
+        else { return false }
+        if let id = server.now.serverID { return view.configuration.member(id) == nil }
+        return server.reach != .answers
+            && view.configuration.members.allSatisfy {
+                view[$0.id].mode != nil && view[$0.id].server != nil
+            }
+    }
 
     /// Whether nothing is known of the other members.
     var isOfOneMember: Bool { members.count == 1 && configuration?.members.count ?? 1 > 1 }
@@ -36,6 +54,20 @@ package struct EnsembleFacts: Sendable {
 
     /// Whether any server has answered a four letter word.
     func hasAnswer(to word: String) -> Bool { serving.contains { $0.now.hasAnswer(to: word) } }
+
+    /// How to get an answer to a word. All words that the whitelist lacks share one remedy.
+    func remedy(forMissing word: String) -> String {
+        let failed = Set(serving.flatMap(\.now.failedWords))
+        if failed.contains(word) {
+            return "try again, since the server timed out or was in an election"
+        }
+        // Only Apache's servers have the problems that `dump` shows.
+        let needsDump = serving.contains { $0.now.version?.isAviary != true }
+        let missing = MemberSample.words.filter {
+            $0 == word || !hasAnswer(to: $0) && !failed.contains($0) && ($0 != "dump" || needsDump)
+        }
+        return "add \(missing.joined(separator: ",")) to 4lw.commands.whitelist"
+    }
 
     /// Those that vote, as far as that is known.
     var voterCount: Int {
@@ -49,6 +81,10 @@ package struct MemberFacts: Sendable {
         case answers
         /// Why there is no connection; follows the server's name.
         case refused(String)
+        /// No packet comes back from its host; the reason follows the server's name.
+        case unreachable(String)
+        /// It answers in another protocol, such as TLS.
+        case unreadable
         /// It takes the connection, and says nothing.
         case silent
         /// It takes the connection, and ends it at once.
@@ -58,7 +94,8 @@ package struct MemberFacts: Sendable {
         package var problem: String? {
             switch self {
             case .answers: nil
-            case .refused(let reason): reason
+            case .refused(let reason), .unreachable(let reason): reason
+            case .unreadable: "does not answer as a ZooKeeper server does; it may be a TLS port"
             case .silent:
                 "does not answer: its process or machine hangs, or a firewall drops packets"
             case .closed:
@@ -123,6 +160,8 @@ package struct MemberSample: Sendable {
     package var digests: [String: String]?
     /// Whether it said that it serves nobody.
     package var isWithoutQuorum = false
+    /// Words that got neither an answer nor a refusal by the whitelist.
+    package var failedWords: [String] = []
 
     package init() {}
 

@@ -36,14 +36,21 @@ package struct EnsembleView: Sendable {
         self.statuses = statuses
     }
 
-    package init(_ configuration: EnsembleConfiguration, servers: [MemberFacts]) {
+    /// - Parameter unresponsive: members whose host did not respond. A leader counts such a follower for
+    ///   `syncLimit` more ticks, so its count does not vouch for them.
+    package init(
+        _ configuration: EnsembleConfiguration, servers: [MemberFacts],
+        unresponsive: [ServerID] = []
+    ) {
         self.init(configuration, statuses: [:])
         for member in configuration.members {
             let own = servers.filter { $0.id == member.id }
             statuses[member.id] = (own.first { $0.now.mode != nil } ?? own.first).map(Status.init)
         }
         let leader = servers.first { $0.now.mode == "leader" }
-        if let count = leader?.now.syncedVotingFollowers { inferVoters(syncedFollowers: count) }
+        if let count = leader?.now.syncedVotingFollowers {
+            inferVoters(syncedFollowers: count, unresponsive: unresponsive)
+        }
     }
 
     package subscript(id: ServerID) -> Status { statuses[id] ?? Status(.unknown) }
@@ -63,14 +70,14 @@ package struct EnsembleView: Sendable {
 
     /// The leader only counts its followers, which settles the unknown ones if it has none of them,
     /// or all.
-    private mutating func inferVoters(syncedFollowers: Int) {
+    private mutating func inferVoters(syncedFollowers: Int, unresponsive: [ServerID]) {
         let voters = configuration.voters
         let unseen = syncedFollowers - voters.count { self[$0].mode == "follower" }
         let candidates = voters.count { self[$0].mode == nil }
         for id in voters where statuses[id] == nil {
             if unseen <= 0 {
                 statuses[id] = Status(.down)
-            } else if unseen >= candidates {
+            } else if unseen >= candidates, !unresponsive.contains(id) {
                 statuses[id] = Status(.inSync, mode: "follower")
             }
         }

@@ -69,8 +69,7 @@ package struct DoctorCheck: Sendable {
                 })
         case .missing(let text): remedy = text
         case .words(let words):
-            let word = words.first { !facts.hasAnswer(to: $0) } ?? words[0]
-            remedy = "add \(word) to 4lw.commands.whitelist"
+            remedy = facts.remedy(forMissing: words.first { !facts.hasAnswer(to: $0) } ?? words[0])
         }
         // Without a leader no server says more than that.
         return .notMade(facts.serving.isEmpty ? "restore quorum first" : remedy)

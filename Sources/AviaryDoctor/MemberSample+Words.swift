@@ -10,6 +10,7 @@ extension MemberSample {
         let lines = answer.split(whereSeparator: \.isNewline)
         if answer.contains("not currently serving") {
             isWithoutQuorum = true
+            failedWords.append(word)
             // Aviary adds a line if its disk is the reason.
             if word == "srvr" { server["Log"] = Self.fields(lines, ": ")["Log"] }
             return

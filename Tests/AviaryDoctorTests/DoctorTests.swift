@@ -251,6 +251,60 @@ import Zab
             ])
     }
 
+    @Test func `the leader's count does not vouch for a voter whose host is silent`() {
+        var facts = Self.healthy
+        facts.members.removeLast()
+        #expect(facts.view?.spareVoters == 1)
+        facts.unresponsive = [ServerID(3)]
+        #expect(facts.view?[ServerID(3)].state == .unknown)
+        #expect(facts.view?.spareVoters == 0)
+    }
+
+    @Test func `nobody is told to start a removed server`() {
+        var facts = Self.healthy
+        facts.members.append(
+            MemberFacts("zk4:2181", reach: .refused("refuses"), before: .init(), now: .init()))
+        #expect(Self.findings(facts).map(\.problem) == ["zk4:2181 is not a member."])
+    }
+
+    @Test func `the attempts of a server that waited to be added are no elections`() {
+        #expect(
+            Self.checks {
+                $0.members[0].now.values?["looking_count"] = "17"
+                $0.members[0].now.values?["uptime"] = "60000"
+                $0.members[1].now.values?["leader_uptime"] = "100000"
+            } == [])
+    }
+
+    @Test func `outdated revocation lists, low memory and unfinished changes are found`() {
+        #expect(
+            Self.checks {
+                $0.members[0].now.values?["tls_crl_bytes"] = "500"
+                $0.members[1].now.values?["tls_crl_bytes"] = "540"
+            } == ["revocations"])
+        #expect(
+            Self.checks {
+                $0.members[0].now.values?["memory_resident_bytes"] = "70"
+                $0.members[0].now.values?["memory_limit_bytes"] = "100"
+            } == ["memory"])
+        #expect(Self.checks { $0.unfinishedChange = "transfer" } == ["unfinished-change"])
+    }
+
+    @Test func `one hint names all missing words, but none that timed out`() {
+        var facts = Self.healthy
+        for index in facts.members.indices {
+            facts.members[index].now.values = nil
+            facts.members[index].now.connections = nil
+            facts.members[index].now.digests = nil
+            facts.members[index].now.failedWords = ["hash"]
+        }
+        #expect(
+            Diagnosis(facts, DoctorCheck.all).skipped.map(\.remedy) == [
+                "add mntr,cons to 4lw.commands.whitelist",
+                "try again, since the server timed out or was in an election",
+            ])
+    }
+
     @Test func `what was not to be had is named`() {
         func need(_ name: String, _ change: (inout EnsembleFacts) -> Void) -> String? {
             var facts = Self.healthy

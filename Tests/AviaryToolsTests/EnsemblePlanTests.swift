@@ -108,6 +108,16 @@ struct EnsemblePlanTests {
                 == "this would lose quorum (2 of 4 voters in sync); start server 3 first")
     }
 
+    @Test func `a leader hands over only if the other voters are a quorum`() throws {
+        let view = try Self.view(voters: 3, up: [2, 1, 3])
+        let plan = try EnsemblePlan(.transfer, view, leaderHandsOver: true)
+        #expect(plan.isHandOver)
+        #expect(plan.steps.map(\.after) == [view.configuration])
+        #expect(throws: EnsembleRefusal.self) {
+            try EnsemblePlan(.transfer, Self.view(voters: 3, up: [2, 1]), leaderHandsOver: true)
+        }
+    }
+
     @Test func `a transfer ends with the voters that it began with`() throws {
         let view = try Self.view(voters: 3, up: [2, 1, 3])
         #expect(voters(after: .transfer, view) == [[1, 3], [1, 2, 3]])

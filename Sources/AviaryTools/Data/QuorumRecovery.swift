@@ -53,8 +53,7 @@ struct QuorumRecovery: ~Copyable {
             throw StorageError(
                 .failed, "server \(id) was removed from the ensemble; run this on a member")
         }
-        survivor = EnsembleConfiguration.Member(
-            id: id, addresses: own.addresses, isObserver: false, clientAddress: own.clientAddress)
+        survivor = own.with(isObserver: false)
         others = all.filter { $0.id != id }
         missingSettings =
             (configuration.core.reconfigEnabled ? [] : ["reconfigEnabled=true"])

@@ -75,9 +75,14 @@ package struct DoctorCommand: AsyncParsableCommand {
             for member in facts.members {
                 writeToStandardError("aviary: \(member.name) \(member.reach.problem ?? "")\n")
             }
+            // A TLS port accepts the connection, and then closes it or sends an alert.
+            let mayNeedTLS = facts.members.contains {
+                !probe.isEncrypted
+                    && [.closed, .unreadable].contains(
+                        $0.reach)
+            }
             throw ToolExit.unusable(
-                "no server answers"
-                    + (probe.isEncrypted ? "" : "; a TLS port needs --ca and --cert"))
+                "no server answers" + (mayNeedTLS ? "; a TLS port needs --ca and --cert" : ""))
         }
         let diagnosis = Diagnosis(facts, checks)
         let output = Output()

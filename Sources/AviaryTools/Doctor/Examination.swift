@@ -16,6 +16,7 @@ struct Examination: Sendable {
         var sessionMilliseconds: Int64?
         var didSessionTimeOut = false
         var rootACL: [ACL]?
+        var journal: EnsembleJournal?
     }
 
     func facts() async -> EnsembleFacts {
@@ -37,6 +38,12 @@ struct Examination: Sendable {
         var facts = EnsembleFacts(members: members, seconds: elapsed)
         facts.configuration = survey.configuration
         facts.failedGuesses = survey.failedGuesses
+        facts.unresponsive = survey.unresponsive
+        if let journal = now.lazy.compactMap(\.journal).first, let current = survey.configuration,
+            journal.progress(at: current) != nil
+        {
+            facts.unfinishedChange = journal.command
+        }
         facts.rootACL = visits.lazy.compactMap(\.rootACL).first
         facts.isAuthenticated = probe.isEncrypted || probe.hasLogin
         // The first one may have waited for a server that was still warming up.
@@ -74,6 +81,7 @@ struct Examination: Sendable {
             visit.sessionMilliseconds = to - from
             visit.facts.clockOffset = visit.facts.now.clockOffset(of: zk.sessionID, since: from, to)
             visit.rootACL = try? await zk.getACL("/").acl
+            visit.journal = try? await EnsembleJournal.read(zk)
             return visit
         }
     }
@@ -84,6 +92,8 @@ struct Examination: Sendable {
         var visit = await visit(endpoint)
         let (host, sample) = (endpoint.host, visit.facts.now)
         if sample.version?.isAviary == false { visit.facts.isAdminOpen = await isAdminOpen(host) }
+        // Aviary reports the expiry itself, and would count a handshake without a certificate as a failed login.
+        if sample.values?["tls_certificate_days_left"] != nil { return visit }
         if let port = endpoint.isEncrypted ? host.port : sample.setting("secureClientPort"),
             port > 0,
             visit.facts.reach == .answers, !host.isSocket

@@ -31,14 +31,14 @@ enum EnsembleChange: Sendable {
     func target(from current: EnsembleConfiguration) throws -> EnsembleConfiguration {
         switch self {
         case .add(let member, let isObserver):
-            try current.requireUnused(member.id)
+            try current.requireUnused(member)
             return current.with(member.with(isObserver: isObserver))
         case .remove(let id):
             return current.with(nil, without: try current.require(id).id)
         case .promote(let id): return try current.changingRole(of: id, toObserver: false)
         case .demote(let id): return try current.changingRole(of: id, toObserver: true)
         case .replace(let old, let member):
-            try current.requireUnused(member.id)
+            try current.requireUnused(member)
             return current.with(
                 member.with(isObserver: false), without: try current.require(old).id)
         case .transfer: return current
@@ -72,10 +72,12 @@ extension EnsembleConfiguration {
         return member
     }
 
-    fileprivate func requireUnused(_ id: ServerID) throws {
-        guard member(id) != nil else { return }
+    fileprivate func requireUnused(_ new: Member) throws {
+        guard let member = member(new.id) else { return }
         throw EnsembleRefusal(
-            reason: "there is a member \(id) already; a new server needs an id of its own")
+            reason: member.addresses == new.addresses
+                ? "server \(new.id) is \(member.isObserver ? "an observer" : "a voter") at this address already, so there is nothing to add"
+                : "there is a member \(new.id) already; a new server needs an id of its own")
     }
 
     fileprivate func changingRole(of id: ServerID, toObserver: Bool) throws -> Self {
@@ -87,11 +89,12 @@ extension EnsembleConfiguration {
         return with(member.with(isObserver: toObserver))
     }
 
-    /// A listed member as it is now, in its new role. Its line may leave out the client address.
+    /// A listed member as it is now, in its new role. Its line may leave out the client addresses.
     fileprivate func keepingAddresses(of listed: Member) throws -> Member {
         guard let member = member(listed.id) else { return listed }
         guard listed.addresses == member.addresses,
-            [nil, member.clientAddress].contains(listed.clientAddress)
+            [nil, member.clientAddress].contains(listed.clientAddress),
+            [nil, member.secureClientAddress].contains(listed.secureClientAddress)
         else {
             throw EnsembleRefusal(
                 reason: "server \(member.id) is \(member.text), and cannot change its address; "
@@ -118,7 +121,8 @@ extension EnsembleConfiguration.Member {
 
     func with(isObserver: Bool) -> EnsembleConfiguration.Member {
         EnsembleConfiguration.Member(
-            id: id, addresses: addresses, isObserver: isObserver, clientAddress: clientAddress)
+            id: id, addresses: addresses, isObserver: isObserver, clientAddress: clientAddress,
+            secureClientAddress: secureClientAddress)
     }
 
     fileprivate var quoted: String { "'\(id)=\(text)'" }

@@ -41,15 +41,15 @@ struct EnsembleClient: Sendable {
     }
 
     func view(of members: EnsembleConfiguration) async -> EnsembleView {
-        EnsembleView(
-            members, servers: await EnsembleSurvey(probe, members: members).servers.map(\.facts))
+        await EnsembleSurvey(probe, members: members).view(of: members)
     }
 
     /// Checks that the servers allow reconfiguration, and by this client, with requests that fail
     /// on their version after passing those checks.
-    func checkPermission(_ members: EnsembleConfiguration) async throws {
+    func checkPermission(_ members: EnsembleConfiguration, toReconfigure: Bool) async throws {
         try await withSession { zk in
             try await Self.expectingBadVersion { () throws(ClientError) in
+                guard toReconfigure else { return }
                 try await zk.reconfig(members: members.lines, version: .max)
             }
             try await Self.expectingBadVersion { () throws(ClientError) in

@@ -42,8 +42,9 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
         commandName: "status", abstract: "Show the role and state of each member.",
         discussion: """
             With --json it prints one object: version, voters, mayFail, and members with id, role, \
-            state (in-sync, log-not-writable, looking, down, unknown), mode, zxid, peers and \
-            clients. mayFail counts only voters that are known to be in sync.
+            state (in-sync, log-not-writable, looking, down, unknown), mode, zxid, peers, \
+            clients, voter, clientAddress and secureClientAddress (null if not listed). \
+            mayFail counts only voters that are known to be in sync.
             """)
 
     @OptionGroup var connection: AuthenticatedServers
@@ -94,10 +95,13 @@ struct EnsembleChangeOptions: ParsableArguments {
     func run(_ change: EnsembleChange) async throws {
         let client = try EnsembleClient(connection)
         do {
-            let run = try await EnsembleRun(change, client)
-            try run.announce(asJSON: json)
-            if dryRun { return }
-            try await run.carryOut(catchUpLimit: timeout.duration, asJSON: json)
+            do {
+                try await carryOut(EnsembleRun(change, client))
+            } catch is HandOver.Unsupported {
+                writeToStandardError(
+                    "aviary: the leader did not hand over on request; demoting it instead\n")
+                try await carryOut(EnsembleRun(change, client, triesHandOver: false))
+            }
         } catch let refusal as EnsembleRefusal {
             throw ToolExit.found(refusal.reason)
         } catch let exit as ExitCode {
@@ -105,6 +109,11 @@ struct EnsembleChangeOptions: ParsableArguments {
         } catch {
             throw ToolExit.unusable("\(error)")
         }
+    }
+
+    private func carryOut(_ run: EnsembleRun) async throws {
+        try run.announce(asJSON: json)
+        if !dryRun { try await run.carryOut(catchUpLimit: timeout.duration, asJSON: json) }
     }
 }
 
@@ -205,7 +214,8 @@ struct EnsembleTransferCommand: AsyncParsableCommand {
         commandName: "transfer",
         abstract: "Make another member the leader, for example before maintenance.",
         discussion: """
-            The leader is demoted, which makes it hand over, and promoted again at once. If the \
+            Aviary's leader steps down and stays a voter; that needs no reconfigEnabled. A leader of \
+            Apache or of an earlier release is demoted instead, and promoted again at once. If the \
             command is interrupted in between, run it again.
             """)
 

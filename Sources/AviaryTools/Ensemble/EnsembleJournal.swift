@@ -51,19 +51,32 @@ extension EnsembleJournal {
 
     /// - Returns: false if the ACL of the member list allows changing it, but not creating children.
     func write(_ zk: ZooKeeper) async throws(ClientError) -> Bool {
+        try await zk.putBelowMembers(Self.path, bytes)
+    }
+
+    static func delete(_ zk: ZooKeeper) async throws(ClientError) {
+        try await zk.removeBelowMembers(path)
+    }
+}
+
+extension ZooKeeper {
+    /// Creates or replaces a child of the member list, with that list's ACL.
+    ///
+    /// - Returns: false if this client may not create it.
+    func putBelowMembers(_ path: Path, _ bytes: [UInt8]) async throws(ClientError) -> Bool {
         do {
-            try await zk.create(Self.path, bytes, acl: try await zk.getACL("/zookeeper/config").acl)
+            try await create(path, bytes, acl: try await getACL("/zookeeper/config").acl)
         } catch {
             if error.refusal == .noAuth { return false }
             guard error.refusal == .nodeExists else { throw error }
-            try await zk.setData(Self.path, bytes)
+            try await setData(path, bytes)
         }
         return true
     }
 
-    static func delete(_ zk: ZooKeeper) async throws(ClientError) {
+    func removeBelowMembers(_ path: Path) async throws(ClientError) {
         do {
-            try await zk.delete(path)
+            try await delete(path)
         } catch {
             guard error.refusal == .noNode || error.refusal == .noAuth else { throw error }
         }

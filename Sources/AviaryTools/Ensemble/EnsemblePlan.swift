@@ -10,6 +10,8 @@ struct EnsemblePlan: Sendable {
         let after: EnsembleConfiguration
         /// The server that must be in sync, in its new role, before the next step.
         var awaited: ServerID?
+        /// Whether `awaited` is the leader, and is asked to hand over.
+        var isHandOver = false
     }
 
     private(set) var steps: [Step] = []
@@ -24,8 +26,9 @@ struct EnsemblePlan: Sendable {
     /// The servers that are in sync after the steps so far.
     private var inSync: Set<ServerID>
 
+    /// - Parameter leaderHandsOver: whether the leader may step down on request, as Aviary's does.
     /// - Throws: `EnsembleRefusal` if no safe sequence of steps is found.
-    init(_ change: EnsembleChange, _ view: EnsembleView) throws {
+    init(_ change: EnsembleChange, _ view: EnsembleView, leaderHandsOver: Bool = false) throws {
         guard view.configuration.groups.isEmpty else {
             throw EnsembleRefusal(
                 reason: "the ensemble has groups; change all members at once with "
@@ -37,7 +40,7 @@ struct EnsemblePlan: Sendable {
         let target = try change.target(from: configuration)
         newcomers = target.members.filter { configuration.member($0.id) == nil }
         try checkNewcomers()
-        if case .transfer = change { try demoteLeader() }
+        if case .transfer = change { try moveLeadership(byHandOver: leaderHandsOver) }
         try bringIn(target)
         try changeVoters(to: target)
         for member in configuration.members where target.member(member.id) == nil {
@@ -45,6 +48,8 @@ struct EnsemblePlan: Sendable {
         }
         addRemarks()
     }
+
+    var isHandOver: Bool { steps.contains(where: \.isHandOver) }
 
     private func checkNewcomers() throws {
         var rules = MemberRules(allowsSeveralAddresses: true, extendedTypes: false)
@@ -64,10 +69,19 @@ struct EnsemblePlan: Sendable {
         }
     }
 
-    /// The protocol has no other way to make a leader hand over.
-    private mutating func demoteLeader() throws {
+    /// Apache's leader hands over only when it is demoted.
+    private mutating func moveLeadership(byHandOver: Bool) throws {
         guard let leader = view.leader, let member = configuration.member(leader) else {
             throw EnsembleRefusal(reason: "the leader is unknown; see `aviary ensemble status`")
+        }
+        let voters = configuration.voters
+        if byHandOver,
+            2 * voters.count(where: { $0 != leader && inSync.contains($0) }) > voters.count
+        {
+            return steps.append(
+                Step(
+                    words: "server \(leader) hands over to another leader, and stays a voter",
+                    after: configuration, awaited: leader, isHandOver: true))
         }
         try take(
             "another server becomes the leader, and \(leader) an observer",
@@ -180,7 +194,8 @@ struct EnsemblePlan: Sendable {
         case .down: "start server \(id) first"
         case .looking, .inSync: "wait until server \(id) is in sync"
         case .logNotWritable: "repair the disk of server \(id) first"
-        case .unknown: "the state of server \(id) is unknown, so add its client address to --server"
+        case .unknown:
+            "the state of server \(id) is unknown; check that it runs, and add its client address to --server"
         }
     }
 

@@ -2,6 +2,7 @@ import AviaryClient
 import AviaryCommandLine
 import AviaryDoctor
 import AviarySystem
+import AviaryTLS
 import AviaryText
 import AviaryWire
 import Zab
@@ -20,7 +21,9 @@ struct EnsembleRun: Sendable {
     private static let startLimit = Duration.seconds(10)
 
     /// Plans a change, or the rest of it if it was interrupted, and checks all that can be checked.
-    init(_ change: EnsembleChange, _ client: EnsembleClient) async throws {
+    init(_ change: EnsembleChange, _ client: EnsembleClient, triesHandOver: Bool = true)
+        async throws
+    {
         self.client = client
         let (current, earlier) = try await client.read()
         var survey = await EnsembleSurvey(client.probe, members: current)
@@ -30,25 +33,31 @@ struct EnsembleRun: Sendable {
             try await Task.sleep(for: EnsembleClient.pollInterval)
             survey = await EnsembleSurvey(client.probe, members: current)
         }
-        view = EnsembleView(current, servers: survey.servers.map(\.facts))
+        view = survey.view(of: current)
+
+        let leader = survey.servers.map(\.facts.now).first { $0.mode == "leader" }
+        let handsOver = triesHandOver && leader?.version?.isAviary == true
 
         var done: ArraySlice = [current]
         if let earlier, let progress = earlier.progress(at: current),
             let goal = earlier.history.last
         {
             let isResumed = earlier.command == change.command
-            plan = try EnsemblePlan(isResumed ? .apply(goal.members) : change, view)
+            plan = try EnsemblePlan(
+                isResumed ? .apply(goal.members) : change, view, leaderHandsOver: handsOver)
             if isResumed { done = progress }
             notes = [
                 "this \(isResumed ? "resumes" : "abandons") the interrupted change: \(earlier.command)"
             ]
         } else {
-            plan = try EnsemblePlan(change, view)
+            plan = try EnsemblePlan(change, view, leaderHandsOver: handsOver)
             notes = plan.steps.isEmpty ? ["the members are already as listed"] : []
         }
         journal = EnsembleJournal(command: change.command, history: done + plan.steps.map(\.after))
         start = done.count - 1
-        if !plan.steps.isEmpty { try await self.client.checkPermission(current) }
+        if !plan.steps.isEmpty {
+            try await self.client.checkPermission(current, toReconfigure: !plan.isHandOver)
+        }
         for newcomer in plan.newcomers { try await check(newcomer) }
     }
 
@@ -74,9 +83,13 @@ struct EnsembleRun: Sendable {
         try output.finish()
     }
 
-    /// - Throws: `EnsembleRefusal` if a step failed and the change was rolled back.
+    /// - Throws: `EnsembleRefusal` if a step failed and the change was rolled back, or `HandOver.Unsupported`.
     func carryOut(catchUpLimit: Duration, asJSON: Bool) async throws {
-        if !plan.steps.isEmpty, try await !client.withSession({ try await journal.write($0) }) {
+        if plan.isHandOver, let leader = view.leader {
+            try await HandOver(leader: leader, view: view, client: client).run()
+        } else if !plan.steps.isEmpty,
+            try await !client.withSession({ try await journal.write($0) })
+        {
             writeToStandardError(
                 "aviary: not allowed to create \(EnsembleJournal.path); if this command is "
                     + "interrupted, finish with `aviary ensemble apply`\n")
@@ -161,6 +174,7 @@ struct EnsembleRun: Sendable {
                     + "directory and the lines of the members in its zoo.cfg")
         }
         try await checkClientAddress(of: newcomer, in: members)
+        try await checkSecureAddress(of: newcomer, in: members)
     }
 
     /// The address in a line replaces `clientPort` and `clientPortAddress`, so a wrong one exposes a
@@ -183,13 +197,28 @@ struct EnsembleRun: Sendable {
                 + "it does not serve now; write it as \(newcomer.id)=\(newcomer.peersText)")
     }
 
+    /// A secure address in the line replaces `secureClientPort`, and would move the port away from clients.
+    private func checkSecureAddress(
+        of newcomer: EnsembleConfiguration.Member, in members: EnsembleConfiguration
+    ) async throws {
+        let locator = MemberLocator(
+            configuration: members, source: client.probe.hosts[0], isEncrypted: true)
+        guard let address = locator.listedAddress(of: newcomer, isEncrypted: true),
+            await PortQuestion(host: address, client: TLSSettings()).certificateDaysLeft() == nil
+        else { return }
+        throw EnsembleRefusal(
+            reason:
+                "the line of server \(newcomer.id) has the secure port \(address), where it does "
+                + "not serve TLS now; correct the port, or leave it out")
+    }
+
     /// Waits until `awaited` has its new role and the step's zxid, and briefly for the others, so
     /// that the next step or command does not meet an election.
     private func wait(
         for awaited: ServerID?, in members: EnsembleConfiguration, limit: Duration
     ) async throws {
         let began = ContinuousClock.now
-        var (lastSeen, isAnnounced) = (began, false)
+        var (lastSeen, lastBehind, isAnnounced) = (began, began, false)
         let others = view.members(.inSync).filter { members.member($0) != nil }
         // Only the leader's count is known of a member without a known client address.
         let awaited = awaited.flatMap {
@@ -208,8 +237,14 @@ struct EnsembleRun: Sendable {
                     writeToStandardError("waiting for server \(awaited) to catch up\n")
                 }
                 isAnnounced = true
-            } else if others.allSatisfy(now.hasCaughtUp) || waited > Self.startLimit {
+                lastBehind = .now
+            } else if others.allSatisfy(now.hasCaughtUp) {
                 return
+            } else if ContinuousClock.now - lastBehind > Self.startLimit {
+                let absent = others.filter { !now.hasCaughtUp($0) }
+                return writeToStandardError(
+                    "aviary: server \(absent.listed) was in sync before this step, and is not known to be "
+                        + "now; check `aviary ensemble status`\n")
             }
             try await Task.sleep(for: EnsembleClient.pollInterval)
         }

@@ -15,7 +15,7 @@ extension EnsembleView {
             let status = self[member.id]
             table.add([
                 "\(member.id)", member.isObserver ? "observer" : "voter", status.text,
-                status.zxid.map(\.description) ?? "-", member.peersText, member.clientsText,
+                status.zxid.map(\.description) ?? "-", member.peersText, member.clientsColumn,
             ])
         }
         for line in table.lines(emphasize: output.bold) { output.line(line) }
@@ -51,6 +51,9 @@ extension EnsembleView {
             }
             json.add("peers", member.peersText)
             json.add("clients", member.clientsText)
+            json.add("voter", !member.isObserver)
+            json.add("clientAddress", member.clientAddress)
+            json.add("secureClientAddress", member.secureClientAddress)
             json.endObject()
         }
         json.endArray()
@@ -79,7 +82,18 @@ extension EnsembleConfiguration.Member {
             .joined(separator: "|")
     }
 
-    fileprivate var clientsText: String {
-        clientAddress.map { HostText.text($0.host, ports: $0.port) } ?? "-"
+    fileprivate var clientsText: String { clientAddress?.text ?? "-" }
+
+    fileprivate var clientsColumn: String {
+        guard let secure = secureClientAddress?.text else { return clientsText }
+        return (clientAddress.map { "\($0.text), " } ?? "") + "\(secure) (TLS)"
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func add(
+        _ key: StaticString, _ address: EnsembleConfiguration.ClientAddress?
+    ) {
+        if let address { add(key, address.text) } else { addNull(key) }
     }
 }

@@ -137,7 +137,7 @@ struct HoldingRun: Sendable {
             let deletion = "there is no such node any more; somebody has deleted it"
             let cause = reason?.refusal == .noNode ? deletion : reason?.message
             (message, status) = (
-                "\(path.shown) is held no more, and the command was ended: "
+                "lost \(path.shown), and terminated the command: "
                     + (cause ?? "the servers did not confirm it in time"), Status.lost
             )
         case RecipeError.numbersExhausted:

@@ -17,6 +17,9 @@ struct EnsembleSurvey: Sendable {
     /// Why a member was not found at the address that was guessed for it.
     private(set) var failedGuesses: [ServerID: String] = [:]
 
+    /// The members among those whose host did not respond at all.
+    private(set) var unresponsive: [ServerID] = []
+
     /// - Parameter known: the members to look for; by default the servers are asked for them.
     init(_ probe: ServerProbe, members known: EnsembleConfiguration? = nil) async {
         servers = await probe.hosts.concurrentMap { host in
@@ -42,14 +45,20 @@ struct EnsembleSurvey: Sendable {
     }
 
     var view: EnsembleView? {
-        configuration.map { EnsembleView($0, servers: servers.map(\.facts)) }
+        configuration.map(view(of:))
+    }
+
+    func view(of members: EnsembleConfiguration) -> EnsembleView {
+        EnsembleView(members, servers: servers.map(\.facts), unresponsive: unresponsive)
     }
 
     private mutating func matchNamedServers(_ locator: MemberLocator) {
         for index in servers.indices {
             let host = servers[index].endpoint.host
-            let listed = locator.configuration.members.first {
-                locator.listedAddress(of: $0)?.isSame(as: host) == true
+            let listed = locator.configuration.members.first { member in
+                [false, true].contains {
+                    locator.listedAddress(of: member, isEncrypted: $0)?.isSame(as: host) == true
+                }
             }
             if let listed {
                 servers[index].facts.listedAs = listed.id
@@ -78,6 +87,10 @@ struct EnsembleSurvey: Sendable {
             guard var server = attempt else { continue }
             if server.endpoint.isGuess, let problem = server.facts.reach.problem {
                 failedGuesses[member.id] = "\(server.facts.name) \(problem)"
+                switch server.facts.reach {
+                case .silent, .unreachable: unresponsive.append(member.id)
+                case .answers, .refused, .unreadable, .closed: break
+                }
                 continue
             }
             server.facts.listedAs = member.id

@@ -34,7 +34,13 @@ struct FourLetterQuestion: Sendable {
                 channel.close(promise: nil)
             }
             try await channel.eventLoop.submit {
-                let exchange = WordExchange(word) { text, _ in answer.succeed(text) }
+                let exchange = WordExchange(word) { text, error in
+                    // In TLS 1.3 a server refuses a certificate only after the handshake.
+                    if text.isEmpty, let error, case .insecure = ConnectionFailure(error) {
+                        return answer.fail(error)
+                    }
+                    answer.succeed(text)
+                }
                 try channel.pipeline.syncOperations.addHandler(exchange)
             }.get()
             return try await answer.futureResult.get()

@@ -3,7 +3,7 @@ import AviaryWire
 import Zab
 
 /// Finds the client port of a member from its `server.N` line and the addresses that the operator
-/// gave. The lines never name the TLS port, and may lack the plaintext one.
+/// gave. A line may lack the TLS port, the plaintext port, or both.
 struct MemberLocator: Sendable {
     struct Endpoint: Sendable, Hashable {
         let host: Host
@@ -17,13 +17,13 @@ struct MemberLocator: Sendable {
     let source: Host
     let isEncrypted: Bool
 
-    /// `aviary init` shifts all ports of members on one machine by the same amount.
-    private static let quorumPortAboveSecurePort = 2888 - 2281
-
     /// In the order in which to try them.
     func endpoints(of member: EnsembleConfiguration.Member) -> [Endpoint] {
         let listed = listedAddress(of: member).map { Endpoint(host: $0, isEncrypted: false) }
         if let listed, !isEncrypted { return [listed] }
+        if isEncrypted, let secure = listedAddress(of: member, isEncrypted: true) {
+            return [Endpoint(host: secure, isEncrypted: true), listed].compactMap(\.self)
+        }
         let guess = guessedPort(of: member).map {
             Endpoint(
                 host: Host(name: hostName(of: member), port: $0), isEncrypted: isEncrypted,
@@ -32,9 +32,12 @@ struct MemberLocator: Sendable {
         return [guess, listed].compactMap(\.self)
     }
 
-    /// The plaintext address in its line, unless that is the loopback address of another machine.
-    func listedAddress(of member: EnsembleConfiguration.Member) -> Host? {
-        guard let client = member.clientAddress else { return nil }
+    /// The address in its line, unless that is the loopback address of another machine.
+    func listedAddress(of member: EnsembleConfiguration.Member, isEncrypted: Bool = false) -> Host?
+    {
+        guard let client = isEncrypted ? member.secureClientAddress : member.clientAddress else {
+            return nil
+        }
         let own = hostName(of: member)
         if HostText.isWildcard(canonical: client.host) { return Host(name: own, port: client.port) }
         if HostAddresses.isLoopback(client.host), !HostAddresses.isLoopback(own) { return nil }
@@ -62,7 +65,7 @@ struct MemberLocator: Sendable {
             return source.port
         }
         let securePort = { (member: EnsembleConfiguration.Member) in
-            member.addresses[0].quorumPort - Self.quorumPortAboveSecurePort
+            SecuredServer.securePort(besideQuorumPort: member.addresses[0].quorumPort)
         }
         let isFromInit = configuration.members.contains { securePort($0) == source.port }
         return isEncrypted && isFromInit && securePort(member) > 0 ? securePort(member) : nil

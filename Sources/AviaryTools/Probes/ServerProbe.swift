@@ -54,7 +54,9 @@ struct ServerProbe: Sendable {
                 switch error {
                 case .silent: .silent
                 case .closed: .closed
-                default: .refused(error.description)
+                case .unreachable: .unreachable(error.description)
+                case .unreadable: .unreadable
+                case .unknownName, .refused, .insecure: .refused(error.description)
                 }
         }
         return MemberFacts("\(endpoint.host)", reach: reach, before: sample, now: sample)
@@ -74,8 +76,11 @@ struct ServerProbe: Sendable {
         _ words: [String], _ endpoint: MemberLocator.Endpoint, into sample: inout MemberSample
     ) async {
         for word in words {
-            guard let answer = await question(endpoint).ask(word), !answer.isEmpty else { continue }
-            sample.take(answer, to: word)
+            if let answer = await question(endpoint).ask(word), !answer.isEmpty {
+                sample.take(answer, to: word)
+            } else {
+                sample.failedWords.append(word)
+            }
         }
     }
 

@@ -142,6 +142,8 @@ tests:
       - {series: 'aviary_disk_free_bytes{job="zookeeper", instance="zk1", dir="/data"}', values: '5x40'}
       - {series: 'aviary_disk_size_bytes{job="zookeeper", instance="zk1", dir="/data"}', values: '100x40'}
       - {series: 'aviary_tls_certificate_days_left{job="zookeeper", instance="zk1"}', values: '12x40'}
+      - {series: 'process_resident_memory_bytes{job="zookeeper", instance="zk1"}', values: '65x40'}
+      - {series: 'aviary_memory_limit_bytes{job="zookeeper", instance="zk1"}', values: '100x40'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 35m
@@ -155,6 +157,7 @@ tests:
           - {labels: '{alertname="ZooKeeperDescriptors"}', value: 1}
           - {labels: '{alertname="AviaryLogNotWritable"}', value: 1}
           - {labels: '{alertname="AviaryDiskFilling"}', value: 1}
+          - {labels: '{alertname="AviaryMemoryFilling"}', value: 1}
           - {labels: '{alertname="AviaryCertificateEnds"}', value: 1}
     alert_rule_test:
       - alertname: ZooKeeperSlowDisk

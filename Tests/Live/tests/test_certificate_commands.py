@@ -98,6 +98,45 @@ class Revoking(DirectoryCase):
         self.assertIn('certificate revoked', run.stderr)
 
 
+class Renewing(DirectoryCase):
+
+    def test_a_renewed_key_stays_readable_for_its_group_and_for_nobody_else(self):
+        key = self.init(name='other') / 'localhost/server.pem'
+        key.chmod(0o644)
+        self.ends(0, 'certificates', 'renew', 'other', '--all')
+        self.assertEqual(0o640, key.stat().st_mode & 0o777)
+
+    def test_the_connect_string_lacks_a_server_while_it_is_revoked(self):
+        self.ends(0, 'init', 'other', '--servers', '192.0.2.1,192.0.2.2,192.0.2.3')
+        servers = self.folder / 'other/clients/servers.txt'
+        self.assertIn('still a voter', self.ends(0, 'certificates', 'revoke', 'other', '192.0.2.3'))
+        self.assertEqual('192.0.2.1:2281,192.0.2.2:2281\n', servers.read_text())
+        self.ends(0, 'certificates', 'renew', 'other', './192.0.2.3')
+        self.assertEqual('192.0.2.1:2281,192.0.2.2:2281,192.0.2.3:2281\n', servers.read_text())
+        self.ends(2, 'init', 'other', '--clients', 'my app')
+
+
+class RunningRotation(InitCase):
+
+    def test_members_that_get_a_new_ca_and_its_certificates_at_once_load_both(self):
+        folder = self.init('--servers', 'localhost,localhost')
+        configurations = sorted(folder.glob('*/zoo.cfg'))
+        for configuration in configurations:
+            self.serve(configuration)
+        self.wait_until_serving(*configurations)
+        for step in ('add', 'reissue'):
+            self.ends(0, 'certificates', 'rotate-ca', 'orders', step, '--only', 'members')
+        for configuration in configurations:
+            log = self.folder / f'{configuration.parent.name}.log'
+            harness.wait_until(lambda log=log: 'reloaded the certificates' in log.read_text(), 60, 'a reload')
+
+        def failed_logins():
+            return [line for line in self.says(configurations[0], 'mntr').splitlines() if 'zk_auth_failed' in line]
+        [before] = failed_logins()
+        self.ends(0, 'doctor', '--client-dir', folder / 'clients/admin', '--seconds', 0, '--only', 'certificates')
+        self.assertEqual([before], failed_logins())
+
+
 class Rotating(DirectoryCase):
 
     def rotate(self, step, *words):
@@ -200,6 +239,18 @@ class Starting(InitCase):
         self.kazoo(folder, 'app').create('/other')
 
     @needs_kazoo
+    def test_network_backups_follow_the_snapshot_switch_unless_they_have_their_own(self):
+        folder = self.init()
+        configuration = folder / 'localhost/zoo.cfg'
+        for status, out in ((0, 'allowed'), (2, 'refused')):
+            server = self.serve(configuration)
+            self.wait_until_serving(configuration)
+            run = self.run_tool('backup', out, '--client-dir', folder / 'clients/admin')
+            self.assertEqual((status, status != 0), (run.returncode, 'networkBackup.enabled' in run.stderr), run.stderr)
+            server.kill()
+            server.wait()
+            configuration.write_text(configuration.read_text().replace('networkBackup.enabled=true', ''))
+
     def test_existing_data_keeps_its_open_root(self):
         folder = self.init('--clients', 'app')
         shutil.copytree(harness.FIXTURES / 'releases/d29ff6c/data', folder / 'localhost/data', dirs_exist_ok=True)

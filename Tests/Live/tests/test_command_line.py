@@ -7,6 +7,7 @@ import shutil
 from unittest import mock
 
 import harness
+from harness import tls
 from harness.initialized import InitCase
 from harness.private_network import private_network
 from harness.tools import ToolCase
@@ -82,6 +83,31 @@ class Connecting(InitCase):
 
 
 class Mistakes(ToolCase):
+    def test_the_shell_reports_errors_in_json(self):
+        server = harness.Server().start()
+        self.addCleanup(server.stop)
+        run = self.run_tool("shell", "--server", server.hosts, "--json", "get", "/absent")
+        self.assertEqual((1, ""), (run.returncode, run.stdout))
+        self.assertEqual({"message": "Node does not exist: /absent", "exitStatus": 1, "error": "noNode", "code": -101,
+                          "path": "/absent"}, json.loads(run.stderr))
+        run = self.run_tool("shell", "--server", server.hosts, "--json", "gte", "/")
+        self.assertEqual(127, json.loads(run.stderr)["exitStatus"])
+
+    def test_import_refuses_fields_that_it_would_lose(self):
+        server = harness.Server().start()
+        self.addCleanup(server.stop)
+        for field in ({"ACL": [["r", "ip", "10.0.0.1"]]}, {"base64": 1234}, {"createdChildren": "3"}):
+            (self.folder / "nodes").write_text(json.dumps({"path": "/", **field}))
+            run = self.run_tool("shell", "--server", server.hosts, "import", "/new", "nodes")
+            self.assertEqual(1, run.returncode, field)
+            self.assertIn(f'line 1: "{next(iter(field))}"', run.stderr)
+
+    def test_the_doctor_suggests_tls_only_where_something_listens(self):
+        server = tls.SecureServer().start()
+        self.addCleanup(server.stop)
+        self.assertIn("--ca", self.run_tool("doctor", server.secure_hosts, "--seconds", 0).stderr)
+        self.assertNotIn("--ca", self.run_tool("doctor", f"127.0.0.1:{harness.free_port()}", "--seconds", 0).stderr)
+
     def test_a_mistyped_command_gets_a_suggestion(self):
         for words, code, meant in (
                 ("doctr", 2, "aviary doctor"), ("data verfy x", 2, "aviary data verify"),

@@ -291,8 +291,8 @@ class FaultsOfOne(Doctored):
     def test_a_slow_disk_of_a_server_that_says_little(self):
         server = self.start_with_slow_disk(150, '4lw.commands.whitelist=srvr')
         self.assert_finds(server.hosts, 'slow-disk', r'A session takes \d+ ms to open: .*')
-        words = ['conf', 'cons', 'dirs', 'hash', 'mntr'] + ['dump'] * (self.kind != ensembles.AVIARY)
-        self.assertEqual({f'add {word} to 4lw.commands.whitelist' for word in words}, doctor.needs(server.hosts))
+        words = 'mntr,conf,cons,dirs,hash' if self.kind == ensembles.AVIARY else 'mntr,conf,cons,dump,dirs,hash'
+        self.assertEqual({f'add {words} to 4lw.commands.whitelist'}, doctor.needs(server.hosts))
 
     @contextlib.contextmanager
     def open_admin_server(self, template=None) -> Iterator[str]:

@@ -114,7 +114,7 @@ class Failures(LockCase):
         self.assertGreater(self.wait_for_writer(2), token)
         os.killpg(first.pid, signal.SIGCONT)
         self.assertEqual(first.wait(20), 125)
-        self.assertIn('is held no more', first.stderr.read())
+        self.assertIn('terminated the command', first.stderr.read())
         self.assertIsNone(second.poll())
         self.assert_written_in_order()
 

@@ -116,6 +116,15 @@ class View(Secured):
         self.assertIn(f"Server {other.number} is not in sync", found["gone"])
         self.assertIn(f"start server {other.number} first", self.ends(1, "ensemble", "transfer"))
 
+    def test_a_voter_whose_cable_is_pulled_is_no_spare(self):
+        self.initialize()
+        self.launch(*self.hosts)
+        self.entry = self.leader()
+        lost, other = (host for host in self.hosts if host is not self.entry)
+        subprocess.run(["ip", "link", "set", f"host{lost.number}", "down"], check=True)
+        self.assertEqual(0, self.view()["mayFail"])
+        self.assertIn("would lose quorum", self.ends(1, "ensemble", "remove", other.number, "--dry-run"))
+
     def set_root(self, acl):
         words = self.command("shell")
         subprocess.run([*words, "setAcl", "/", acl], check=True, capture_output=True, timeout=WAIT_SECONDS)
@@ -140,7 +149,10 @@ class Membership(Secured):
     def interrupt(self, *words):
         """Kills a command after one step. Its output has room for the plan only, so it cannot get further."""
         plan = self.tool("ensemble", *words, "--dry-run").stdout
-        version = self.view()["version"]
+
+        def version_and_leader(view):
+            return view["version"], [each["id"] for each in view["members"] if each["mode"] == "leader"]
+        before = version_and_leader(self.view())
         reader, writer = os.pipe()
         self.addCleanup(os.close, reader)
         self.addCleanup(os.close, writer)
@@ -148,7 +160,7 @@ class Membership(Secured):
 
         def has_settled():
             view = self.view()
-            return view["version"] != version and all(
+            return version_and_leader(view) != before and all(
                 each["state"] == "in-sync" and (each["role"] == "observer") == (each["mode"] == "observer")
                 for each in view["members"])
         with subprocess.Popen(self.command("ensemble", *words), stdout=writer, stderr=subprocess.DEVNULL) as process:
@@ -174,7 +186,7 @@ class Membership(Secured):
 
     def test_every_command_that_changes_members_is_interrupted_here(self):
         listed = self.aviary("ensemble", "--help").stdout.decode().partition("SUBCOMMANDS:")[2]
-        interrupted = re.findall(r'finish\("(\w+)"', inspect.getsource(Membership))
+        interrupted = re.findall(r'(?:finish|interrupt)\("(\w+)"', inspect.getsource(Membership))
         self.assertEqual(set(re.findall(r"(?m)^  ([a-z]+) ", listed)) - {"status"}, set(interrupted))
 
     def test_the_leader_moves_despite_interruptions(self):
@@ -182,13 +194,13 @@ class Membership(Secured):
         finish = self.finish_despite_interruptions
         self.entry = old = self.leader()
         self.interrupt("transfer")
-        self.assertNotIn(old.number, self.voters())
-        self.assertIn("resumes", self.ends(0, "ensemble", "transfer"))
         self.assertEqual([1, 2, 3], self.voters())
         self.assertIsNot(old, self.leader())
 
         self.entry = old = self.leader()
-        finish("transfer", steps=2, voters=(1, 2, 3))
+        version = self.view()["version"]
+        self.ends(0, "ensemble", "transfer")
+        self.assertEqual(version, self.view()["version"])
         self.assertIsNot(old, self.leader())
 
         self.entry = old = self.leader()

@@ -2,8 +2,10 @@
 
 By default a part of it; all of it with AVIARY_ENSEMBLES=full.
 """
+import json
 import os
 import random
+import subprocess
 import unittest
 
 import harness
@@ -94,6 +96,32 @@ class Reconfigured(unittest.TestCase):
             ensemble.join(new)
         self.does(ensemble, 'apply', *map(ensemble.line, (1, 2, 3)))
         self.assertEqual(dict.fromkeys((1, 2, 3), 'participant'), ensemble.roles())
+
+    @needs_kazoo
+    def test_the_leader_hands_over_under_load_and_the_members_stay_the_same(self):
+        ensemble = self.start([AVIARY] * 3)
+        writer = SteadyWriter(ensemble.members)
+        self.addCleanup(writer.stop)
+        writer.start()
+        for _ in range(2):
+            writer.wait_for_more(WRITES_BETWEEN, ensembles.LONGEST_WAIT_SECONDS)
+            old = ensemble.leader()
+            self.does(ensemble, 'transfer')
+            self.assertEqual('follower', old.mode())
+        writer.stop()
+        for member in ensemble.members:
+            self.assertRegex(member.words('conf'), r'version=[0-9a-f]*0{8}\b')
+            self.assertEqual(set(), writer.missing(member))
+
+    def test_a_file_for_reconfig_keeps_its_groups_and_indented_lines(self):
+        ensemble = self.start([AVIARY] * 3)
+        file = ensemble[1].directory / 'members'
+        file.write_text(''.join(f'  server.{ensemble.line(n)}\n' for n in (1, 2, 3)) + 'group.1=1:2:3\nweight.3=2\n')
+        run = subprocess.run([harness.BIN / 'aviary', 'shell', '--json', '--server', ensemble.hosts, '--auth',
+                              f'digest:{harness.SUPER_USER}', 'reconfig', '-file', file],
+                             capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(0, run.returncode, run.stderr)
+        self.assertRegex(json.loads(run.stdout)['data'], r'(?s)server\.3=.*group\.1=1:2:3.*weight\.3=2')
 
     def test_a_dry_run_checks_the_login(self):
         status, text = self.start([AVIARY] * 3).command('transfer', '--dry-run', '--auth', 'digest:some:body')
