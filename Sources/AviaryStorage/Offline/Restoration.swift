@@ -50,7 +50,6 @@ package struct Restoration: Sendable {
         case .zxid(let zxid): limited.limit = zxid
         case .time(let time): limited.limit = try Self.lastZxid(before: time, logFiles)
         }
-        if limited.limit == nil { limited.past = try LineageFile.load(last: .zero, in: files) }
         recovery = Recovery(limited)
         var tree: DataTree
         do throws(StorageError) {
@@ -62,6 +61,13 @@ package struct Restoration: Sendable {
         if let limit = limited.limit, tree.lastProcessedZxid != limit {
             let reason = "the transaction before it is \(tree.lastProcessedZxid)"
             throw try outside(limit, because: reason, files, logFiles)
+        }
+        // Only a note: backups of earlier releases may name a commit that came after their logs were copied.
+        if limited.limit == nil, let past = try LineageFile.load(last: .zero, in: files),
+            past.committed.counter > 0, past.committed > tree.lastProcessedZxid
+        {
+            recovery.notes.append(
+                "the logs end at \(tree.lastProcessedZxid), but \(past.committed) was committed")
         }
         if let subtree = settings.subtree {
             droppedSessions = tree.sessions.count
