@@ -86,7 +86,9 @@ extension DoctorCheck {
         return .all(found)
     }
 
-    /// Members get copies of the same lists, and each revocation makes them longer.
+    /// A revocation makes a list at least this much longer. Signatures of equal lists differ by a few bytes.
+    private static let revocationByteCount = 20.0
+
     private static let revocations = DoctorCheck("revocations") { facts in
         if !facts.hasAnswer(to: "mntr") { return .lacking("mntr") }
         let known = facts.serving.compactMap { member in
@@ -94,7 +96,7 @@ extension DoctorCheck {
         }
         let longest = known.map(\.1).max() ?? 0
         return .all(
-            known.filter { $0.1 < longest }.map { name, _ in
+            known.filter { $0.1 + revocationByteCount <= longest }.map { name, _ in
                 (
                     .soon,
                     "\(name) has shorter revocation lists than other members, and may accept revoked certificates.",

@@ -281,6 +281,7 @@ import Zab
             Self.checks {
                 $0.members[0].now.values?["tls_crl_bytes"] = "500"
                 $0.members[1].now.values?["tls_crl_bytes"] = "540"
+                $0.members[2].now.values?["tls_crl_bytes"] = "537"
             } == ["revocations"])
         #expect(
             Self.checks {

@@ -78,13 +78,16 @@ class SecurePortsInLines(ToolCase):
 @only_aviary
 class MetricsWithTLS(unittest.TestCase):
 
-    def start(self, port, *settings):
+    def configure(self, port, *settings):
         server = harness.Server([
             'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
             'metricsProvider.httpHost=127.0.0.1', f'metricsProvider.httpsPort={port}',
             *(f'metricsProvider.{line}' for line in STORES), *settings])
         self.addCleanup(server.stop)
-        return server.start()
+        return server
+
+    def start(self, port, *settings):
+        return self.configure(port, *settings).start()
 
     def scrape(self, port, context):
         status, _, body = admin.Admin(port, context).ask('/metrics')
@@ -99,6 +102,7 @@ class MetricsWithTLS(unittest.TestCase):
         for context in (None, tls.tls(None), tls.tls('client-otherca.pem')):
             with self.assertRaises((ssl.SSLError, ConnectionError)):
                 self.scrape(port, context)
+        harness.wait_until(lambda: 'metrics are at' in server.log_text())
         self.assertEqual([f'127.0.0.1:{port}, by HTTPS'],
                          [line.split('metrics are at ')[1] for line in server.log_text().splitlines()
                           if 'metrics are at ' in line])
@@ -127,8 +131,10 @@ class MetricsWithTLS(unittest.TestCase):
         self.assertNotIn('key="orders"', self.scrape(port, tls.tls()))
 
     def test_a_missing_key_store_stops_the_start(self):
-        with self.assertRaisesRegex(harness.StartRefused, 'absent.pem'):
-            self.start(harness.free_port(), 'metricsProvider.ssl.keyStore.location=absent.pem')
+        server = self.configure(harness.free_port(), 'metricsProvider.ssl.keyStore.location=absent.pem')
+        server.spawn()
+        self.assertEqual(2, server.process.wait(60))
+        self.assertIn('absent.pem', server.log_text())
 
 
 if __name__ == '__main__':
