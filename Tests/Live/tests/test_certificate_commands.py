@@ -9,7 +9,7 @@ import urllib.request
 import harness
 from harness import rawclient
 from harness.initialized import InitCase
-from harness.marks import needs_kazoo, needs_openssl
+from harness.marks import needs_kazoo, needs_openssl, only_in_full
 
 if harness.optional('kazoo'):
     from kazoo.exceptions import NoAuthError
@@ -116,6 +116,7 @@ class Renewing(DirectoryCase):
         self.ends(2, 'init', 'other', '--clients', 'my app')
 
 
+@only_in_full
 class RunningRotation(InitCase):
 
     def test_members_that_get_a_new_ca_and_its_certificates_at_once_load_both(self):
