@@ -39,7 +39,7 @@ package enum SASLUsers {
     package static func parse(
         jaas text: String, section: String, file: String
     ) throws(ConfigurationError) -> [ByteString: ByteString] {
-        if let modules = try modules(of: section, jaas: text, file: file) {
+        if let modules = try LoginModule.all(in: section, jaas: text, file: file) {
             return try users(of: modules, section, file)
         }
         throw ConfigurationError(
@@ -59,7 +59,7 @@ package enum SASLUsers {
     ) throws(ConfigurationError) -> Login {
         let example =
             "\(section) { \(digestModule) required username=\"member\" password=\"secret\"; };"
-        guard let modules = try modules(of: section, jaas: text, file: file) else {
+        guard let modules = try LoginModule.all(in: section, jaas: text, file: file) else {
             throw ConfigurationError(
                 file: file, line: nil,
                 reason: "has no section \(section); write one as in \(example)")
@@ -81,51 +81,10 @@ package enum SASLUsers {
     static func has(
         section: String, jaas text: String, file: String
     ) throws(ConfigurationError) -> Bool {
-        try modules(of: section, jaas: text, file: file) != nil
-    }
-
-    /// Nil if there is no such section.
-    private static func modules(
-        of section: String, jaas text: String, file: String
-    ) throws(ConfigurationError) -> [LoginModule]? {
-        var tokens = JAASTokens(text, file: file)
-        while let name = try tokens.next() {
-            try tokens.expect("{")
-            let modules = try readModules(&tokens)
-            if name.text == section { return modules }
-        }
-        return nil
+        try LoginModule.all(in: section, jaas: text, file: file) != nil
     }
 
     private static let digestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
-
-    private struct LoginModule {
-        var name: String
-        var options: [(name: String, value: String)] = []
-    }
-
-    /// Up to and with the `};` of a section.
-    private static func readModules(
-        _ tokens: inout JAASTokens
-    ) throws(ConfigurationError) -> [LoginModule] {
-        var modules: [LoginModule] = []
-        while let first = try tokens.next() {
-            if first.text == "}" && !first.isQuoted {
-                try tokens.expect(";")
-                return modules
-            }
-            var module = LoginModule(name: first.text)
-            // The control flag: whether the module is required is nothing to a server.
-            _ = try tokens.next()
-            while let option = try tokens.next(), option.text != ";" || option.isQuoted {
-                try tokens.expect("=")
-                guard let value = try tokens.next() else { break }
-                module.options.append((name: option.text, value: value.text))
-            }
-            modules.append(module)
-        }
-        throw tokens.error("ends in the middle of a section; close it with };")
-    }
 
     private static func digestLogin(
         of modules: [LoginModule], _ section: String, _ file: String
@@ -170,91 +129,5 @@ extension Substring {
         var shorter = self
         while shorter.last?.isWhitespace == true { shorter.removeLast() }
         return shorter
-    }
-}
-
-/// The words, quoted texts and signs of a JAAS file, without its comments.
-private struct JAASTokens {
-    struct Token {
-        var text: String
-        var isQuoted: Bool
-    }
-
-    private var rest: Substring
-    private var line = 1
-    private let file: String
-
-    init(_ text: String, file: String) {
-        rest = text[...]
-        self.file = file
-    }
-
-    func error(_ reason: String) -> ConfigurationError {
-        ConfigurationError(file: file, line: line, reason: reason)
-    }
-
-    /// Nil at the end.
-    mutating func next() throws(ConfigurationError) -> Token? {
-        skipBlanks()
-        guard let first = rest.first else { return nil }
-        if first == "\"" { return Token(text: try quoted(), isQuoted: true) }
-        if first == "'" { throw error("has a text in single quotes; write it in double ones") }
-        if Self.signs.contains(first) {
-            rest.removeFirst()
-            return Token(text: String(first), isQuoted: false)
-        }
-        let word = rest.prefix { !$0.isWhitespace && !Self.signs.contains($0) && $0 != "\"" }
-        rest = rest.dropFirst(word.count)
-        return Token(text: String(word), isQuoted: false)
-    }
-
-    mutating func expect(_ sign: String) throws(ConfigurationError) {
-        let token = try next()
-        guard token?.text == sign, token?.isQuoted == false else {
-            throw error("has \(token?.text ?? "its end") where \(sign) belongs")
-        }
-    }
-
-    private static let signs: Set<Character> = ["{", "}", ";", "="]
-
-    private mutating func skipBlanks() {
-        while let first = rest.first {
-            if first.isNewline {
-                line += 1
-                rest.removeFirst()
-            } else if first.isWhitespace {
-                rest.removeFirst()
-            } else if first == "#" || rest.hasPrefix("//") {
-                rest = rest.drop { !$0.isNewline }
-            } else if rest.hasPrefix("/*") {
-                skipComment()
-            } else {
-                return
-            }
-        }
-    }
-
-    private mutating func skipComment() {
-        while !rest.isEmpty && !rest.hasPrefix("*/") {
-            if rest.removeFirst().isNewline { line += 1 }
-        }
-        rest = rest.dropFirst(2)
-    }
-
-    private mutating func quoted() throws(ConfigurationError) -> String {
-        rest.removeFirst()
-        var text = ""
-        while let character = rest.popFirst() {
-            switch character {
-            case "\"": return text
-            case "\\":
-                guard let escaped = rest.popFirst() else { break }
-                if escaped.isNewline { throw error("has a text whose quotes are not closed") }
-                text.append(escaped)
-            case _ where character.isNewline: throw error("has a text whose quotes are not closed")
-            default: text.append(character)
-            }
-        }
-        throw error("has a text whose quotes are not closed")
     }
 }

@@ -1,0 +1,85 @@
+/// The words, quoted texts and signs of a JAAS file, without its comments.
+struct JAASTokens {
+    struct Token {
+        var text: String
+        var isQuoted: Bool
+    }
+
+    private var rest: Substring
+    private var line = 1
+    private let file: String
+
+    init(_ text: String, file: String) {
+        rest = text[...]
+        self.file = file
+    }
+
+    func error(_ reason: String) -> ConfigurationError {
+        ConfigurationError(file: file, line: line, reason: reason)
+    }
+
+    /// Nil at the end.
+    mutating func next() throws(ConfigurationError) -> Token? {
+        skipBlanks()
+        guard let first = rest.first else { return nil }
+        if first == "\"" { return Token(text: try quoted(), isQuoted: true) }
+        if first == "'" { throw error("has a text in single quotes; write it in double ones") }
+        if Self.signs.contains(first) {
+            rest.removeFirst()
+            return Token(text: String(first), isQuoted: false)
+        }
+        let word = rest.prefix { !$0.isWhitespace && !Self.signs.contains($0) && $0 != "\"" }
+        rest = rest.dropFirst(word.count)
+        return Token(text: String(word), isQuoted: false)
+    }
+
+    mutating func expect(_ sign: String) throws(ConfigurationError) {
+        let token = try next()
+        guard token?.text == sign, token?.isQuoted == false else {
+            throw error("has \(token?.text ?? "its end") where \(sign) belongs")
+        }
+    }
+
+    private static let signs: Set<Character> = ["{", "}", ";", "="]
+
+    private mutating func skipBlanks() {
+        while let first = rest.first {
+            if first.isNewline {
+                line += 1
+                rest.removeFirst()
+            } else if first.isWhitespace {
+                rest.removeFirst()
+            } else if first == "#" || rest.hasPrefix("//") {
+                rest = rest.drop { !$0.isNewline }
+            } else if rest.hasPrefix("/*") {
+                skipComment()
+            } else {
+                return
+            }
+        }
+    }
+
+    private mutating func skipComment() {
+        while !rest.isEmpty && !rest.hasPrefix("*/") {
+            if rest.removeFirst().isNewline { line += 1 }
+        }
+        rest = rest.dropFirst(2)
+    }
+
+    private mutating func quoted() throws(ConfigurationError) -> String {
+        rest.removeFirst()
+        var text = ""
+        while let character = rest.popFirst() {
+            switch character {
+            case "\"": return text
+            case "\\":
+                guard let escaped = rest.popFirst() else { break }
+                if escaped.isNewline { throw error("has a text whose quotes are not closed") }
+                text.append(escaped)
+            case _ where character.isNewline: throw error("has a text whose quotes are not closed")
+            default: text.append(character)
+            }
+        }
+        throw error("has a text whose quotes are not closed")
+    }
+}
