@@ -104,6 +104,8 @@ let package = Package(
         .target(
             name: "AviaryDigests", dependencies: ["AviaryWire", "CDigests"], swiftSettings: strict),
         .target(name: "AviarySockets", dependencies: [nioCore], swiftSettings: strict),
+        // SASL GSSAPI on the system's Kerberos library, which it loads at run time.
+        .target(name: "AviaryKerberos", dependencies: [nioPosix], swiftSettings: strict),
         // Certificates, key stores and encrypted connections: the only target that imports NIOSSL.
         .target(
             name: "AviaryTLS",
@@ -146,8 +148,8 @@ let package = Package(
             name: "AviaryServer",
             dependencies: [
                 "AviaryConfiguration", "AviarySystem", "AviaryText", "AviaryTLS", "AviaryStorage",
-                "AviaryCore", "Zab", "AviaryDigests", "AviarySockets", "AviaryWire", nioCore,
-                nioPosix, logging,
+                "AviaryCore", "Zab", "AviaryDigests", "AviaryKerberos", "AviarySockets",
+                "AviaryWire", nioCore, nioPosix, logging,
             ],
             swiftSettings: strict),
         .target(
@@ -162,7 +164,7 @@ let package = Package(
         .target(
             name: "AviaryClient",
             dependencies: [
-                "AviaryWire", "AviaryDigests", "AviarySockets",
+                "AviaryWire", "AviaryDigests", "AviaryKerberos", "AviarySockets",
                 .target(name: "AviaryTLS", condition: .when(traits: ["TLS"])), nioCore, nioPosix,
                 deque, logging, optionalLifecycle, metrics, tracing,
             ], swiftSettings: strict),

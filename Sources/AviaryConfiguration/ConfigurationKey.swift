@@ -61,6 +61,7 @@ extension ConfigurationKey {
         ("Data and disk", files), ("Clients", clients), ("Limits and throttles", limits),
         ("Nodes", nodes), ("The ensemble", ensemble), ("Elections and synchronization", quorum),
         ("Who may do what", security), ("TLS and SASL between members", encryption),
+        ("Kerberos", kerberos + memberKerberos),
         ("Admin server, metrics and audit log", monitoring + metricsEncryption),
         ("Tuning of parts that Aviary does not have", tuning),
     ]

@@ -1,4 +1,5 @@
 package import AviaryDigests
+import AviarySystem
 package import AviaryTLS
 import AviaryWire
 import Zab
@@ -72,7 +73,7 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     /// Why members could not authenticate to each other; nil: they can, or need not.
     ///
     /// Source: QuorumPeerConfig.parseProperties, ZooKeeper 3.9.5, and DIGEST-MD5 in SecurityUtils.
-    func mistakeInMemberSASL(jaasFile: String?) -> String? {
+    func mistakeInMemberSASL(jaasFile: String?, readFile: TextFileReader) -> String? {
         let prefix = "quorum.auth."
         let keys = memberSASL
         guard keys.isEnabled else {
@@ -86,11 +87,11 @@ package struct EncryptionConfiguration: Sendable, Hashable {
                 "\(prefix)serverRequireSasl=true needs \(prefix)learnerRequireSasl=true, or this server "
                 + "could join no other; add that on all members first"
         }
-        if jaasFile == nil {
+        guard let jaasFile else {
             return "\(prefix)enableSasl=true needs the users' file; name it with "
                 + "java.security.auth.login.config=/etc/aviary/jaas.conf"
         }
-        if fipsMode?.lowercased() == "true" {
+        if fipsMode?.lowercased() == "true", !keys.usesOnlyKerberos(jaasFile, readFile) {
             return
                 "fips-mode=true does not allow \(prefix)enableSasl=true, whose DIGEST-MD5 is not a method "
                 + "that FIPS approves; take one of them out, and use sslQuorum=true for encryption"
@@ -110,6 +111,15 @@ package struct MemberSASLKeys: Sendable, Hashable {
     /// The sections of the JAAS file.
     package var learnerSection = "QuorumLearner"
     package var serverSection = "QuorumServer"
+
+    /// False also if the file cannot be read, which the server reports when it loads the logins.
+    fileprivate func usesOnlyKerberos(_ file: String, _ readFile: TextFileReader) -> Bool {
+        guard let text = try? readFile(file) else { return false }
+        return ([serverSection] + (learnerRequires ? [learnerSection] : [])).allSatisfy { section in
+            let modules = try? LoginModule.all(in: section, jaas: text, file: file)
+            return modules?.allSatisfy { $0.name == KerberosLogin.module } ?? false
+        }
+    }
 }
 
 /// The `ssl.` keys of one side, as a `zoo.cfg` has them.

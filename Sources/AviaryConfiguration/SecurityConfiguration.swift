@@ -9,7 +9,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package var digestAlgorithm = DigestAlgorithm.sha1
     /// `user:hash` of the superuser, as the digest scheme makes it; nil: there is none.
     package var superDigest: Secret<String>?
-    /// A JAAS file with the users of SASL DIGEST-MD5 (`java.security.auth.login.config`).
+    /// A JAAS file with the users of SASL DIGEST-MD5, or a keytab for Kerberos (`java.security.auth.login.config`).
     package var jaasFile: String?
     /// The section of the JAAS file (`sasl.serverconfig`).
     package var jaasSection = "Server"
@@ -21,6 +21,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package var saslSuperPassword: Secret<String>?
     /// The name in a certificate, as Java writes it, that bypasses all checks.
     package var x509SuperUser: String?
+    package var kerberos = KerberosKeys()
     package var initialTree = InitialTree()
     package var letAnySaslUserDoX: String?
     package var allowSaslFailedClients = false

@@ -65,6 +65,7 @@ struct Connection: Sendable {
     /// Somebody whom the admin server has let in.
     var isVisitor = false
     var sasl: (any SASLExchange)?
+    var kerberos = KerberosState.unused
     var outbox = ByteBuffer()
     /// In `StepEffects.clients` and not taken yet.
     var isListed = false

@@ -62,6 +62,8 @@ package struct StepEffects: ~Copyable, Sendable {
         /// Only if there are `ServerCore.observedChanges`.
         case treeChanged(WatchEventType, ByteString, Zxid, Audience)
         case loginFailed(LoginAttempt, isThrottled: Bool)
+        /// A client's token waits to be checked; see `ServerCore.kerberosCheck`.
+        case kerberosToken(ConnectionID)
         /// A change for the audit log.
         indirect case audited(AuditEntry)
         /// The leader has sent a transaction of which this server can make nothing. It must not go on.

@@ -204,7 +204,7 @@ final class Host: Sendable {
         }
     }
 
-    func countRefusedCertificate() { enter { core, _, _ in core.countRefusedCertificate() } }
+    func countRefusedCredential() { enter { core, _, _ in core.countRefusedCredential() } }
 
     func admitsNoticeOfVoters() -> Bool {
         voterNotices.withLock { $0.admits(at: Clock.now.monotonicMilliseconds) }
@@ -363,6 +363,7 @@ final class Host: Sendable {
                     + (isThrottled ? "; throttled after too many failures from this address" : ""))
         case .treeChanged(let type, let path, let zxid, let audience):
             treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, audience)
+        case .kerberosToken(let id): checkKerberosToken(of: id)
         case .roleChanged(let role): tell(role)
         case .quorum(let report): logger.log(report, dataArguments: disk.dataArguments)
         case .readOnlyBegun: logger.notice("serving in read-only mode until there is a quorum")

@@ -34,7 +34,7 @@ package struct Server: Sendable {
         OwnProcess.raiseFileLimit()
         Memory.tune(loops: loopCount)
         var configuration = configuration
-        var authentication = try authentication(configuration, logger)
+        var authentication = try authentication(configuration) { logger.warning("\($0)") }
         var tls = try ClientPortTLS(configuration, logger)
         let memberTLS = try MemberTLS(configuration, tls, logger)
         let memberSASL = try MemberSASL(configuration)
@@ -45,7 +45,7 @@ package struct Server: Sendable {
         configuration.adopt(data.membership)
         if tls == nil, configuration.encryption.isUsedByClients {
             // Only the stored members name the secure port.
-            authentication = try Self.authentication(configuration, logger)
+            authentication = try Self.authentication(configuration) { logger.warning("\($0)") }
             tls = try ClientPortTLS(configuration, logger)
         }
         let core = ServerCore(
@@ -94,14 +94,21 @@ package struct Server: Sendable {
         }
     }
 
+    /// Reads the JAAS file, its keytabs and the users' file as a start would. Writes nothing, and does not
+    /// contact the KDC.
+    package static func checkLogins(_ configuration: ServerConfiguration) throws(LaunchError) {
+        _ = try authentication(configuration) { _ in }
+        _ = try MemberSASL(configuration)
+    }
+
     private static func authentication(
-        _ configuration: ServerConfiguration, _ logger: Logger
+        _ configuration: ServerConfiguration, warn: (String) -> Void
     ) throws(LaunchError) -> Authentication {
         do throws(ConfigurationError) {
             return try Authentication(
                 configuration.security, certificates: configuration.takesCertificates,
-                membersUseJAAS: configuration.encryption.memberSASL.isEnabled
-            ) { logger.warning("\($0)") }
+                membersUseJAAS: configuration.encryption.memberSASL.isEnabled,
+                kerberos: try ClientKerberos.logins(configuration), warn: warn)
         } catch {
             throw LaunchError(message: error.description, exitCode: 2)
         }

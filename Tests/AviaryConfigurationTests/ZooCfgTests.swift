@@ -203,7 +203,7 @@ private func refusal(after lines: String...) throws -> String {
     @Test(arguments: [
         "forceSync", "leader.nodelay",
         "learner.asyncSending", "request_throttle_stall_time",
-        "kerberos.removeHostFromPrincipal", "security.auth_to_local", "messageTracker.Enabled",
+        "kerberos.minReLoginTimeMs", "kinit", "messageTracker.Enabled",
         "follower.skipLearnerRequestToNextProcessor", "flushDelay",
     ])
     func `a key of ZooKeeper's that does nothing here is warned about`(key: String) throws {

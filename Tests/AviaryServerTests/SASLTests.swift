@@ -121,7 +121,8 @@ import Testing
         (
             "Client",
             "jaas.conf: has org.example.Module in its section Client, and Aviary knows only "
-                + "org.apache.zookeeper.server.auth.DigestLoginModule"
+                + "org.apache.zookeeper.server.auth.DigestLoginModule and "
+                + "com.sun.security.auth.module.Krb5LoginModule"
         ),
     ])
     func `a JAAS file without users is refused`(section: String, message: String) {

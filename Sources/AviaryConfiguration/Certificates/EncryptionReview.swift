@@ -154,7 +154,8 @@ package struct EncryptionReview: Sendable {
         if security.hasSASL {
             add(
                 .clients, .note,
-                "SASL users are set; Java clients from 3.9.4 on need -Dzookeeper.fips-mode=false")
+                "SASL users are set; Java clients from 3.9.4 on need -Dzookeeper.fips-mode=false for DIGEST-MD5"
+            )
         }
     }
 }

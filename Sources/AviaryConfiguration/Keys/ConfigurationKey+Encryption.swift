@@ -56,7 +56,7 @@ extension ConfigurationKey {
             "The same for connections between members.", default: "false")
         ConfigurationKey(
             "fips-mode", .optionalText(\.encryption.fipsMode),
-            "Whether SASL between members, which FIPS does not allow, is refused.",
+            "Whether DIGEST-MD5 between members, which FIPS does not allow, is refused.",
             default: "unset",
             example: "false", note: "Aviary's cryptography is not validated by FIPS.")
     }
@@ -202,13 +202,11 @@ extension ConfigurationKey {
             "Whether members that do not authenticate are rejected.")
         ConfigurationKey(
             "quorum.auth.learner.saslLoginContext", .text(\.encryption.memberSASL.learnerSection),
-            "The section of the JAAS file with this server's own `username` and `password`.")
+            "The section of the JAAS file with this server's own `username` and `password`, or keytab."
+        )
         ConfigurationKey(
             "quorum.auth.server.saslLoginContext", .text(\.encryption.memberSASL.serverSection),
-            "The section of the JAAS file with the users that members may authenticate as.")
-        ConfigurationKey(
-            "quorum.auth.kerberos.servicePrincipal",
-            .none("there is no Kerberos; members use DIGEST-MD5"),
-            "The members' Kerberos principal.", default: "zkquorum/localhost")
+            "The section of the JAAS file with the users that members may authenticate as, or the keytab."
+        )
     }
 }

@@ -18,10 +18,11 @@ extension ConfigurationKey {
             example: "super:<base64 of the SHA-1 of super:password>")
         ConfigurationKey(
             "java.security.auth.login.config", .optionalText(\.security.jaasFile),
-            "A JAAS file with the users of SASL DIGEST-MD5.", example: "/etc/zookeeper/jaas.conf")
+            "A JAAS file with the users of SASL DIGEST-MD5, or the keytab for Kerberos.",
+            example: "/etc/zookeeper/jaas.conf")
         ConfigurationKey(
             "sasl.serverconfig", .text(\.security.jaasSection),
-            "The section of that file with the users.")
+            "The section of that file for clients.")
         ConfigurationKey(
             "sasl.usersFile", .optionalText(\.security.saslUsersFile),
             "A file with the users of SASL DIGEST-MD5, `user:password` a line.",
@@ -58,17 +59,6 @@ extension ConfigurationKey {
             "ensembleAuthName", .optionalText(\.security.ensembleAuthName),
             "Names of this ensemble, comma-separated, for the scheme `ensemble`.",
             example: "cluster-a")
-        ConfigurationKey(
-            "kerberos.*", .none("Aviary does not have Kerberos"),
-            "How Kerberos names become users.")
-        ConfigurationKey(
-            "security.auth_to_local", .none("Aviary does not have Kerberos"),
-            "Rules that make users of Kerberos names.")
-        ConfigurationKey(
-            "requireKerberosConfig", .none("Aviary does not have Kerberos", unless: "false"),
-            "Whether a server without `krb5.conf` starts.", default: "false")
-        ConfigurationKey(
-            "kinit", .none("Aviary does not have Kerberos"), "The program that renews tickets.")
         ConfigurationKey(
             "IPAuthenticationProvider.usexforwardedfor",
             .none("clients do not speak HTTP to Aviary", unless: "false"),

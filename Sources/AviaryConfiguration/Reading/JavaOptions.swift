@@ -39,7 +39,7 @@ enum JavaOptions {
     /// What Apache reads without `zookeeper.` in front.
     private static let withoutPrefix = [
         "jute.maxbuffer", "readonlymode.enabled", "znode.container.",
-        "java.security.auth.login.config", "fsync.warningthresholdms",
+        "java.security.auth.login.config", "java.security.krb5.conf", "fsync.warningthresholdms",
     ]
     private static let logging = [
         "log.", "log4j", "root.logger", "console.", "tracelog.", "jmx.", "auditlog.",

@@ -118,11 +118,19 @@ extension ZooCfgReading {
             configuration.admin.servesBackups = configuration.admin.servesSnapshots
         }
         let jaasFile = configuration.security.jaasFile
-        if let mistake = configuration.encryption.mistakeInMemberSASL(jaasFile: jaasFile) {
+        if let mistake = configuration.encryption.mistakeInMemberSASL(
+            jaasFile: jaasFile, readFile: readFile)
+        {
             throw ConfigurationError(file: file, line: nil, reason: mistake)
         }
         if let mistake = configuration.security.mistakeInRequiredSchemes {
             throw ConfigurationError(file: file, line: nil, reason: mistake)
+        }
+        do {
+            _ = try AuthToLocalRules(configuration.security.kerberos.rules)
+        } catch {
+            let key = "security.auth_to_local"
+            throw ConfigurationError(file: file, line: lines[key], reason: "\(key) \(error.reason)")
         }
         let hasSuperuser = configuration.security.x509SuperUser != nil
         let hasSASLProvider = configuration.security.providers.contains(.sasl)

@@ -101,8 +101,8 @@ extension ServerCore {
         effects.notices.append(.loginFailed(attempt, isThrottled: isThrottled))
     }
 
-    /// There is nothing to guess about a certificate, so it is not throttled.
-    package mutating func countRefusedCertificate() { statistics.authFailures += 1 }
+    /// There is nothing to guess about a certificate or a ticket, so it is not throttled.
+    package mutating func countRefusedCredential() { statistics.authFailures += 1 }
 
     /// The server knows the digests of the superuser and of the users in the ACL of `/`. Nil for any other.
     package func isCorrect(digest identity: Identity) -> Bool? {

@@ -21,8 +21,10 @@ package enum SASLStep: Hashable, Sendable {
 ///
 /// Source: ZooKeeperServer.processSasl and SASLAuthenticationProvider, 3.9.5.
 package struct SASLPolicy: Sendable {
-    /// Begins an exchange; nil where clients cannot authenticate by SASL.
+    /// Begins an exchange; nil where clients cannot authenticate by password.
     package var begin: (@Sendable () -> any SASLExchange)?
+    /// The same for Kerberos.
+    package var beginKerberos: (@Sendable () -> any KerberosExchange)?
     /// `superUser`: these users bypass all checks.
     package var superUsers: [ByteString] = []
     /// Whether ACLs may name users of this scheme (`authProvider.N`).
@@ -71,6 +73,10 @@ extension ServerCore {
     ) throws(WireError) {
         var reader = source
         let token = try reader.readBuffer()
+        if authentication.sasl.beginKerberos != nil {
+            guard let token else { throw .unexpectedNull }
+            if deferToKerberos(token, xid: header.xid, on: slot) { return }
+        }
         var answer: [UInt8]?
         if let begin = authentication.sasl.begin {
             // Apache closes the connection here without a word.
@@ -85,25 +91,28 @@ extension ServerCore {
                     return close(slot, .authenticationFailed(scheme: attempt.scheme))
                 }
             }
+            connections[slot].sasl = exchange
             switch step {
             case .challenge(let challenge): answer = challenge
             case .authenticated(let user, let proof):
                 answer = proof
                 add(authentication.sasl.identities(of: user), to: slot)
-            case .refused:
-                if !authentication.sasl.keepsRefused || requiresSASL {
-                    refuseSASL(header.xid, on: slot, reply: &reply)
-                    return
-                }
+            case .refused: return refuseSASL(header.xid, on: slot, reply: &reply)
             }
-            connections[slot].sasl = exchange
         }
-        reply.writeReply(
-            ReplyHeader(xid: header.xid, zxid: .zero), byteCount: JuteFields.byteCount(of: answer)
-        ) { $0.write(answer) }
+        answerSASL(header.xid, answer, reply: &reply)
     }
 
-    private mutating func refuseSASL(_ xid: Int32, on slot: UInt32, reply: inout ByteBuffer) {
+    func answerSASL(_ xid: Int32, _ token: [UInt8]?, reply: inout ByteBuffer) {
+        reply.writeReply(
+            ReplyHeader(xid: xid, zxid: .zero), byteCount: JuteFields.byteCount(of: token)
+        ) { $0.write(token) }
+    }
+
+    mutating func refuseSASL(_ xid: Int32, on slot: UInt32, reply: inout ByteBuffer) {
+        if authentication.sasl.keepsRefused && !requiresSASL {
+            return answerSASL(xid, nil, reply: &reply)
+        }
         let error =
             requiresSASL ? ZooKeeperError.sessionClosedRequireAuth : ZooKeeperError.authFailed
         let noToken: [UInt8]? = nil

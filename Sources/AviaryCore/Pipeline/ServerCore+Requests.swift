@@ -43,7 +43,7 @@ extension ServerCore {
                 if connections[slot].phase == .closing { return bytes.byteCount }
                 let isEnough =
                     reply.readableBytes >= settings.maximumReplyBatchBytes
-                    || turnWork >= settings.maximumTurnWork
+                    || turnWork >= settings.maximumTurnWork || connections[slot].kerberos.isChecking
                 if isEnough || isThrottled(slot, frameBytes: range.count) {
                     connections[slot].input = .pending
                     connections[slot].leftFrameBytes = range.count

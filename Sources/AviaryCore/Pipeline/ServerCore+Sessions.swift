@@ -186,8 +186,17 @@ extension ServerCore {
         while case .frame(let frame, _)? = throttle.popWaiting(on: &connections[slot]) {
             early.append(frame)
         }
-        for frame in early {
+        take(early: early, on: slot, reply: &reply)
+    }
+
+    mutating func take(early: [[UInt8]], on slot: UInt32, reply: inout ByteBuffer) {
+        for (index, frame) in early.enumerated() {
             guard connections[slot].phase == .established else { return }
+            if case .checking(let exchange, let xid, let token, _) = connections[slot].kerberos {
+                connections[slot].kerberos = .checking(
+                    exchange, xid: xid, token: token, early: Array(early[index...]))
+                return
+            }
             if reply.readableBytes > settings.maximumOutboxBytes {
                 close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
                 return

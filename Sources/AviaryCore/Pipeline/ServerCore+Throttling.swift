@@ -12,6 +12,7 @@ extension ServerCore {
 
     /// What the driver is to do with a connection's socket next.
     mutating func next(on slot: UInt32) -> Outbox.Next {
+        if connections[slot].kerberos.isChecking { return .wait }
         let input = connections[slot].input
         let left = input == .consumed ? 0 : connections[slot].leftFrameBytes
         guard isThrottled(slot, frameBytes: left) else {

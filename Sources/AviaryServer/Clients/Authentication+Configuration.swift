@@ -10,10 +10,12 @@ extension Authentication {
     /// - Parameters:
     ///   - certificates: whether clients can show some.
     ///   - membersUseJAAS: whether a JAAS file may be for the members alone.
+    ///   - kerberos: begins a Kerberos login; nil if there are none.
     ///   - warn: is told what an operator should know.
     init(
         _ security: SecurityConfiguration, certificates: Bool = false,
-        membersUseJAAS: Bool = false, warn: (String) -> Void
+        membersUseJAAS: Bool = false, kerberos: (@Sendable () -> any KerberosExchange)? = nil,
+        warn: (String) -> Void
     ) throws(ConfigurationError) {
         let algorithm = security.digestAlgorithm
         let digest = Digest(superDigest: security.superDigest.map { ByteString($0.exposed) }) {
@@ -22,9 +24,11 @@ extension Authentication {
         }
         let names = (security.ensembleAuthName ?? "").split(separator: ",")
             .map { String($0).trimmed }
+        var sasl = try SASLPolicy(security, isNeeded: !membersUseJAAS, warn: warn)
+        sasl.beginKerberos = kerberos
         self.init(
             digest: security.digestEnabled ? digest : nil,
-            sasl: try SASLPolicy(security, isNeeded: !membersUseJAAS, warn: warn),
+            sasl: sasl,
             x509: X509Policy(
                 superUser: security.x509SuperUser.map { ByteString($0) },
                 isInACLs: certificates || security.providers.contains(.x509)),
@@ -67,9 +71,10 @@ extension SASLPolicy {
         keepsRefused = security.allowSaslFailedClients
     }
 
-    static func read(_ file: String) throws(ConfigurationError) -> String {
+    static func read(_ file: String, mayBeLatin1: Bool = false) throws(ConfigurationError) -> String
+    {
         do throws(TextFileError) {
-            return try readTextFile(file)
+            return try readTextFile(file, mayBeLatin1: mayBeLatin1)
         } catch {
             throw ConfigurationError(file: file, line: nil, reason: error.reason)
         }

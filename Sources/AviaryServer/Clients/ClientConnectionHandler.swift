@@ -79,7 +79,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             host.secured(id, certificate: certificate)
         case .failure(let failure):
             let remote = RemoteAddress(context.channel.remoteAddress)
-            if failure.isRefusal { host.countRefusedCertificate() }
+            if failure.isRefusal { host.countRefusedCredential() }
             host.report("TLS handshake", of: remote, "\(remote.host) \(failure)")
         }
     }

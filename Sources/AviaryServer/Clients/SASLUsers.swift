@@ -32,7 +32,7 @@ package enum SASLUsers {
     }
 
     /// Reads the users of one section of a JAAS file, the `user_NAME="PASSWORD"` options of its
-    /// `DigestLoginModule`.
+    /// `DigestLoginModule`. A section that has only Kerberos has none.
     ///
     /// Source: SaslServerCallbackHandler, ZooKeeper 3.9.5; javax.security.auth.login.Configuration,
     /// Java 17.
@@ -40,6 +40,8 @@ package enum SASLUsers {
         jaas text: String, section: String, file: String
     ) throws(ConfigurationError) -> [ByteString: ByteString] {
         if let modules = try LoginModule.all(in: section, jaas: text, file: file) {
+            let names = modules.map(\.name)
+            if names.contains(KerberosLogin.module), !names.contains(digestModule) { return [:] }
             return try users(of: modules, section, file)
         }
         throw ConfigurationError(
@@ -94,7 +96,7 @@ package enum SASLUsers {
             throw ConfigurationError(
                 file: file, line: nil,
                 reason: "has \(names.isEmpty ? "nothing" : names) in its section \(section), and "
-                    + "Aviary knows only \(digestModule)")
+                    + "Aviary knows only \(digestModule) and \(KerberosLogin.module)")
         }
         return module
     }

@@ -27,7 +27,7 @@ extension Monitor {
 
     package func count(_ change: (inout PortStatistics) -> Void) { host.count(change) }
 
-    package func countRefusedCertificate() { host.countRefusedCertificate() }
+    package func countRefusedCredential() { host.countRefusedCredential() }
 
     /// Logs a problem with a connection, a few times a minute for each `kind`.
     package func report(_ kind: String, of remote: RemoteAddress, _ message: String) {

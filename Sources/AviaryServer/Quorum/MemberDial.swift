@@ -93,7 +93,9 @@ final class MemberDial {
     }
 
     private func encrypt(_ channel: any Channel, _ endpoint: PeerAddress.Endpoint) {
-        guard let tls = security.tls, tls.isSpoken, let limits else { return greet(channel) }
+        guard let tls = security.tls, tls.isSpoken, let limits else {
+            return greet(channel, endpoint)
+        }
         do {
             try tls.context.connect(
                 channel, to: endpoint.host,
@@ -101,7 +103,7 @@ final class MemberDial {
                 within: limits.handshake
             ) { result in
                 switch result {
-                case .success: self.greet(channel)
+                case .success: self.greet(channel, endpoint)
                 case .failure(let failure):
                     let reason = self.security.text(of: failure, isCaller: false)
                     self.fail("\(endpoint): \(reason)")
@@ -113,18 +115,20 @@ final class MemberDial {
         }
     }
 
-    private func greet(_ channel: any Channel) {
-        guard let greeting else { return authenticate(channel) }
+    private func greet(_ channel: any Channel, _ endpoint: PeerAddress.Endpoint) {
+        guard let greeting else { return authenticate(channel, endpoint) }
         channel.writeAndFlush(greeting).assumeIsolated().whenComplete { result in
             switch result {
-            case .success: self.authenticate(channel)
+            case .success: self.authenticate(channel, endpoint)
             case .failure(let error): self.fail(plainText(of: error))
             }
         }
     }
 
-    private func authenticate(_ channel: any Channel) {
-        guard let exchange = security.sasl?.call(), let limits else {
+    private func authenticate(_ channel: any Channel, _ endpoint: PeerAddress.Endpoint) {
+        let exchange: (any MemberExchange)? =
+            security.kerberos?.call(server, at: endpoint.host) ?? security.sasl?.call()
+        guard let exchange, let limits else {
             return end(.success(channel))
         }
         let handler = MemberExchangeHandler(exchange, within: limits.handshake) { result in

@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryDigests
+import AviaryKerberos
 import AviaryWire
 import NIOCore
 
@@ -14,12 +15,25 @@ protocol MemberExchange {
     mutating func take(
         _ bytes: inout ByteBuffer, isEnd: Bool
     ) throws(MemberRefusal) -> MemberExchangeStep
+
+    /// Puts back what was taken and belongs to the link, after a `later` step has ended the exchange.
+    func restore(_ bytes: inout ByteBuffer)
+
+    /// What the exchange waits for, if not the other side.
+    var delay: String? { get }
 }
 
-struct MemberExchangeStep: Hashable {
+extension MemberExchange {
+    func restore(_ bytes: inout ByteBuffer) {}
+    var delay: String? { nil }
+}
+
+struct MemberExchangeStep: Equatable {
     var answer: AuthenticationPacket?
     /// Whatever bytes are left are for the link.
     var isOver = false
+    /// The step itself, if another thread works it out. Fails with a `MemberRefusal`.
+    var later: EventLoopFuture<MemberExchangeStep>?
 }
 
 /// Why a member is sent away, or not spoken to any longer.
@@ -35,7 +49,7 @@ struct MemberRefusal: Error, Hashable {
     }
 }
 
-/// The side that was called. It lets the caller authenticate by SASL DIGEST-MD5, or demands it.
+/// The side that was called. It lets the caller authenticate by SASL, or demands it.
 ///
 /// Source: SaslQuorumAuthServer, ZooKeeper 3.9.5. Deviation: who fails is sent away also where nobody has
 /// to authenticate; Apache's callers leave then.
@@ -45,20 +59,26 @@ struct AcceptedMember: MemberExchange {
         case awaitingInitialMessage
         /// The next byte tells whether the caller authenticates.
         case undecided
-        case authenticating
+        /// The first token tells the mechanism.
+        case awaitingToken
+        case digest
+        case kerberos
     }
 
     let opening: AuthenticationPacket? = nil
     /// See `ServerCore.admit`.
     var admit: (_ user: ByteString, _ isCorrect: Bool) -> Bool = { _, _ in true }
-    private var exchange: DigestMD5
+    /// Checks a Kerberos token; nil if callers cannot use Kerberos.
+    var kerberos: (([UInt8]) -> EventLoopFuture<MemberExchangeStep>)?
+    /// Nil if callers cannot use passwords.
+    private var exchange: DigestMD5?
     private let isRequired: Bool
     private var state: State
     /// Is given back at the end, for the link.
     private var initialMessage = ByteBuffer()
 
     /// - Parameter isElection: the caller first says which server it is.
-    init(_ exchange: DigestMD5, isRequired: Bool, isElection: Bool) {
+    init(_ exchange: DigestMD5?, isRequired: Bool, isElection: Bool) {
         self.exchange = exchange
         self.isRequired = isRequired
         state = isElection ? .awaitingInitialMessage : .undecided
@@ -86,12 +106,25 @@ struct AcceptedMember: MemberExchange {
                     "it does not authenticate, and quorum.auth.serverRequireSasl=true asks for that; set "
                         + "quorum.auth.learnerRequireSasl=true there")
             }
-            state = .authenticating
+            state = .awaitingToken
         }
         guard let packet = try bytes.takeAuthenticationPacket() else { return MemberExchangeStep() }
-        let step = exchange.step(packet.token)
-        if step == .refused || exchange.checkedUser != nil,
-            !admit(exchange.checkedUser ?? "", step != .refused)
+        if case .awaitingToken = state {
+            state =
+                exchange == nil || (kerberos != nil && !packet.token.isEmpty) ? .kerberos : .digest
+        }
+        if case .kerberos = state, let kerberos {
+            return MemberExchangeStep(later: kerberos(packet.token))
+        }
+        return try takeDigest(packet.token, &bytes)
+    }
+
+    private mutating func takeDigest(
+        _ token: [UInt8], _ bytes: inout ByteBuffer
+    ) throws(MemberRefusal) -> MemberExchangeStep {
+        let step = exchange?.step(token) ?? .refused
+        if step == .refused || exchange?.checkedUser != nil,
+            !admit(exchange?.checkedUser ?? "", step != .refused)
         {
             throw MemberRefusal("too many logins from its address have failed")
         }
@@ -111,14 +144,18 @@ struct AcceptedMember: MemberExchange {
     private func end(
         _ bytes: inout ByteBuffer, _ answer: AuthenticationPacket? = nil
     ) -> MemberExchangeStep {
+        restore(&bytes)
+        return MemberExchangeStep(answer: answer, isOver: true)
+    }
+
+    func restore(_ bytes: inout ByteBuffer) {
         var all = initialMessage
         all.writeBuffer(&bytes)
         bytes = all
-        return MemberExchangeStep(answer: answer, isOver: true)
     }
 }
 
-/// The side that calls, and authenticates.
+/// The side that calls, and authenticates by DIGEST-MD5.
 ///
 /// Source: SaslQuorumAuthLearner, ZooKeeper 3.9.5.
 struct CallingMember: MemberExchange {
@@ -133,12 +170,7 @@ struct CallingMember: MemberExchange {
     mutating func take(
         _ bytes: inout ByteBuffer, isEnd: Bool
     ) throws(MemberRefusal) -> MemberExchangeStep {
-        guard let packet = try bytes.takeAuthenticationPacket() else {
-            if !isEnd { return MemberExchangeStep() }
-            throw MemberRefusal(
-                "it disconnected instead of authenticating this server; set quorum.auth.enableSasl=true there "
-                    + "before quorum.auth.learnerRequireSasl=true here")
-        }
+        guard let packet = try bytes.takeAnswer(isEnd: isEnd) else { return MemberExchangeStep() }
         let step = packet.status == .failed ? .refused : exchange.step(packet.token)
         switch (packet.status, step) {
         case (.inProgress, .answer(let token)):
@@ -153,8 +185,14 @@ struct CallingMember: MemberExchange {
 }
 
 extension ByteBuffer {
-    /// More than either side of DIGEST-MD5 says.
-    private static let longestToken = 4096
+    /// The called member's next packet; nil if it has not all arrived.
+    mutating func takeAnswer(isEnd: Bool) throws(MemberRefusal) -> AuthenticationPacket? {
+        if let packet = try takeAuthenticationPacket() { return packet }
+        if !isEnd { return nil }
+        throw MemberRefusal(
+            "it disconnected instead of authenticating this server; set quorum.auth.enableSasl=true there "
+                + "before quorum.auth.learnerRequireSasl=true here")
+    }
 
     /// Nil if it has not all arrived.
     fileprivate func initialMessageLength() throws(MemberRefusal) -> Int? {
@@ -172,7 +210,7 @@ extension ByteBuffer {
     {
         do throws(WireError) {
             let next = try AuthenticationPacket.first(
-                in: readableBytesSpan, longestToken: Self.longestToken)
+                in: readableBytesSpan, longestToken: KerberosAcceptor.maximumTokenBytes)
             guard let next else { return nil }
             moveReaderIndex(forwardBy: next.end)
             return next.packet

@@ -1,28 +1,29 @@
+import AviaryKerberos
 import AviaryWire
 import NIOCore
 
 /// Leads a connection through an exchange that comes before the link's own messages, and goes. It reads by
 /// itself.
-final class MemberExchangeHandler<Exchange: MemberExchange>: ChannelInboundHandler,
-    RemovableChannelHandler
-{
+final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
 
-    private var exchange: Exchange
+    private var exchange: any MemberExchange
     private let limit: TimeAmount
     private var bytes = ByteBuffer()
     private var deadline: Scheduled<Void>?
+    /// Another thread works out a step.
+    private var isWaiting = false
     /// Nil once it has been called.
     private var finished: ((Result<Void, MemberRefusal>) -> Void)?
 
     /// More than an initial message and a packet.
-    private static var maximumBytes: Int { 16 << 10 }
+    private static var maximumBytes: Int { KerberosAcceptor.maximumTokenBytes + (16 << 10) }
 
     /// - Parameter finished: called once, on the loop. The link's handler is added within it, and gets
     ///   whatever has come behind the exchange. After a failure the connection is closed.
     init(
-        _ exchange: Exchange, within limit: TimeAmount,
+        _ exchange: any MemberExchange, within limit: TimeAmount,
         finished: @escaping (Result<Void, MemberRefusal>) -> Void
     ) {
         self.exchange = exchange
@@ -44,9 +45,11 @@ final class MemberExchangeHandler<Exchange: MemberExchange>: ChannelInboundHandl
         if deadline != nil { return }
         let channel = context.channel
         deadline = context.eventLoop.assumeIsolated().scheduleTask(in: limit) { [weak self] in
-            self?.fail(MemberRefusal("authentication timed out"), channel)
+            let delay = self?.exchange.delay.map { ": \($0)" } ?? ""
+            self?.fail(MemberRefusal("authentication timed out\(delay)"), channel)
         }
         if let opening = exchange.opening { send(opening, on: channel) }
+        advance(context, isEnd: false)
         context.read()
     }
 
@@ -61,7 +64,7 @@ final class MemberExchangeHandler<Exchange: MemberExchange>: ChannelInboundHandl
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        if finished != nil { context.read() }
+        if finished != nil, !isWaiting { context.read() }
         context.fireChannelReadComplete()
     }
 
@@ -76,9 +79,10 @@ final class MemberExchangeHandler<Exchange: MemberExchange>: ChannelInboundHandl
     }
 
     private func advance(_ context: ChannelHandlerContext, isEnd: Bool) {
-        guard finished != nil else { return }
+        guard finished != nil, !isWaiting else { return }
         do throws(MemberRefusal) {
             let step = try exchange.take(&bytes, isEnd: isEnd)
+            if let later = step.later { return wait(for: later, context) }
             if let answer = step.answer { send(answer, on: context.channel) }
             if step.isOver { end(context) }
         } catch {
@@ -86,12 +90,35 @@ final class MemberExchangeHandler<Exchange: MemberExchange>: ChannelInboundHandl
         }
     }
 
-    private func end(_ context: ChannelHandlerContext) {
+    private func wait(
+        for later: EventLoopFuture<MemberExchangeStep>, _ context: ChannelHandlerContext
+    ) {
+        isWaiting = true
+        let channel = context.channel
+        later.assumeIsolated().whenComplete { [self] result in
+            isWaiting = false
+            guard finished != nil else { return }
+            switch result {
+            case .failure(let error):
+                fail(error as? MemberRefusal ?? MemberRefusal(plainText(of: error)), channel)
+            case .success(let step):
+                if let answer = step.answer { send(answer, on: channel) }
+                // A write that fails closes the channel at once.
+                guard finished != nil else { return }
+                guard step.isOver else { return context.read() }
+                exchange.restore(&bytes)
+                end(context, isWithinRead: false)
+            }
+        }
+    }
+
+    private func end(_ context: ChannelHandlerContext, isWithinRead: Bool = true) {
         deadline?.cancel()
         let finished = finished
         self.finished = nil
         finished?(.success(()))
         if bytes.readableBytes > 0 { context.fireChannelRead(wrapInboundOut(bytes)) }
+        if !isWithinRead { context.fireChannelReadComplete() }
         guard context.channel.isActive else { return }
         context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
     }

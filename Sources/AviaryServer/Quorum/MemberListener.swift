@@ -154,7 +154,7 @@ final class MemberListener {
                     channel.close(promise: nil)
                 }
             case .failure(let failure):
-                if failure.isRefusal { security.host?.countRefusedCertificate() }
+                if failure.isRefusal { security.host?.countRefusedCredential() }
                 security.refuse(nil, channel, security.text(of: failure, isCaller: true))
             }
         }
@@ -176,6 +176,9 @@ final class MemberListener {
         let admission = security.admission(of: peer, on: channel)
         guard let sasl = security.sasl else { return try accept(channel, admission) }
         var exchange = sasl.acceptance(isElection: isElection)
+        exchange.kerberos = security.kerberos?.acceptance { [security] in
+            security.host?.countRefusedCredential()
+        }
         let remote = RemoteAddress(channel.remoteAddress)
         exchange.admit = { [security] user, isCorrect in
             let attempt = LoginAttempt(scheme: "sasl", user: user, from: remote)

@@ -11,6 +11,8 @@ struct MemberSASL: Sendable {
     private let passwords: [ByteString: ByteString]
     /// Whether callers have to authenticate.
     private let isRequired: Bool
+    /// Nil unless a section has Kerberos.
+    let kerberos: MemberKerberos.Settings?
 
     /// Source: SecurityUtils.QUORUM_HOSTNAME_PATTERN and QuorumAuth, ZooKeeper 3.9.5.
     private static let realm = "zk-quorum-sasl-md5"
@@ -25,8 +27,9 @@ struct MemberSASL: Sendable {
         do throws(ConfigurationError) {
             let text = try SASLPolicy.read(file)
             passwords = try SASLUsers.parse(jaas: text, section: keys.serverSection, file: file)
+            kerberos = try MemberKerberos.Settings(configuration)
             login =
-                keys.learnerRequires
+                keys.learnerRequires && kerberos?.tickets == nil
                 ? try SASLUsers.login(jaas: text, section: keys.learnerSection, file: file) : nil
             isRequired = keys.serverRequires
         } catch {
@@ -38,10 +41,11 @@ struct MemberSASL: Sendable {
         let exchange = DigestMD5(
             passwords: passwords, nonce: SASLPolicy.makeNonce(), realm: Self.realm,
             digestURI: Self.digestURI)
-        return AcceptedMember(exchange, isRequired: isRequired, isElection: isElection)
+        return AcceptedMember(
+            passwords.isEmpty ? nil : exchange, isRequired: isRequired, isElection: isElection)
     }
 
-    /// Nil if this server does not authenticate when it calls.
+    /// Nil if this server does not call with a password.
     func call() -> CallingMember? {
         login.map {
             CallingMember(

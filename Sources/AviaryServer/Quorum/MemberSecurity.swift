@@ -16,7 +16,11 @@ final class MemberSecurity {
     let tls: MemberTLS?
     /// Nil: members do without SASL.
     let sasl: MemberSASL?
-    var members: [ServerID: PeerAddress]
+    /// Nil unless members use Kerberos.
+    let kerberos: MemberKerberos?
+    var members: [ServerID: PeerAddress] {
+        didSet { kerberos?.members = members }
+    }
     /// Counts and throttles failed logins.
     weak var host: Host?
     private let own: ServerID
@@ -45,13 +49,16 @@ final class MemberSecurity {
 
     init(
         own: ServerID, _ tls: MemberTLS?, _ sasl: MemberSASL?, members: [ServerID: PeerAddress],
-        logger: Logger
+        on loop: any EventLoop, logger: Logger
     ) {
         self.own = own
         self.tls = tls
         self.sasl = sasl
         self.members = members
         self.logger = logger
+        kerberos = sasl?.kerberos.map {
+            MemberKerberos($0, own: own, members: members, on: loop, logger: logger)
+        }
     }
 
     // MARK: Certificates
@@ -76,7 +83,7 @@ final class MemberSecurity {
             guard let reason = tls.refusal(of: peer, as: server, among: members) else {
                 return true
             }
-            host?.countRefusedCertificate()
+            host?.countRefusedCredential()
             refuse(server, channel, reason)
             return false
         }

@@ -78,7 +78,7 @@ final class PeerLinks {
         let byID = Self.byID(members)
         let events = LinkEvents(loop: loop, receive: deliver)
         self.events = events
-        let security = MemberSecurity(own: own, tls, sasl, members: byID, logger: logger)
+        let security = MemberSecurity(own: own, tls, sasl, members: byID, on: loop, logger: logger)
         let election = ElectionLinks(
             own: own, members: byID, settings, security, on: loop, events: events, logger: logger)
         let learners = LearnerLinks(settings, events: events, logger: logger)
@@ -128,6 +128,7 @@ final class PeerLinks {
     /// Closes everything; nothing more is delivered.
     func stop() {
         events.stop()
+        security.kerberos?.stop()
         electionPort.close()
         quorumPort.close()
         masterPort.close()

@@ -48,18 +48,27 @@ struct CheckConfigCommand: ParsableCommand {
         do throws(ConfigurationError) {
             (configuration, warnings) = try source.read()
         } catch {
-            if json {
-                print { writer in
-                    writer.add("usable", false)
-                    writer.add("error", error.description)
-                }
-            } else {
-                writeToStandardError("aviary: \(error.description)\n")
-            }
-            throw ExitCode(2)
+            throw unusable(error.description)
+        }
+        do throws(LaunchError) {
+            try Server.checkLogins(configuration)
+        } catch {
+            throw unusable(error.message)
         }
         json ? printJSON(configuration, warnings) : printText(configuration, warnings)
         if warnings.contains(where: { !$0.isNote }) { throw ExitCode(1) }
+    }
+
+    private func unusable(_ reason: String) -> ExitCode {
+        if json {
+            print { writer in
+                writer.add("usable", false)
+                writer.add("error", reason)
+            }
+        } else {
+            writeToStandardError("aviary: \(reason)\n")
+        }
+        return ExitCode(2)
     }
 
     private func printText(

@@ -1,0 +1,19 @@
+/// The keys about Kerberos. They have an effect only if the JAAS file has a `Krb5LoginModule`.
+package struct KerberosKeys: Sendable, Hashable {
+    /// The path of `krb5.conf` (`java.security.krb5.conf`); nil: the system's.
+    package var configurationFile: String?
+    /// `requireKerberosConfig`.
+    package var requiresDefaultRealm = false
+    /// `security.auth_to_local`.
+    package var rules = "DEFAULT"
+    package var removesHost = false
+    package var removesRealm = false
+
+    /// The service that members ask each other for.
+    package var memberPrincipal = "zkquorum/localhost"
+    package var canonicalizesHostNames = false
+    package var requiresSameService = false
+    package var allowsUnlistedHosts = false
+
+    package init() {}
+}

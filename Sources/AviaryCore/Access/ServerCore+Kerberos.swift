@@ -1,0 +1,95 @@
+package import AviaryWire
+import NIOCore
+
+/// One client's login by SASL GSSAPI. Its steps read and write files, so the driver runs them outside
+/// the core.
+package protocol KerberosExchange: Sendable {
+    /// `completion` may run on any thread.
+    func step(_ token: [UInt8], then completion: @escaping @Sendable (KerberosStep) -> Void)
+}
+
+package enum KerberosStep: Hashable, Sendable {
+    case challenge([UInt8])
+    case authenticated(user: ByteString)
+    case refused(reason: String)
+    /// The token was not checked, because too many are waiting.
+    case busy
+}
+
+/// Where a connection's Kerberos login stands.
+enum KerberosState: Sendable {
+    /// Until the first Kerberos token.
+    case unused
+    /// Until the next token.
+    indirect case idle(any KerberosExchange)
+    /// Until the driver has checked a token. The connection's later frames stay with the driver, except
+    /// for `early` ones, which the core took before the session was established.
+    indirect case checking(any KerberosExchange, xid: Int32, token: [UInt8], early: [[UInt8]])
+
+    var isChecking: Bool { if case .checking = self { true } else { false } }
+}
+
+extension ServerCore {
+    /// The first byte of a GSS-API initial token (RFC 2743, section 3.1). DIGEST-MD5 begins with an
+    /// empty token, so one port can serve both.
+    private static let initialTokenTag: UInt8 = 0x60
+
+    /// Suspends the connection and asks the driver to check a token.
+    ///
+    /// - Returns: false if the token is not for Kerberos.
+    mutating func deferToKerberos(_ token: [UInt8], xid: Int32, on slot: UInt32) -> Bool {
+        let exchange: any KerberosExchange
+        if case .idle(let begun) = connections[slot].kerberos {
+            exchange = begun
+        } else {
+            guard let begin = authentication.sasl.beginKerberos, connections[slot].sasl == nil,
+                token.first == Self.initialTokenTag || authentication.sasl.begin == nil
+            else { return false }
+            exchange = begin()
+        }
+        connections[slot].kerberos = .checking(exchange, xid: xid, token: token, early: [])
+        effects.notices.append(.kerberosToken(connections[slot].id))
+        return true
+    }
+
+    /// The work that `StepEffects.Notice.kerberosToken` announces; nil if the connection has ended.
+    package func kerberosCheck(
+        of id: ConnectionID
+    ) -> (exchange: any KerberosExchange, token: [UInt8], remote: RemoteAddress)? {
+        guard connections.contains(id),
+            case .checking(let exchange, _, let token, _) = connections[id.slot].kerberos
+        else { return nil }
+        return (exchange, token, connections[id.slot].remote)
+    }
+
+    /// Answers the token, and resumes the connection.
+    package mutating func finishKerberosCheck(
+        of id: ConnectionID, _ step: KerberosStep, at now: Now, into output: inout StepEffects
+    ) {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        let slot = id.slot
+        guard connections.contains(id), connections[slot].phase != .closing,
+            case .checking(let exchange, let xid, _, let early) = connections[slot].kerberos
+        else { return }
+        connections[slot].kerberos = .idle(exchange)
+        var reply = ByteBuffer()
+        swap(&reply, &connections[slot].outbox)
+        switch step {
+        case .challenge(let token): answerSASL(xid, token, reply: &reply)
+        case .authenticated(let user):
+            add(authentication.sasl.identities(of: user), to: slot)
+            // Java's client holds its requests back until it has seen null.
+            answerSASL(xid, nil, reply: &reply)
+        case .refused:
+            countRefusedCredential()
+            refuseSASL(xid, on: slot, reply: &reply)
+        case .busy:
+            // Without an answer, which clients would take as final.
+            close(slot, .authenticationFailed(scheme: SASLPolicy.scheme))
+        }
+        take(early: early, on: slot, reply: &reply)
+        swap(&reply, &connections[slot].outbox)
+        list(slot)
+    }
+}

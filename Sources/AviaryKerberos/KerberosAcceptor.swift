@@ -1,0 +1,89 @@
+/// The server's side of SASL GSSAPI (RFC 4752), for one service principal. It never needs the KDC, and
+/// sees new keys in the keytab without a restart.
+package struct KerberosAcceptor: Sendable {
+    /// Tickets from Active Directory carry the user's groups, and can come close to this.
+    package static let maximumTokenBytes = 64 << 10
+
+    private let credential: GSSCredential
+
+    /// Reads the keytab, and so blocks.
+    ///
+    /// - Parameter replayCache: the file that records accepted tokens; nil leaves the choice to the library.
+    package init(principal: String, keytab: String, replayCache: String?) throws(KerberosError) {
+        var store = ["keytab": "FILE:\(keytab)"]
+        store["rcache"] = replayCache.map { "file2:\($0)" }
+        credential = try GSSCredential(.accept, as: principal, from: store)
+    }
+
+    /// Does not call the library.
+    package func begin(on threads: KerberosThreads) -> Exchange {
+        Exchange(credential: credential, context: GSSContext(.new, credential.library, on: threads))
+    }
+
+    /// One caller's login.
+    package struct Exchange: Sendable {
+        package enum Step: Hashable, Sendable {
+            case challenge([UInt8])
+            /// - Parameter authorizationID: the name that the caller asks to act as, which proves nothing.
+            case authenticated(principal: String, authorizationID: [UInt8])
+        }
+
+        fileprivate enum State {
+            /// Until the ticket has come.
+            case new
+            /// Until the caller has acknowledged the server's proof.
+            case proven(principal: String)
+            /// Until the caller has chosen a security layer.
+            case offered(principal: String)
+        }
+
+        fileprivate let credential: GSSCredential
+        fileprivate let context: GSSContext<State>
+
+        /// No security layer, and Java's buffer size.
+        private static let offer: [UInt8] = [SecurityLayer.none, 1, 0, 0]
+
+        /// Takes the caller's next token. `completion` may run on any thread.
+        package func step(
+            _ token: [UInt8],
+            then completion: @escaping @Sendable (Result<Step, KerberosError>) -> Void
+        ) {
+            guard token.count <= KerberosAcceptor.maximumTokenBytes else {
+                return completion(.failure(KerberosError("the token is longer than 64 KiB")))
+            }
+            context.step(
+                { handle, state throws(KerberosError) in try step(token, &handle, &state) },
+                then: completion)
+        }
+
+        private func step(
+            _ token: [UInt8], _ handle: inout GSSLibrary.Handle, _ state: inout State?
+        ) throws(KerberosError) -> Step {
+            let library = credential.library
+            switch state {
+            case .new:
+                if token.isEmpty {
+                    throw KerberosError("the first token is empty, as with DIGEST-MD5")
+                }
+                let (principal, proof) = try library.accept(
+                    token, as: credential.handle, context: &handle)
+                state = .proven(principal: principal)
+                return proof.isEmpty ? try step([], &handle, &state) : .challenge(proof)
+            case .proven(let principal):
+                state = .offered(principal: principal)
+                return .challenge(try library.wrap(Self.offer, context: handle))
+            case .offered(let principal):
+                state = nil
+                let choice = try library.unwrap(token, context: handle)
+                guard choice.count >= SecurityLayer.headerBytes, choice[0] == SecurityLayer.none
+                else {
+                    throw KerberosError("\(principal) asks for a SASL security layer; use TLS")
+                }
+                return .authenticated(
+                    principal: principal,
+                    authorizationID: Array(choice.dropFirst(SecurityLayer.headerBytes)))
+            case nil: throw KerberosError("a token came after the login had ended")
+            }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryKerberos
+import AviaryWire
+import Synchronization
+
+/// One client's Kerberos login, from its ticket to the name of its identity.
+struct ClientKerberos: KerberosExchange {
+    private let exchange: KerberosAcceptor.Exchange
+    private let names: KerberosNames
+
+    /// Loads the library and reads the keytab. Nil unless the JAAS file has Kerberos for clients.
+    static func logins(
+        _ configuration: ServerConfiguration
+    ) throws(ConfigurationError) -> (@Sendable () -> any KerberosExchange)? {
+        let section = configuration.security.jaasSection
+        guard let service = try KerberosService(section: section, configuration) else { return nil }
+        let acceptor = try service.acceptor().acceptor
+        let names: KerberosNames
+        do {
+            names = try KerberosNames(
+                configuration.security.kerberos, defaultRealm: service.defaultRealm)
+        } catch {
+            throw service.login.error("cannot be used: security.auth_to_local \(error.reason)")
+        }
+        // Starts the threads, which must not happen under the server's lock.
+        let threads = KerberosThreads.clients
+        return { ClientKerberos(exchange: acceptor.begin(on: threads), names: names) }
+    }
+
+    func step(_ token: [UInt8], then completion: @escaping @Sendable (KerberosStep) -> Void) {
+        exchange.step(token) { result in
+            switch result {
+            case .success(.challenge(let token)): completion(.challenge(token))
+            case .success(.authenticated(let principal, let authorizationID)):
+                completion(identify(principal, actingAs: authorizationID))
+            case .failure(.busy): completion(.busy)
+            case .failure(let error): completion(.refused(reason: error.description))
+            }
+        }
+    }
+
+    /// Deviation: a client that asks to act as another user is refused. The request never decides its
+    /// identity.
+    private func identify(_ principal: String, actingAs wanted: [UInt8]) -> KerberosStep {
+        guard let name = names.name(of: principal) else {
+            return .refused(reason: "\(principal) has more than two components")
+        }
+        guard ["", principal, name].contains(where: { $0.utf8.elementsEqual(wanted) }) else {
+            return .refused(reason: "\(principal) asks to act as another user")
+        }
+        return .authenticated(user: ByteString(name))
+    }
+}
+
+extension Host {
+    /// Has a client's token checked off the event loops, and hands the result to the core.
+    func checkKerberosToken(of id: ConnectionID) {
+        guard let check = state.withLock({ $0.core.kerberosCheck(of: id) }) else { return }
+        check.exchange.step(check.token) { [self, remote = check.remote] step in
+            if isStopped { return }
+            switch step {
+            case .challenge, .authenticated: break
+            case .refused(let reason):
+                report(
+                    "authentication failed", of: remote,
+                    "Authentication failed for scheme: sasl; Kerberos: \(reason.asLogText)")
+            case .busy: report("Kerberos overloaded", of: remote, KerberosError.busy.description)
+            }
+            enter { core, effects, now in
+                core.finishKerberosCheck(of: id, step, at: now, into: &effects)
+            }
+        }
+    }
+}
+
+extension String {
+    /// The library's messages quote names from tokens that nobody has verified.
+    var asLogText: String { String(unicodeScalars.prefix(500)).onOneLine }
+}

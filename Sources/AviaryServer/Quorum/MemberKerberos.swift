@@ -1,0 +1,196 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryKerberos
+import AviaryWire
+import Logging
+import NIOCore
+import NIOPosix
+
+/// Kerberos between members: whom this server admits, and the tickets with which it calls the others.
+/// It lives on the event loop of the links.
+///
+/// Source: SaslQuorumServerCallbackHandler and SecurityUtils.getServerPrincipal, ZooKeeper 3.9.5.
+final class MemberKerberos {
+    /// The part that is read at startup.
+    struct Settings: Sendable {
+        /// Nil if callers cannot use Kerberos.
+        let acceptor: KerberosAcceptor?
+        /// Nil if this server does not call with Kerberos.
+        let tickets: KerberosTickets?
+        fileprivate let service: String?
+        fileprivate let realm: String?
+        fileprivate let keys: KerberosKeys
+
+        /// Loads the library and reads the keytabs. Nil if neither section has Kerberos.
+        init?(_ configuration: ServerConfiguration) throws(ConfigurationError) {
+            let sasl = configuration.encryption.memberSASL
+            let server = try KerberosService(section: sasl.serverSection, configuration)
+            let learner =
+                sasl.learnerRequires
+                ? try KerberosService(section: sasl.learnerSection, configuration) : nil
+            if server == nil, learner == nil { return nil }
+            let own = try server?.acceptor()
+            let principal = own.flatMap { KerberosPrincipal($0.principal) }
+            acceptor = own?.acceptor
+            service = principal?.name
+            realm = principal?.realm ?? server?.defaultRealm
+            tickets = (try learner?.ticketSource()).map(KerberosTickets.shared)
+            keys = configuration.security.kerberos
+        }
+    }
+
+    let settings: Settings
+    var members: [ServerID: PeerAddress] {
+        didSet { maintain() }
+    }
+    private let own: ServerID
+    private let loop: any EventLoop
+    private let logger: Logger
+    private var timer: Scheduled<Void>?
+    /// By the hosts of the members' lines, with `kerberos.canonicalizeHostNames`.
+    private var canonicalNames: [String: String] = [:]
+    private var resolving: Set<String> = []
+    /// By service; each is logged once.
+    private var fetchFailures: [String: KerberosError] = [:]
+    private var foreignNotices = NoticePace(perMinute: 1)
+
+    private static let maintenanceInterval = TimeAmount.seconds(1)
+
+    init(
+        _ settings: Settings, own: ServerID, members: [ServerID: PeerAddress],
+        on loop: any EventLoop, logger: Logger
+    ) {
+        self.settings = settings
+        self.own = own
+        self.members = members
+        self.loop = loop
+        self.logger = logger
+        maintain()
+    }
+
+    func stop() { timer?.cancel() }
+
+    // MARK: Calling
+
+    /// Nil if this server does not call with Kerberos.
+    ///
+    /// - Parameter host: where the server was reached, for one that is in no line.
+    func call(_ server: ServerID, at host: String) -> CallingKerberosMember? {
+        settings.tickets.map { tickets in
+            let service = service(at: members[server]?.principalHost ?? host)
+            return CallingKerberosMember(KerberosInitiator(to: service, with: tickets), on: loop)
+        }
+    }
+
+    /// Deviation: Apache leaves `_HOST` in a principal that has a realm.
+    private func service(at host: String) -> String {
+        settings.keys.memberPrincipal.replacing(
+            "_HOST", with: (canonicalNames[host] ?? host).lowercased())
+    }
+
+    /// Keeps a ticket for every other member, so that an election does not wait for the KDC.
+    private func maintain() {
+        timer?.cancel()
+        timer = loop.assumeIsolated().scheduleTask(in: Self.maintenanceInterval) { [weak self] in
+            self?.maintain()
+        }
+        if settings.keys.canonicalizesHostNames { resolveHosts() }
+        guard let tickets = settings.tickets else { return }
+        let hosts = members.values.filter { $0.id != own }.compactMap(\.principalHost)
+            .filter { !settings.keys.canonicalizesHostNames || canonicalNames[$0] != nil }
+        var failures: [String: KerberosError] = [:]
+        for service in Set(hosts.map(service(at:))) {
+            guard let error = tickets.prefetch(service) else { continue }
+            failures[service] = error
+            if fetchFailures[service] == error { continue }
+            logger.warning(
+                "cannot fetch a Kerberos ticket; without a valid one this server cannot connect to that member",
+                metadata: ["service": "\(service)", "error": "\(error.description.asLogText)"])
+        }
+        fetchFailures = failures
+    }
+
+    private func resolveHosts() {
+        for host in members.values.flatMap(\.hosts) where canonicalNames[host] == nil {
+            guard resolving.insert(host).inserted else { continue }
+            NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+                KerberosService.canonicalName(of: host)
+            }.assumeIsolated().whenSuccess { [weak self] name in
+                self?.resolving.remove(host)
+                self?.canonicalNames[host] = name
+            }
+        }
+    }
+
+    // MARK: Being called
+
+    /// Nil if callers cannot use Kerberos.
+    ///
+    /// - Returns: a function that takes one caller's tokens in turn, and fails with a `MemberRefusal`.
+    func acceptance(onRefusal: @escaping () -> Void) -> (
+        ([UInt8]) -> EventLoopFuture<MemberExchangeStep>
+    )? {
+        guard let exchange = settings.acceptor?.begin(on: .members) else { return nil }
+        return { [self] token in
+            let promise = loop.makePromise(
+                of: Result<KerberosAcceptor.Exchange.Step, KerberosError>.self)
+            exchange.step(token) { promise.succeed($0) }
+            let step = promise.futureResult.assumeIsolated().flatMapThrowing(answer)
+            step.whenFailure { _ in onRefusal() }
+            return step.nonisolated()
+        }
+    }
+
+    private func answer(
+        to result: Result<KerberosAcceptor.Exchange.Step, KerberosError>
+    ) throws -> MemberExchangeStep {
+        let reason: String
+        switch result {
+        case .success(.challenge(let token)):
+            return MemberExchangeStep(answer: AuthenticationPacket(.inProgress, token))
+        case .success(.authenticated(let principal, let authorizationID)):
+            guard let refusal = refusal(of: principal, actingAs: authorizationID) else {
+                return MemberExchangeStep(answer: AuthenticationPacket(.succeeded), isOver: true)
+            }
+            reason = "its principal \(principal.asLogText) \(refusal)"
+        case .failure(let error):
+            reason = "its Kerberos login failed: \(error.description.asLogText)"
+        }
+        throw MemberRefusal(reason, answer: AuthenticationPacket(.failed))
+    }
+
+    /// Deviation: Apache collects the hosts once, and so refuses one that `reconfig` has added.
+    private func refusal(of text: String, actingAs wanted: [UInt8]) -> String? {
+        guard wanted.isEmpty || text.utf8.elementsEqual(wanted) else {
+            return "asks to act as another"
+        }
+        // A backslash escapes a slash that separates no components.
+        guard !text.utf8.contains(UInt8(ascii: "\\")), let principal = KerberosPrincipal(text),
+            let host = principal.host
+        else { return "has no host; give its JAAS section QuorumLearner a principal service/host" }
+        let isSameService = principal.name == settings.service && principal.realm == settings.realm
+        let isListed = members.values.flatMap(\.hosts).contains { listed in
+            let name = canonicalNames[listed] ?? listed
+            return host == name || host == name.lowercased()
+        }
+        guard isListed || isSameService && settings.keys.allowsUnlistedHosts else {
+            return "is for a host that is in no server.N line"
+                + (isSameService ? "; if it is a new member, add it as an observer first" : "")
+        }
+        if isSameService { return nil }
+        if settings.keys.requiresSameService {
+            return "has another service or realm than this server's, and "
+                + "quorum.auth.kerberos.requireSameService=true"
+        }
+        logger.log(
+            level: foreignNotices.level(),
+            "admitted a member whose principal has another service or realm; quorum.auth.kerberos.requireSameService=true rejects it",
+            metadata: ["principal": "\(text.asLogText)"])
+        return nil
+    }
+}
+
+extension PeerAddress {
+    /// The host that `_HOST` stands for; nil if the line has only a wildcard.
+    fileprivate var principalHost: String? { quorum.first { !$0.isWildcard }?.host }
+}
