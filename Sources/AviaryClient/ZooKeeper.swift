@@ -28,7 +28,8 @@ public final class ZooKeeper: Sendable {
     ///     machine can also be `unix:/path/of/socket:/chroot`, by its `clientSocket`.
     ///   - configuration: everything else.
     ///   - logger: nil logs nothing.
-    /// - Throws: `.invalidArgument` if the connect string cannot be read, or a file for TLS.
+    /// - Throws: `.invalidArgument` if the connect string cannot be read, or a file for TLS, or the
+    ///   Kerberos library.
     public convenience init(
         _ connectString: String, configuration: ClientConfiguration = ClientConfiguration(),
         logger: Logger? = nil
@@ -46,6 +47,7 @@ public final class ZooKeeper: Sendable {
         _ connectString: String, configuration: ClientConfiguration, logger: Logger?,
         transport: Transport
     ) throws(ClientError) {
+        try configuration.checkKerberos()
         let settings = SessionSettings(try ConnectString(connectString), configuration)
         let group = configuration.eventLoopGroup ?? MultiThreadedEventLoopGroup.singleton
         driver = Driver(
@@ -67,7 +69,9 @@ public final class ZooKeeper: Sendable {
     public func run() async throws(ClientError) {
         driver.start()
         await untilEnded(isolation: #isolation)
-        if let reason = driver.ending, reason != .closed { throw ClientError(reason) }
+        if let reason = driver.ending, reason != .closed {
+            throw ClientError(reason, detail: driver.endingDetail)
+        }
     }
 
     /// Stays on the caller's isolation, as the closures do that capture it.

@@ -19,13 +19,16 @@ package struct ServerOptions: ParsableArguments {
     package var namedSessionTimeout: SecondsArgument?
 
     @OptionGroup package var encryption: ClientEncryption
+    @OptionGroup package var kerberos: KerberosOptions
 
     /// The login, in a command that has `--auth`.
     package var credentials: [AuthCredential] = []
 
     package init() {}
 
-    private enum CodingKeys: CodingKey { case namedServers, namedSessionTimeout, encryption }
+    private enum CodingKeys: CodingKey {
+        case namedServers, namedSessionTimeout, encryption, kerberos
+    }
 
     /// The connect string, from the option or its defaults.
     package var server: String {
@@ -42,6 +45,7 @@ package struct ServerOptions: ParsableArguments {
         configuration.sessionTimeout = sessionTimeout.duration
         configuration.credentials = credentials
         configuration.tls = try encryption.tls()
+        configuration.kerberos = try kerberos.credential()
         return try await ZooKeeper.withSession(server, configuration: configuration) { zk in
             do throws(ClientError) {
                 try await zk.connect(within: configuration.sessionTimeout)

@@ -210,6 +210,7 @@ final class SimulatedClient {
             case .event(let watcher, let event): told(watcher, event)
             case .endWatch: world.count("watches ended")
             case .probe: world.fail("client \(index) looks for a better server")
+            case .beginKerberos, .continueKerberos: world.fail("client \(index) uses Kerberos")
             }
         }
         // What is written to a connection that is cut is lost, and nobody knows.

@@ -69,7 +69,7 @@ struct AdminTLS: Sendable {
                     handler.secured(certificate: identifiesClients ? peer?.name : nil)
                 case .failure(let failure):
                     guard failure.isRefusal else { return }
-                    monitor.countRefusedCertificate()
+                    monitor.countRefusedCredential()
                     monitor.report(
                         "TLS handshake", of: handler.remote, "\(handler.remote.host) \(failure)")
                 }

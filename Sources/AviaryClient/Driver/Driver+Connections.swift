@@ -1,3 +1,4 @@
+import AviaryKerberos
 import AviaryWire
 import Logging
 import NIOCore
@@ -150,6 +151,8 @@ extension Driver {
                 state.session.connectedHost
             )
         }
+        // The next session, which may share the ticket, should not be refused for a stale one.
+        if new == .authenticationFailed { state.withLock { $0.kerberos }?.reportRefusal() }
         if new.isConnected { ProvenServers.add(servers) }
         log(new, session, server)
         Measurement.entered(new)
@@ -189,6 +192,8 @@ extension Driver {
     var ending: ClientError.Code? {
         state.withLock { $0.toldState.isFinal ? $0.session.ending : nil }
     }
+
+    var endingDetail: String? { state.withLock { $0.session.endingDetail } }
 
     /// Waits for the end, also in a task that is cancelled: it comes within a limit of its own.
     func untilEnded() async {
@@ -244,7 +249,9 @@ extension Driver {
             switch await subscription.queue.next() {
             case .element(let state):
                 if state.isConnected { return }
-                if state.isFinal { throw ClientError(ending ?? .closed, operation: name) }
+                if state.isFinal {
+                    throw ClientError(ending ?? .closed, operation: name, detail: endingDetail)
+                }
             case .end(let error): throw error ?? ClientError(.cancelled, operation: name)
             }
         }

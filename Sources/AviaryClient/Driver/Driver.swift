@@ -1,3 +1,4 @@
+import AviaryKerberos
 import AviaryWire
 import Logging
 import NIOCore
@@ -21,6 +22,8 @@ final class Driver: Sendable {
         var channel: (any Channel)?
         /// The connection that the channel is, or is to be.
         var attempt: UInt64 = 0
+        /// The Kerberos login of the latest connection.
+        var kerberos: KerberosInitiator?
         var timer: Scheduled<Void>?
         var timerDeadline: NIODeadline?
         /// The newest state that those who look have been told.
@@ -41,6 +44,8 @@ final class Driver: Sendable {
     let logger: Logger
     let transport: Transport
     let servers: [Host]
+    /// Nil without Kerberos.
+    let tickets: KerberosTickets?
     private let watchLimit: Int
     private let nextWatch = Atomic<UInt64>(1)
 
@@ -57,6 +62,7 @@ final class Driver: Sendable {
         chroot = settings.servers.chroot
         self.logger = logger
         self.transport = transport
+        tickets = settings.configuration.kerberos.map { KerberosTickets.shared($0.source) }
         watchLimit = settings.configuration.watchBuffer
     }
 
@@ -276,6 +282,8 @@ extension Driver {
         case .connect(let host, let attempt, let limit): connect(host, attempt, limit)
         case .disconnect(let attempt): disconnect(attempt)
         case .probe(let host, let number): probe(host, number)
+        case .beginKerberos(let service, let attempt): beginKerberos(to: service, attempt)
+        case .continueKerberos(let token, let attempt): continueKerberos(token, attempt)
         }
     }
 

@@ -61,6 +61,7 @@ extension ClientSession {
         outbox = ByteBuffer()
         probing = nil
         sasl = nil
+        kerberos = nil
         watches.forgetUnderWay()
         if closeDeadline != nil {
             end(.closed)
@@ -99,6 +100,9 @@ extension ClientSession {
         if settings.configuration.sasl != nil {
             phase = .authenticating(until: now + attemptLimit)
             beginSASL(at: now)
+        } else if settings.configuration.kerberos != nil {
+            phase = .authenticating(until: now + attemptLimit)
+            beginKerberos()
         } else {
             becomeConnected(sameSession: wasSameSession, at: now)
         }

@@ -71,6 +71,7 @@ extension ClientSession {
         case .rearming(let persistent): rearmed(persistent)
         case .restoring(let path): if hasAdvanced { rearmed(watches.recursive(at: path)) }
         case .closing: end(.closed)
+        case .sasl where kerberos != nil: try receiveKerberos(header, &reader, at: now)
         case .sasl: try receiveSASL(header, &reader, at: now)
         }
     }

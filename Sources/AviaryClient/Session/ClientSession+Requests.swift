@@ -114,7 +114,7 @@ extension ClientSession {
     }
 
     private func refusal(of operation: Operation) -> (ClientError.Code, String?)? {
-        if case .ended(let reason) = phase { return (reason, nil) }
+        if case .ended(let reason) = phase { return (reason, endingDetail) }
         if closeDeadline != nil { return (.closed, nil) }
         guard outstanding < settings.configuration.maximumOutstanding,
             queuedBytes + outbox.readableBytes <= settings.configuration.maximumQueuedBytes

@@ -78,7 +78,7 @@ extension ClientSession {
         case .waiting(let until):
             if now >= until { beginAttempt(at: now) }
         case .connecting(let until), .handshaking(let until), .authenticating(let until):
-            if now >= until { lose(.silent, at: now) }
+            if now >= until { lose(silence, at: now) }
         case .connected: watchConnection(at: now)
         }
     }

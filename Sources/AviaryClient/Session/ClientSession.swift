@@ -75,6 +75,9 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     /// Sent again on each connection.
     var credentials: [AuthPacket]
     var sasl: DigestMD5Client?
+    var kerberos: KerberosPhase?
+    /// Why the session has ended, if the code does not say enough.
+    var endingDetail: String?
     var watches = ClientWatchTable<Watcher>()
     var probing: Probing?
 
@@ -133,7 +136,8 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
 
     /// Why there is no connection: what to correct, or each server with how it failed.
     package var unreachability: String {
-        phase == .idle
+        if kerberos == .awaitingTicket { return "\(hosts.current) \(silence)" }
+        return phase == .idle
             ? "nobody has called run(), which connects: call it in a task of its own"
             : "no server can be used: \(hosts.report)"
     }
@@ -156,11 +160,12 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     }
 
     /// All that waits fails; no effect follows those of this.
-    mutating func end(_ reason: ClientError.Code) {
+    mutating func end(_ reason: ClientError.Code, detail: String? = nil) {
+        endingDetail = detail
         let wasConnecting = phase
         phase = .ended(reason)
         failSent(reason)
-        failQueued(reason)
+        failQueued(reason, detail: detail)
         if wasConnecting != .idle { effects.append(.disconnect(attempt: attempt)) }
         attempt += 1
         outbox = ByteBuffer()
@@ -191,6 +196,10 @@ package enum ClientEffect<Ticket: Sendable, Watcher: Sendable>: Sendable {
     case endWatch(Watcher, ClientError.Code?)
     /// Ask the host with the word "isro" whether it is read-only.
     case probe(Host, number: UInt64)
+    /// Make the first token of a Kerberos login.
+    case beginKerberos(service: String, attempt: UInt64)
+    /// Make the token that answers the server's.
+    case continueKerberos([UInt8], attempt: UInt64)
 }
 
 extension ClientEffect: Equatable where Ticket: Equatable, Watcher: Equatable {}

@@ -10,12 +10,16 @@ package enum ConnectionFailure: Error, Hashable {
     /// The server took the connection and closed it again.
     case closed
     case unreadable
+    /// The Kerberos library has failed.
+    case kerberos(service: String, reason: String)
+    /// The KDC has not answered in time.
+    case noTicket(service: String)
 
-    /// Whether there is nothing to wait for but a server that is started, another name, or other certificates.
+    /// Whether there is nothing to wait for but a server that is started, another name, or other credentials.
     var isFinal: Bool {
         switch self {
-        case .unknownName, .refused, .insecure: true
-        case .unreachable, .silent, .closed, .unreadable: false
+        case .unknownName, .refused, .insecure, .kerberos: true
+        case .unreachable, .silent, .closed, .unreadable, .noTicket: false
         }
     }
 }
@@ -32,6 +36,9 @@ extension ConnectionFailure: CustomStringConvertible {
         case .closed:
             "closes connections: it has no quorum, takes no more clients, or speaks TLS where we do not"
         case .unreadable: "does not answer as a ZooKeeper server does"
+        case .kerberos(let service, let reason):
+            "cannot be logged in to with Kerberos, as service \(service): \(reason)"
+        case .noTicket(let service): "needs a ticket for \(service), and the KDC does not answer"
         }
     }
 }

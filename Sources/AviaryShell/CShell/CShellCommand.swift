@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryClient
+import AviaryCommandLine
 import AviarySystem
 
 package struct CShellCommand: AsyncParsableCommand {
@@ -45,6 +46,8 @@ package struct CShellCommand: AsyncParsableCommand {
     @Flag(help: "Print the mode of created nodes, as since 3.5.6: [/foo] node (mode: 0).")
     var modes = false
 
+    @OptionGroup var kerberos: KerberosOptions
+
     @Argument(help: ArgumentHelp("The servers, and cmd:COMMAND.", valueName: "host:port,…"))
     var words: [String] = []
 
@@ -78,22 +81,23 @@ package struct CShellCommand: AsyncParsableCommand {
             batch = String(word.dropFirst(4))
             writeToStandardError("Batch mode: '\(batch ?? "")'\n")
         }
-        let (line, readOnly, modes, tls) = (batch, readOnly, modes, tls)
+        var configuration = ClientConfiguration()
+        configuration.sessionTimeout = .seconds(30)
+        configuration.allowsReadOnly = readOnly
+        configuration.tls = tls
+        configuration.kerberos = try kerberos.credential()
+        configuration.eventLoopGroup = ShellActor.eventLoops
+        let (line, final, modes) = (batch, configuration, modes)
         let code = await ShellActor.run {
-            await Self.run(servers, line, tls, readOnly: readOnly, printsModes: modes)
+            await Self.run(servers, line, final, printsModes: modes)
         }
         if code != 0 { throw ExitCode(code) }
     }
 
     @ShellActor
     private static func run(
-        _ servers: String, _ batch: String?, _ tls: ClientTLS?, readOnly: Bool, printsModes: Bool
+        _ servers: String, _ batch: String?, _ configuration: ClientConfiguration, printsModes: Bool
     ) async -> Int32 {
-        var configuration = ClientConfiguration()
-        configuration.sessionTimeout = .seconds(30)
-        configuration.allowsReadOnly = readOnly
-        configuration.tls = tls
-        configuration.eventLoopGroup = ShellActor.eventLoops
         let zk: ZooKeeper
         do throws(ClientError) {
             zk = try ZooKeeper(servers, configuration: configuration)

@@ -80,7 +80,8 @@ package struct ShellCommand: AsyncParsableCommand {
     /// These may also follow the command. Each takes a value, and no command has one of its own.
     private static let connectionOptions: Set<Substring> = [
         "--server", "--client-dir", "--ca", "--cert", "--key", "--key-password-file", "--auth",
-        "--client-configuration", "--session-timeout",
+        "--client-configuration", "--session-timeout", "--keytab", "--principal",
+        "--server-principal",
     ]
 
     private var timeoutMilliseconds: Int {
@@ -93,6 +94,10 @@ package struct ShellCommand: AsyncParsableCommand {
         var (options, command) = ([String](), [String]())
         var rest = words[...]
         while rest.first != "--", let word = rest.popFirst() {
+            if word == "--kerberos" {
+                options.append(word)
+                continue
+            }
             guard Self.connectionOptions.contains(word.prefix { $0 != "=" }) else {
                 command.append(word)
                 continue
@@ -128,6 +133,7 @@ package struct ShellCommand: AsyncParsableCommand {
         settings.timeoutMilliseconds = timeoutMilliseconds
         settings.allowsReadOnly = readOnly
         settings.tls = try servers.encryption.tls()
+        settings.kerberos = try servers.kerberos.credential()
         settings.waitsForConnection = waitsForConnection
         settings.form = json ? .json : table ? .table : .plain
         settings.isInteractive = words.isEmpty

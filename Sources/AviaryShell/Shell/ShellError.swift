@@ -25,7 +25,9 @@ struct ShellError: Error {
             self.init(Self.text(reason, error.path) + detail)
         case .connectionLost: self.init(Self.text(of: .connectionLoss, error.path))
         case .sessionExpired: self.init(Self.text(of: .sessionExpired, error.path))
-        case .authenticationFailed: self.init(Self.text(of: .authFailed, error.path))
+        case .authenticationFailed:
+            let detail = error.detail.map { "; \($0)" } ?? ""
+            self.init(Self.text(of: .authFailed, error.path) + detail)
         default: self.init(error.message)
         }
         path = error.path

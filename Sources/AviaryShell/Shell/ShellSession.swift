@@ -19,6 +19,7 @@ final class ShellSession {
         configuration.sessionTimeout = .milliseconds(Int64(shell.settings.timeoutMilliseconds))
         configuration.allowsReadOnly = shell.settings.allowsReadOnly
         configuration.tls = shell.settings.tls
+        configuration.kerberos = shell.settings.kerberos
         configuration.credentials = shell.settings.credentials
         configuration.eventLoopGroup = ShellActor.eventLoops
         do throws(ClientError) {

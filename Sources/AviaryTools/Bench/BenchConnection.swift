@@ -109,6 +109,7 @@ extension BenchPlan {
         configuration.maximumQueuedBytes = .max
         configuration.maximumRequestBytes = .max
         configuration.tls = tls
+        configuration.kerberos = kerberos
         return configuration
     }
 }

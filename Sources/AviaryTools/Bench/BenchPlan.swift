@@ -76,6 +76,7 @@ struct BenchPlan: Sendable {
     var waitsForStart: Bool
     /// Nil: connections are not encrypted.
     var tls: ClientTLS?
+    var kerberos: KerberosCredential?
     var credentials: [AuthCredential] = []
     var sessionTimeout = Duration.seconds(30)
 

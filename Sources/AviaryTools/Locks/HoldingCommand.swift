@@ -70,7 +70,7 @@ struct HoldingRun: Sendable {
         try await withThrowingTaskGroup(of: Int32.self) { group in
             group.addTask {
                 try await options.withSession {
-                    try await run(job, $0, hasLogin: !options.credentials.isEmpty)
+                    try await run(job, $0)
                 }
             }
             group.addTask {
@@ -88,8 +88,9 @@ struct HoldingRun: Sendable {
         }
     }
 
-    private func run(_ job: Job, _ zk: ZooKeeper, hasLogin: Bool) async throws -> Int32 {
-        try await withTaskCancellationHandler {
+    private func run(_ job: Job, _ zk: ZooKeeper) async throws -> Int32 {
+        let hasLogin = !zk.configuration.credentials.isEmpty || zk.configuration.kerberos != nil
+        return try await withTaskCancellationHandler {
             try await hold(zk, LockOptions(acl: hasLogin ? inheritedACL(zk) : ACL.clientDefault)) {
                 grant in
                 // The body is cancelled at half the session timeout, and must be gone at three quarters.

@@ -24,6 +24,7 @@ struct ServerProbe: Sendable {
         }
         var client = ClientConfiguration()
         client.tls = try options.encryption.tls()
+        client.kerberos = try options.kerberos.credential()
         client.credentials = options.credentials
         client.requestTimeout = Self.sessionLimit
         self.client = client
@@ -38,7 +39,7 @@ struct ServerProbe: Sendable {
     }
 
     var isEncrypted: Bool { client.tls != nil }
-    var hasLogin: Bool { !client.credentials.isEmpty }
+    var hasLogin: Bool { !client.credentials.isEmpty || client.kerberos != nil }
 
     /// Whether a server answers, and what it says to `srvr`, which every server allows.
     func status(of endpoint: MemberLocator.Endpoint) async -> MemberFacts {
@@ -54,7 +55,7 @@ struct ServerProbe: Sendable {
                 switch error {
                 case .silent: .silent
                 case .closed: .closed
-                case .unreachable: .unreachable(error.description)
+                case .unreachable, .kerberos, .noTicket: .unreachable(error.description)
                 case .unreadable: .unreadable
                 case .unknownName, .refused, .insecure: .refused(error.description)
                 }

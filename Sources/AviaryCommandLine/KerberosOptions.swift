@@ -1,0 +1,87 @@
+import ArgumentParser
+package import AviaryClient
+import AviaryConfiguration
+import AviarySystem
+
+/// The Kerberos options of every command that opens a session. Without them, the JAAS section that
+/// `CLIENT_JVMFLAGS` names applies, as in zkCli.sh.
+package struct KerberosOptions: ParsableArguments {
+    @Flag(name: .customLong("kerberos"), help: "Log in with the Kerberos tickets of kinit.")
+    var usesTicketCache = false
+
+    @Option(
+        help: ArgumentHelp("Log in with Kerberos, with a key from this keytab.", valueName: "file"),
+        completion: .file())
+    var keytab: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Log in with Kerberos as this principal. Defaults to the first in the keytab or cache.",
+            valueName: "name"))
+    var principal: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Log in with Kerberos to this service. (default: zookeeper/_HOST)", valueName: "name"))
+    var serverPrincipal: String?
+
+    package init() {}
+
+    /// Nil if the command does not use Kerberos.
+    ///
+    /// - Throws: an exit code, after printing the reason, if a file cannot be used.
+    package func credential() throws -> KerberosCredential? {
+        let properties = KerberosLogin.properties(from: [ClientProperties.variable])
+        guard var credential = try login(properties) else { return nil }
+        let service = properties["zookeeper.sasl.client.username"] ?? "zookeeper"
+        let realm = properties["zookeeper.server.realm"].map { "@\($0)" } ?? ""
+        credential.serverPrincipal =
+            serverPrincipal ?? properties["zookeeper.server.principal"]
+            ?? "\(service)/_HOST\(realm)"
+        if let file = properties["java.security.krb5.conf"], Environment["KRB5_CONFIG"] != file {
+            KerberosCredential.useConfiguration(file: try existing(file))
+        }
+        return credential
+    }
+
+    private func login(_ properties: [String: String]) throws -> KerberosCredential? {
+        if let keytab { return .keytab(try existing(keytab), principal: principal) }
+        if usesTicketCache { return .ticketCache(principal: principal) }
+        guard let login = try jaasLogin(properties) else {
+            return principal ?? serverPrincipal == nil ? nil : .ticketCache(principal: principal)
+        }
+        let principal = principal ?? login.principal
+        guard login.prefersKeytab else {
+            return .ticketCache(login.ticketCache, principal: principal)
+        }
+        return .keytab(try existing(login.keytab), principal: principal)
+    }
+
+    /// Source: ZooKeeperSaslClient, ZooKeeper 3.9.5, which also goes on without a file it cannot read.
+    private func jaasLogin(_ properties: [String: String]) throws -> KerberosLogin? {
+        guard let file = properties["java.security.auth.login.config"],
+            properties["zookeeper.sasl.client"]?.lowercased() != "false"
+        else { return nil }
+        let text: String
+        do throws(TextFileError) {
+            text = try readTextFile(file)
+        } catch {
+            writeToStandardError("aviary: \(file): \(error.reason); continuing without it\n")
+            return nil
+        }
+        guard text.contains(KerberosLogin.module) else { return nil }
+        do {
+            return try KerberosLogin(
+                section: properties["zookeeper.sasl.clientconfig"] ?? "Client", jaas: text,
+                file: file, properties: properties)
+        } catch {
+            throw ToolExit.unusable(error.description)
+        }
+    }
+
+    /// The library does not say that a file is missing.
+    private func existing(_ file: String) throws -> String {
+        guard Files.exists(file) else { throw ToolExit.unusable("\(file): there is no such file") }
+        return file
+    }
+}
