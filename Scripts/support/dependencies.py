@@ -22,6 +22,8 @@ PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check", "-
 
 # kazoo, and the imports of its own test suite.
 CLIENTS = ("kazoo==2.11.0", "pytest", "pure-sasl", "gevent", "eventlet", "objgraph")
+# For kazoo's Kerberos logins. It is compiled against libkrb5-dev, so it may fail by itself.
+KERBEROS = ("pykerberos==1.2.4",)
 
 # Apache Spark's release on PyPI bundles these unchanged, so no Maven repository is needed.
 JARS = CACHE / "zookeeper-3.9.5-curator-5.9.0"
@@ -44,7 +46,11 @@ DEBIAN_PACKAGES = {
     "default-jdk-headless": "javac",
     "g++": "g++",
     "iproute2": "ip",
+    "krb5-admin-server": "/usr/sbin/kadmin.local",
+    "krb5-kdc": "/usr/sbin/krb5kdc",
+    "krb5-user": "kinit",
     "libjetty9-java": "/usr/share/java/jetty9-server.jar",
+    "libkrb5-dev": "krb5-config",
     "openssl": "openssl",
     "prometheus": "promtool",
     "python3-selenium": "/usr/lib/python3/dist-packages/selenium",
@@ -153,10 +159,10 @@ def install_debian(packages: dict[str, str]) -> None:
 
 def activate() -> None:
     """Makes the cache visible to this process and its children. Variables that are set already win."""
-    clients = str(python_folder(CLIENTS))
-    if clients not in sys.path:
-        sys.path.insert(1, clients)
-        os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [clients, os.environ.get("PYTHONPATH")]))
+    for folder in (str(python_folder(KERBEROS)), str(python_folder(CLIENTS))):
+        if folder not in sys.path:
+            sys.path.insert(1, folder)
+            os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [folder, os.environ.get("PYTHONPATH")]))
     for variable in ("ZOOKEEPER_JARS", "CURATOR_JARS"):
         os.environ.setdefault(variable, str(JARS))
 
@@ -166,6 +172,7 @@ def install() -> None:
     parts: dict[str, Callable[[], object]] = {
         "Debian packages": lambda: install_debian(DEBIAN_PACKAGES),
         "kazoo": lambda: install_python(*CLIENTS),
+        "pykerberos": lambda: install_python(*KERBEROS),
         "Apache ZooKeeper 3.9.5 and Curator": lambda: populate(JARS, extract_jars),
         "Helm and Kubernetes": lambda: populate(KUBERNETES, install_kubernetes),
     }

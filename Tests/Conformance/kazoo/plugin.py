@@ -1,11 +1,13 @@
 """A pytest plugin: gives kazoo's tests our servers, ends tests that hang, and files the results."""
 import os
+import shutil
 import signal
 import sys
 
 import pytest
 
 import servers
+from harness import realm
 
 sys.modules['kazoo.testing.common'] = servers
 
@@ -23,6 +25,20 @@ def file_result(name, result):
 
 def too_long(*_):
     raise servers.harness.TooLong(f'the test took more than {LONGEST_TEST_SECONDS} s')
+
+
+@pytest.fixture(autouse=True, scope='class')
+def kerberos_realm(request):
+    """The realm and the keytabs that kazoo's GSSAPI tests expect."""
+    if 'GSSAPI' not in request.node.name or not realm.is_installed:
+        yield
+        return
+    own = realm.Realm('KAZOOTEST.ORG')
+    for name, principal in (('client', 'client'), ('server', 'zookeeper/127.0.0.1')):
+        shutil.copy(own.keytab(principal), own.directory / f'{name}.keytab')
+    os.environ['KRB5_TEST_ENV'] = str(own.directory)
+    yield
+    own.stop()
 
 
 def pytest_collection_modifyitems(items):

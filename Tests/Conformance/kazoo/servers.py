@@ -79,6 +79,8 @@ class ManagedServer:
             # Java reads this property before ZooKeeper reads zoo.cfg.
             if harness.is_apache(template):
                 template = template.replace('java ', f'java -D{LOGIN_CONFIG}={login} ', 1)
+                if 'KRB5_TEST_ENV' in os.environ:
+                    template = template.replace('java ', f'java -Djava.security.krb5.conf={os.environ["KRB5_CONFIG"]} ', 1)
         if not os.environ.get(IS_MEMBER):
             return harness.Server(settings, template=template)
         port, quorum, election = (harness.free_port() for _ in range(3))
