@@ -46,14 +46,11 @@ struct Acquaintances: Hashable, Sendable {
     ) {
         if !heard.contains(sender) { heard.append(sender) }
         if vote.past?.leaderTimeout == nil { legacy.insert(sender) } else { legacy.remove(sender) }
-        if let past = Past(of: sender, in: vote) {
-            pasts[sender] = past
-            if outsiders.contains(sender), goesWithInsiders(past) {
-                // It was given the others' history, or lost its own.
-                outsiders.removeAll { $0 == sender }
-            }
-        }
-        guard let past = pasts[sender], !past.isCompatible(with: own) else {
+        if let past = Past(of: sender, in: vote) { pasts[sender] = past }
+        let areBothLooking = isLooking && vote.state == .looking
+        guard let past = pasts[sender],
+            areBothLooking ? !past.canElect(with: own) : !past.isCompatible(with: own)
+        else {
             reported.removeAll { $0 == sender }
             return
         }
@@ -121,9 +118,7 @@ struct Acquaintances: Hashable, Sendable {
         return isClear
     }
 
-    private func goesWithInsiders(_ past: Past) -> Bool {
-        pasts.allSatisfy { outsiders.contains($0.key) || $0.value.isCompatible(with: past) }
-    }
+    var hasOutsiders: Bool { !outsiders.isEmpty }
 
     /// This server will not follow a leader in its epoch.
     mutating func refuse(_ leader: ServerID, in epoch: Int64) { refused[leader] = epoch }

@@ -48,6 +48,8 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// Why this server holds its vote back, if it does.
     private(set) var patience: Patience?
     private let mayHaveLostData: Bool
+    /// Whether this voter began the election without data that it may have had.
+    private var isBlankVoter = false
     private(set) var candidacy = Candidacy()
     var failed = FailedLeaders()
     /// Whether the last role ended before it served, so that what is known of the others is recent.
@@ -95,7 +97,8 @@ package struct FastLeaderElection: Hashable, Sendable {
         acquaintances.begin(with: past, lastZxid: lastZxid, currentEpoch: currentEpoch)
         // Who had data at the last election may be down now, so all are waited for again.
         let hasNothing = mayHaveLostData && lastZxid == .zero && currentEpoch == 0
-        patience = hasNothing && membership.isVoter ? Patience(settings, membership) : nil
+        isBlankVoter = hasNothing && membership.isVoter
+        patience = isBlankVoter ? Patience(settings, membership) : nil
         patience?.begin(at: now, into: &effects)
         candidacy = Candidacy(
             own: Vote(leader: settings.server, zxid: lastZxid, peerEpoch: currentEpoch),
@@ -199,6 +202,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         }
         acquaintances.hear(
             heard, from: sender, isLooking: state == .looking, into: &effects)
+        if state == .looking, isBlankVoter { reconsiderSides(at: now, into: &effects) }
         if state == .looking, isForEarlierLife(heard, of: sender) {
             giveUpVote(at: now, into: &effects)
         }
@@ -247,6 +251,17 @@ package struct FastLeaderElection: Hashable, Sendable {
         case .observing: break
         case .following, .leading: join(cast, of: sender, at: now, into: &effects)
         }
+    }
+
+    /// Voters come back with other disks, so the history that most of them share can change.
+    private mutating func reconsiderSides(at now: Instant, into effects: inout [Effect]) {
+        guard patience == nil || acquaintances.hasOutsiders, !acquaintances.sides(into: &effects),
+            patience == nil
+        else { return }
+        patience = Patience(settings, membership)
+        patience?.begin(at: now, into: &effects)
+        initialVote = ownVote
+        giveUpVote(at: now, into: &effects)
     }
 
     /// Whether the favourite has come back with another disk.

@@ -128,4 +128,11 @@ extension Past {
     /// Whether both can be of one ensemble. What is committed is in the log of each server that could
     /// be elected since, so of two servers one has what the other knows to be committed.
     func isCompatible(with other: Past) -> Bool { covers(other) || other.covers(self) }
+
+    /// Whether two voters can agree on one of them. If the one that is ahead lacks something of the other, each
+    /// refuses the other's vote, and it takes a third voter or an operator to decide.
+    func canElect(with other: Past) -> Bool {
+        if isAhead(of: other) { return covers(other) }
+        return other.isAhead(of: self) ? other.covers(self) : isCompatible(with: other)
+    }
 }

@@ -109,6 +109,19 @@ struct HistoryTests {
         }
     }
 
+    /// Server 2 has entered a later epoch on a disk that was rolled back.
+    @Test func `two voters that refuse each other's votes report the conflict`() {
+        var later = lineage(5, 55)
+        later.enter(6, mark: 66, after: zxid(5, 6))
+        let other = Past(lineage: later, last: zxid(6, 1), committed: zxid(6, 0))
+        var bench = old()
+        bench.step(.started)
+        bench.step(.vote(vote(2, other.last, epoch: 6, past: other), from: ServerID(2)))
+        let conflict = QuorumPeer.Disagreement(
+            other: ServerID(2), committed: zxid(5, 7), theirs: other.last)
+        #expect(bench.ordered.contains(.report(.stranger(conflict))))
+    }
+
     @Test func `a member with another history does not join those that serve`() {
         let last = zxid(900, 4)
         let other = Past(lineage: lineage(900, 99), last: last, committed: last)

@@ -63,6 +63,17 @@ struct SidesTests {
         #expect(votes(bench).isDisjoint(with: [2, 3, 4, 5]))
     }
 
+    @Test func `it takes its vote back when the larger group falls apart`() {
+        var bench = empty()
+        for (server, past) in [(2, old), (3, old), (4, old), (5, new)] as [(Int64, Past)] {
+            bench.step(.vote(vote(for: server, past), from: ServerID(server)))
+        }
+        #expect(votes(bench).contains(4))
+        bench.step(.vote(vote(for: 2, new), from: ServerID(2)))
+        #expect(bench.ordered.contains { if case .report(.torn) = $0 { true } else { false } })
+        #expect(votes(bench) == [1])
+    }
+
     /// Server 2 has lost its lineage, so it fits both histories.
     @Test func `a voter that fits two histories does not make them one`() {
         var bench = empty()

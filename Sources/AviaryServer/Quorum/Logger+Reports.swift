@@ -16,7 +16,10 @@ extension Logger {
                 metadata: metadata)
         case .stranger(let disagreement):
             warning(
-                "another server's data has a different history; neither will follow the other",
+                """
+                another server's history conflicts with this one's, so neither votes for the other. \
+                If no leader is elected, see "A member that does not join" in operate.md
+                """,
                 metadata: disagreement.metadata)
         case .staysOut(let disagreement): logStayingOut(disagreement, dataArguments: dataArguments)
         case .catchingUp(nil, let seconds):

@@ -148,7 +148,13 @@ extension Simulator {
                         + " history")
             }
         case .torn: server.isTorn = true
-        case .stranger(let disagreement): server.strangers.insert(disagreement.other)
+        case .stranger(let disagreement):
+            if !checker.hasLosses, !checker.hadBlankVoter, knobs.habits.isEmpty {
+                fail(
+                    .shouldNotBeTriggered,
+                    "\(id) reports a conflict with \(disagreement.other), and no data was lost")
+            }
+            server.strangers.insert(disagreement.other)
         case .staysOut(let disagreement), .resigned(.committedMissing(let disagreement)):
             server.staysOut = true
             // It may lack an epoch in which nothing was written.
