@@ -39,6 +39,7 @@ let nioEmbedded = Target.Dependency.product(name: "NIOEmbedded", package: "swift
 let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let deque = Target.Dependency.product(name: "DequeModule", package: "swift-collections")
+let heap = Target.Dependency.product(name: "HeapModule", package: "swift-collections")
 
 /// What is needed, and fetched, only where the package's trait is on.
 func optional(_ product: String, _ package: String, trait: String) -> Target.Dependency {
@@ -118,7 +119,7 @@ let package = Package(
             name: "Zab", dependencies: ["AviaryWire", nioCore, deque], swiftSettings: strict),
         .target(
             name: "AviaryCore",
-            dependencies: ["AviaryWire", "Zab", "CChecksums", nioCore, deque],
+            dependencies: ["AviaryWire", "Zab", "CChecksums", nioCore, deque, heap],
             swiftSettings: strict),
         .target(
             name: "AviaryStorage",
@@ -149,7 +150,7 @@ let package = Package(
             dependencies: [
                 "AviaryConfiguration", "AviarySystem", "AviaryText", "AviaryTLS", "AviaryStorage",
                 "AviaryCore", "Zab", "AviaryDigests", "AviaryKerberos", "AviarySockets",
-                "AviaryWire", nioCore, nioPosix, logging,
+                "AviaryWire", nioCore, nioPosix, heap, logging,
             ],
             swiftSettings: strict),
         .target(

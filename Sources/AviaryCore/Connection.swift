@@ -73,7 +73,7 @@ struct Connection: Sendable {
     /// The sum of what waits.
     private(set) var waitingCost = 0
     var input = Input.consumed
-    /// The size of the frame that was last left with the driver.
+    /// The size of the next frame that was left with the driver; 0 if there is none.
     var leftFrameBytes = 0
     /// In `RequestThrottle.held`.
     var isHeld = false

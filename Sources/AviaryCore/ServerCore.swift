@@ -65,7 +65,7 @@ package struct ServerCore: ~Copyable, Sendable {
     package internal(set) var digests: [(zxid: Zxid, digest: UInt64)] = []
 
     /// What the requests of this socket read have cost; see `ServerSettings.maximumTurnWork`.
-    var turnWork = 0
+    package internal(set) var turnWork = 0
 
     /// Of a type that has no fixed size in registers, so that the compiler hands a core on by its
     /// address. Else each call of a method that changes nothing copies all of it, 3 KB, to the stack.

@@ -50,7 +50,7 @@ package struct ServerSettings: Hashable, Sendable {
     package var maximumReplyBatchBytes = 1 << 20
     /// The work that one socket read may bring about before others get their turn, in hundreds of
     /// nanoseconds or so.
-    package var maximumTurnWork = 20_000
+    package var maximumTurnWork = 5000
     /// Replies and events that a client has not read yet; above, its connection is closed. A multiRead
     /// that would take more is refused.
     package var maximumOutboxBytes = 32 << 20

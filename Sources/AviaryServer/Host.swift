@@ -107,18 +107,22 @@ final class Host: Sendable {
         return result
     }
 
-    /// What a socket read brought, and in return what is to be sent at once.
-    func receive(_ input: inout ByteBuffer, on id: ConnectionID) -> ServerCore.Outbox {
+    /// Passes on what a socket read brought.
+    ///
+    /// - Returns: what is to be sent at once, and the work that it took.
+    func receive(_ input: inout ByteBuffer, on id: ConnectionID) -> (
+        outbox: ServerCore.Outbox, work: Int
+    ) {
         var wakeUps = WakeUps()
-        let outbox = state.withLock { state in
+        let turn = state.withLock { state in
             let now = Clock.now
             state.core.receive(&input, on: id, at: now, into: &state.effects)
             let outbox = state.core.takeOutbox(of: id, at: now)
             file(&state, &wakeUps)
-            return outbox
+            return (outbox: outbox, work: state.core.turnWork)
         }
         carryOut(wakeUps)
-        return outbox
+        return turn
     }
 
     /// What is to be sent to a client that takes it again.

@@ -12,14 +12,15 @@ extension ServerCore {
     ) {
         enter(&output, at: now)
         defer { leave(&output) }
+        turnWork = 0
         guard connections.contains(id) else {
             input.clear()
             return
         }
         let slot = id.slot
-        turnWork = 0
         connections[slot].isLate = isHeldTooLong(slot)
         connections[slot].input = .consumed
+        connections[slot].leftFrameBytes = 0
         let before = statistics.packetsReceived
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].outbox)
@@ -51,8 +52,10 @@ extension ServerCore {
                 }
                 statistics.packetsReceived += 1
                 connections[slot].statistics.received += 1
+                let replyStart = reply.writerIndex
                 try receive(frame: bytes.extracting(range), on: slot, reply: &reply)
-                turnWork += Self.workPerFrame
+                let replyBytes = reply.writerIndex - replyStart
+                turnWork += Self.workPerFrame + (range.count + replyBytes) / Self.bytesPerWork
                 offset = range.upperBound
             }
         } catch {
@@ -62,6 +65,9 @@ extension ServerCore {
     }
 
     private static let workPerFrame = 8
+    /// Beside the frame's: a write is also logged and applied.
+    private static let workPerWrite = 24
+    private static let bytesPerWork = 256
 
     /// Nil if the rest of it has to come, or the connection is closed because of its length.
     private mutating func nextFrame(in bytes: RawSpan, from offset: Int, on slot: UInt32) -> Range<
@@ -142,6 +148,7 @@ extension ServerCore {
             statistics.throttledOperations += 1
             refuse(header.xid, .throttledOp, on: slot, reply: &reply)
         case .write:
+            turnWork += Self.workPerWrite
             write(header, reader, on: slot, reply: &reply)
         case .read:
             if connections[slot].waiting.isEmpty {

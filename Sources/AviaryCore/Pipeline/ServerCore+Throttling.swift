@@ -14,8 +14,7 @@ extension ServerCore {
     mutating func next(on slot: UInt32) -> Outbox.Next {
         if connections[slot].kerberos.isChecking { return .wait }
         let input = connections[slot].input
-        let left = input == .consumed ? 0 : connections[slot].leftFrameBytes
-        guard isThrottled(slot, frameBytes: left) else {
+        guard isThrottled(slot, frameBytes: connections[slot].leftFrameBytes) else {
             return input == .consumed ? .read : .takeMore
         }
         if input == .pending {

@@ -37,8 +37,12 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var needsFlush = false
     /// What the core said last.
     private var next = ServerCore.Outbox.Next.read
-    /// A task is under way that takes more of what is pending.
-    private var isGoingOn = false
+    /// That of its event loop, once the core knows the connection.
+    var scheduler: TurnScheduler?
+    private var account = TurnScheduler.Account()
+    private var isQueued = false
+    /// A queued connection is still read until it has this many bytes pending: pausing costs two system calls.
+    private static let maximumQueuedBytes = 64 << 10
 
     init(host: Host, words: FourLetterWords, buffers: ReadBuffers, isPlain: Bool) {
         self.host = host
@@ -85,6 +89,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
+        takeLastTurn()
         if let id {
             host.disconnect(id, byClient: state != .closing(byClient: false), on: context.eventLoop)
         }
@@ -107,31 +112,43 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             guard takeWord() == false else { return }
             state = .open
         }
-        takePending(context)
-    }
-
-    /// Hands the core what is pending. What is left after that has to wait until the other
-    /// connections of the loop have had their turn, and the client has taken the replies.
-    private func takePending(_ context: ChannelHandlerContext) {
-        guard let id else { return }
-        take(host.receive(&pending, on: id))
-        buffers.giveBack(&pending)
-        goOnLater(context)
-    }
-
-    private func goOnLater(_ context: ChannelHandlerContext) {
-        guard next == .takeMore, isWritable, !isGoingOn else { return }
-        isGoingOn = true
-        // A task for now would run before the sockets are looked at.
-        let soon = TimeAmount.microseconds(20)
-        context.eventLoop.assumeIsolated().scheduleTask(in: soon) { [weak self] in
-            guard let self else { return }
-            isGoingOn = false
-            guard let context = self.context, next == .takeMore, isWritable else { return }
-            takePending(context)
-            flush()
-            readIfHeld(context)
+        if !isQueued, scheduler?.hasRoom == true {
+            takeTurn()
+        } else {
+            buffers.giveBack(&pending)
+            enqueue()
         }
+    }
+
+    /// Hands the core what is pending. What it leaves waits for another turn, and for the client to take the replies.
+    private func takeTurn() {
+        guard let id else { return }
+        let (outbox, work) = host.receive(&pending, on: id)
+        scheduler?.charge(work, to: &account)
+        take(outbox)
+        buffers.giveBack(&pending)
+        if next == .takeMore, isWritable { enqueue() }
+    }
+
+    private func enqueue() {
+        guard !isQueued, let context else { return }
+        isQueued = true
+        scheduler?.enqueue(self, account, on: context.eventLoop)
+    }
+
+    func takeQueuedTurn() {
+        isQueued = false
+        guard let context, !isClosing else { return }
+        // Otherwise it is queued again when the client has taken its replies.
+        if next == .takeMore, !isWritable { return }
+        takeTurn()
+        flush()
+        readIfHeld(context)
+    }
+
+    /// Clients send closeSession and hang up without waiting for the reply.
+    private func takeLastTurn() {
+        if isQueued, !isClosing { takeTurn() }
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -142,7 +159,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// A client that does not read its replies is not read from either. While a connection ends, TLS waits for what the
     /// client says last.
     func read(context: ChannelHandlerContext) {
-        if isClosing || (isWritable && next == .read) {
+        if isClosing || wantsInput {
             context.read()
         } else {
             hasHeldRead = true
@@ -155,7 +172,10 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if let event = event as? ChannelEvent, event == .inputClosed { close(byClient: true) }
+        if let event = event as? ChannelEvent, event == .inputClosed {
+            takeLastTurn()
+            close(byClient: true)
+        }
         context.fireUserInboundEventTriggered(event)
     }
 
@@ -174,13 +194,18 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     func send(_ outbox: ServerCore.Outbox) {
         take(outbox)
         guard let context else { return }
-        goOnLater(context)
+        if next == .takeMore, isWritable { enqueue() }
         flush()
         readIfHeld(context)
     }
 
+    private var wantsInput: Bool {
+        next == .read && isWritable
+            && !(isQueued && pending.readableBytes >= Self.maximumQueuedBytes)
+    }
+
     private func readIfHeld(_ context: ChannelHandlerContext) {
-        if hasHeldRead && next == .read && isWritable {
+        if hasHeldRead && wantsInput {
             hasHeldRead = false
             context.read()
         }

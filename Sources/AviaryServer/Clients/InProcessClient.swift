@@ -96,7 +96,7 @@ package final class InProcessClient {
     }
 
     private func handIn() {
-        if let id { take(host.receive(&requests, on: id)) }
+        if let id { take(host.receive(&requests, on: id).outbox) }
     }
 
     /// What the server has for this client, and how it goes on.

@@ -5,8 +5,12 @@ final class LoopClients {
     private var handlers: [ConnectionID: ClientConnectionHandler] = [:]
     /// Few, and asked after the others: those have no time to lose.
     private var innerClients: [ConnectionID: InProcessClient] = [:]
+    private let scheduler = TurnScheduler()
 
-    func add(_ handler: ClientConnectionHandler, at id: ConnectionID) { handlers[id] = handler }
+    func add(_ handler: ClientConnectionHandler, at id: ConnectionID) {
+        handlers[id] = handler
+        handler.scheduler = scheduler
+    }
 
     func add(_ client: InProcessClient, at id: ConnectionID) { innerClients[id] = client }
 

@@ -1,0 +1,45 @@
+import NIOCore
+
+/// Shares one event loop among its client connections.
+///
+/// While there is little to do, requests are served as they are read. Once a time slice is used up, connections queue,
+/// and the loop polls its sockets between slices. So a quiet client, a ping or another member waits for one slice,
+/// however many connections are flooding.
+final class TurnScheduler {
+    typealias Account = FairQueue<ClientConnectionHandler>.Account
+
+    /// In the units of `ServerSettings.maximumTurnWork`: about half a millisecond.
+    private static let sliceWork = 5000
+    /// A turn's system calls.
+    private static let workPerTurn = 60
+    /// NIO runs all tasks that are due before it polls.
+    private static let pause = TimeAmount.microseconds(10)
+
+    private var queue = FairQueue<ClientConnectionHandler>(maximumCharge: 20 * sliceWork)
+    private var usedWork = 0
+    private var isSliceDue = false
+
+    var hasRoom: Bool { !isSliceDue && usedWork < Self.sliceWork }
+
+    func enqueue(_ client: ClientConnectionHandler, _ account: Account, on loop: any EventLoop) {
+        queue.enqueue(client, account)
+        if isSliceDue { return }
+        isSliceDue = true
+        loop.assumeIsolated().execute { self.runSlice(on: loop) }
+    }
+
+    func charge(_ work: Int, to account: inout Account) {
+        usedWork += work + Self.workPerTurn
+        queue.charge(work + Self.workPerTurn, to: &account)
+    }
+
+    private func runSlice(on loop: any EventLoop) {
+        usedWork = 0
+        while usedWork < Self.sliceWork, let client = queue.dequeue() { client.takeQueuedTurn() }
+        if queue.isEmpty {
+            isSliceDue = false
+        } else {
+            loop.assumeIsolated().scheduleTask(in: Self.pause) { self.runSlice(on: loop) }
+        }
+    }
+}

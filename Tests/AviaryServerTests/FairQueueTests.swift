@@ -1,0 +1,58 @@
+import Testing
+
+@testable import AviaryServer
+
+struct FairQueueTests {
+    /// Clients that always want another turn, each at its own cost.
+    private struct Flood {
+        var queue = FairQueue<Int>(maximumCharge: 1000)
+        var accounts: [FairQueue<Int>.Account]
+        let costs: [Int]
+
+        init(costs: [Int]) {
+            self.costs = costs
+            accounts = costs.map { _ in .init() }
+        }
+
+        mutating func join(_ client: Int) { queue.enqueue(client, accounts[client]) }
+
+        mutating func turns(_ count: Int) -> [Int] {
+            (0..<count).compactMap { _ in
+                guard let client = queue.dequeue() else { return nil }
+                queue.charge(costs[client], to: &accounts[client])
+                join(client)
+                return client
+            }
+        }
+    }
+
+    @Test func `clients get equal work, not equal turns`() {
+        var flood = Flood(costs: [10, 100])
+        flood.join(0)
+        flood.join(1)
+        #expect(flood.turns(1100).count { $0 == 1 } == 100)
+    }
+
+    @Test func `a quiet client goes before fifty that flood`() {
+        var flood = Flood(costs: (0..<50).map { 500 + $0 } + [1])
+        for client in 0..<50 { flood.join(client) }
+        _ = flood.turns(325)
+        flood.join(50)
+        #expect(flood.turns(1) == [50])
+    }
+
+    @Test func `idle time earns no credit`() {
+        var flood = Flood(costs: [100, 100])
+        flood.join(0)
+        _ = flood.turns(1000)
+        flood.join(1)
+        #expect(flood.turns(10).count { $0 == 0 } >= 4)
+    }
+
+    @Test func `a huge request silences its client for a bounded time`() {
+        var flood = Flood(costs: [1_000_000, 100])
+        flood.join(0)
+        flood.join(1)
+        #expect(flood.turns(12).count { $0 == 0 } == 2)
+    }
+}
