@@ -14,6 +14,8 @@ struct Connection: Sendable {
     enum Phase: Sendable {
         /// The slot is free.
         case vacant
+        /// The connection is gone, and the slot is reserved until its watches are removed.
+        case departed
         /// No session asked for yet.
         case new
         /// The session is being created; frames that follow wait.
@@ -106,6 +108,8 @@ struct Connection: Sendable {
         identities = []
     }
 
+    var exists: Bool { phase != .vacant && phase != .departed }
+
     func ended(_ end: ConnectionEnd) -> EndedConnection {
         EndedConnection(remote: remote, session: session, end: end)
     }
@@ -190,21 +194,26 @@ struct ConnectionTable: Sendable {
         return id
     }
 
+    /// The slot stays reserved until `vacate`.
     mutating func remove(_ id: ConnectionID) {
         guard contains(id) else { return }
         let remote = slots[Int(id.slot)].remote
         slots[Int(id.slot)] = .vacant
-        slots.cutEnd { $0.phase == .vacant }
-        vacancies.add(id.slot, below: slots.count)
+        slots[Int(id.slot)].phase = .departed
         count -= 1
         let left = count(from: remote.host) - 1
         countsByHost[remote.host] = left == 0 ? nil : left
         countsByHost.giveBackRoom()
     }
 
+    mutating func vacate(_ slot: UInt32) {
+        slots[Int(slot)].phase = .vacant
+        slots.cutEnd { $0.phase == .vacant }
+        vacancies.add(slot, below: slots.count)
+    }
+
     func contains(_ id: ConnectionID) -> Bool {
-        Int(id.slot) < slots.count && slots[Int(id.slot)].id == id
-            && slots[Int(id.slot)].phase != .vacant
+        Int(id.slot) < slots.count && slots[Int(id.slot)].id == id && slots[Int(id.slot)].exists
     }
 
     subscript(slot: UInt32) -> Connection {
@@ -222,5 +231,5 @@ struct ConnectionTable: Sendable {
 
     var slotsInUse: [UInt32] { all.map(\.id.slot) }
 
-    var all: some Sequence<Connection> { slots.lazy.filter { $0.phase != .vacant } }
+    var all: some Sequence<Connection> { slots.lazy.filter(\.exists) }
 }

@@ -57,6 +57,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var clientsAhead = ClientsAhead()
     var audits: AuditTracker
     var loginThrottle = LoginThrottle()
+    var abandonedWatches = AbandonedWatches()
     /// After one mismatch, every later digest differs too.
     var mismatchNotices = NoticePace(perMinute: 5)
     /// Nil unless somebody looks at the console.
@@ -161,6 +162,7 @@ package struct ServerCore: ~Copyable, Sendable {
         case .quorum(let event): drive(event)
         case .deadlinePassed:
             closeSessionless()
+            sweepAbandonedWatches()
             if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
                 drive(.deadlinePassed)
                 if isLeading { handOverIfRequested() }
@@ -178,7 +180,7 @@ package struct ServerCore: ~Copyable, Sendable {
     package var deadline: Int64 {
         let due = min(
             sessionless.first?.due ?? .max, peer.deadline?.milliseconds ?? .max,
-            readOnlyFrom ?? .max)
+            readOnlyFrom ?? .max, abandonedWatches.deadline)
         if isLeading { return min(due, sessions.deadline ?? .max, reaper.deadline) }
         return makesLocalSessions ? min(due, sessions.deadline ?? .max) : due
     }
@@ -242,12 +244,13 @@ package struct ServerCore: ~Copyable, Sendable {
         guard connections.contains(id) else { return nil }
         let slot = id.slot
         let former = FormerConnection(connections[slot])
-        watches.removeAll(of: slot, numbers: connections[slot].watched)
+        let watched = connections[slot].watched
         if connections[slot].session != .none {
             sessions.detach(connections[slot].session, from: id)
         }
         while throttle.popWaiting(on: &connections[slot]) != nil {}
         connections.remove(id)
+        removeWatches(watched, ofDeparted: slot)
         // Source: NIOServerCnxn.handleFailedRead, ZooKeeper 3.9.5.
         if byClient && former.end == nil { statistics.connectionsDropped += 1 }
         releaseHeld()

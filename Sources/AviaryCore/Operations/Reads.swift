@@ -57,9 +57,7 @@ extension ServerCore {
             let path = try decode(PathRequest.self, from: &reader).path
             guard let path else { throw .marshallingError }
             let id = try readable(path.bytes.raw, on: slot)
-            let count = tree.descendantCount(of: id)
-            turnWork += count / Self.nodesPerWork
-            reply.writeInteger(Int32(truncatingIfNeeded: count))
+            reply.writeInteger(Int32(tree.descendantCount(of: id)))
         case .getEphemerals:
             writeEphemerals(
                 try decode(PathRequest.self, from: &reader).path, on: slot, to: &reply)
@@ -188,16 +186,19 @@ extension ServerCore {
     /// Nodes looked at, and identities compared, in a hundred nanoseconds or so.
     private static let nodesPerWork = 4
     private static let comparisonsPerWork = 8
+    private static let workPerSortedPath = 10
 
     // MARK: The connection itself
 
-    private func writeEphemerals(
+    private mutating func writeEphemerals(
         _ prefix: ByteString?, on slot: UInt32, to reply: inout ByteBuffer
     ) {
         let blank = UInt8(ascii: " ")
         let trimmed = (prefix?.bytes ?? []).drop { $0 <= blank }.reversed().drop { $0 <= blank }
         let isAll = trimmed.isEmpty || Array(trimmed) == Path.root.bytes
-        let paths = tree.ephemeralPaths(of: connections[slot].session).filter {
+        let owned = tree.ephemeralPaths(of: connections[slot].session)
+        turnWork += owned.count * Self.workPerSortedPath
+        let paths = owned.filter {
             isAll || $0.bytes.starts(with: prefix?.bytes ?? [])
         }
         reply.writeVector(paths) { $0.writeJute($1) }

@@ -21,7 +21,7 @@ extension ServerCore {
             precondition(
                 Set(known) == Set(tree.sessions.keys), "the sessions are those of the tree")
         }
-        if connections.count == 0 {
+        if connections.count == 0, abandonedWatches.isEmpty {
             precondition(watches.isEmpty, "only connections watch")
             precondition(watches.count == 0, "watches are counted")
             precondition(

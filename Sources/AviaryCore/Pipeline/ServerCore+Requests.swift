@@ -122,7 +122,7 @@ extension ServerCore {
         case .establishing:
             throttle.wait(
                 .frame([UInt8](copying: frame), cost: frame.byteCount), on: &connections[slot])
-        case .ending, .closing, .vacant: break
+        case .ending, .closing, .departed, .vacant: break
         }
     }
 

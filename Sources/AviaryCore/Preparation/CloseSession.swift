@@ -12,27 +12,26 @@ extension WritePreparer {
     ) -> Txn {
         let owner = NodeOwner.session(id)
         let touched = outstanding.records(of: owner)
-        var paths: [Path] = []
+        var list = EphemeralList(limit: settings.maximumTransactionBytes)
         var digest: UInt64 = 0
-        // The children that go, by parent; siblings come one after the other more often than not.
-        var parent: (path: ArraySlice<UInt8>, count: Int32) = ([], 0)
-        for id in (tree.ephemerals[id] ?? []).sorted() {
-            let path = tree.path(of: id)
-            // Touched, or no longer this session's: another may have made it anew since.
-            let span = path.bytes.raw
-            if outstanding.find(span, hash: tree.hasher.hash(span)) != nil { continue }
-            paths.append(path)
-            digest &+= tree.digestValue(of: id)
-            let parentPath = path.bytes[..<(path.parentLength ?? 0)]
-            if parentPath != parent.path {
-                loseChildren(parent.count, of: Array(parent.path), zxid: zxid, in: tree)
-                parent = (parentPath, 0)
+        var cursor = PathCursor()
+        // Siblings come one after the other more often than not.
+        var parent: (path: [UInt8], lost: Int32) = ([], 0)
+        for id in tree.ephemerals[id] ?? [] {
+            if cursor.move(to: id, in: tree) {
+                loseChildren(parent.lost, of: parent.path, zxid: zxid, in: tree)
+                parent = (Array(cursor.bytes[..<cursor.parentLength]), 0)
             }
-            parent.count += 1
+            let path = cursor.bytes
+            // Touched, or no longer this session's: another may have made it anew since.
+            if outstanding.find(path.raw, hash: tree.hasher.hash(path.raw)) != nil { continue }
+            list.append(path.raw)
+            digest &+= tree.digestValue(of: id)
+            parent.lost += 1
         }
-        loseChildren(parent.count, of: Array(parent.path), zxid: zxid, in: tree)
+        loseChildren(parent.lost, of: parent.path, zxid: zxid, in: tree)
         for (path, state) in touched where state.exists {
-            paths.append(path)
+            list.append(path.bytes.raw)
             loseChildren(
                 1, of: Array(path.bytes[..<(path.parentLength ?? 0)]), zxid: zxid, in: tree)
             var gone = state
@@ -40,12 +39,7 @@ extension WritePreparer {
             note(gone, at: path.bytes.raw, before: state, zxid: zxid, in: tree)
         }
         outstanding.end(owner, digest: digest, zxid: zxid)
-        // A transaction that nobody can read ends an ensemble (ZOOKEEPER-4306). Without the list every
-        // server, Apache's too, finds the same nodes by their owner.
-        let txn = Txn.closeSession(ephemerals: paths)
-        let byteCount = LogEntry.frameByteCount + txn.byteCount(type: .closeSession)
-        let isTooLong = byteCount > settings.maximumTransactionBytes
-        return isTooLong ? .closeSession(ephemerals: []) : txn
+        return .closeSession(ephemerals: list.paths)
     }
 
     private mutating func loseChildren(
@@ -56,5 +50,23 @@ extension WritePreparer {
         parent.stat.pzxid = zxid
         parent.numChildren -= count
         note(parent, at: path.raw, before: before, zxid: zxid, in: tree)
+    }
+}
+
+/// The paths that a closeSession lists, or none if they do not fit: a transaction that nobody can read ends an ensemble
+/// (ZOOKEEPER-4306). Without the list every server, Apache's too, finds the same nodes by their owner.
+private struct EphemeralList {
+    private(set) var paths: [Path] = []
+    private var room: Int
+
+    init(limit: Int) {
+        let empty = Txn.closeSession(ephemerals: []).byteCount(type: .closeSession)
+        room = limit - LogEntry.frameByteCount - empty
+    }
+
+    mutating func append(_ path: RawSpan) {
+        if room < 0 { return }
+        room -= JuteFields.byteCount(of: path)
+        if room < 0 { paths = [] } else { paths.append(Path([UInt8](copying: path))) }
     }
 }

@@ -214,17 +214,22 @@ extension DataTree {
         let id = find(path)
         updateStat(of: parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
         guard let id, id != .root else { return .noNode }
-        let acl = acls[nodes[id].acl]
-        let dataLength = nodes[id].dataLength
         removeDescendants(of: id)
+        deleteLeaf(id, at: path, parentLength: parentLength, firing: &events)
+        return .done
+    }
+
+    private mutating func deleteLeaf(
+        _ id: NodeID, at path: RawSpan, parentLength: Int, firing events: inout WatchEvents
+    ) {
+        let (parent, dataLength) = nodes.read(id) { ($0.parent, $0.dataLength) }
+        events.add(.nodeDeleted, at: path, acl: acl(of: id))
+        events.add(
+            .nodeChildrenChanged, atParentOf: path, parentLength: parentLength,
+            acl: acl(of: parent))
         removeNode(id, path: path)
         countQuota(ofDeleted: path, bytes: dataLength)
         writes.add(path, bytes: 0)
-        events.add(.nodeDeleted, at: path, acl: acl)
-        events.add(
-            .nodeChildrenChanged, atParentOf: path, parentLength: parentLength,
-            acl: acls[aclID(of: parent)])
-        return .done
     }
 
     private mutating func applySetData(
@@ -257,11 +262,28 @@ extension DataTree {
         _ header: TxnHeader, _ listed: [Path], firing events: inout WatchEvents
     ) {
         for path in listed { _ = applyDelete(path.bytes.raw, header.zxid, firing: &events) }
-        for path in ephemeralPaths(of: header.session) {
-            _ = applyDelete(path.bytes.raw, header.zxid, firing: &events)
-        }
+        deleteEphemerals(of: header.session, header.zxid, firing: &events)
         sessions[header.session] = nil
         sessions.giveBackRoom()
+    }
+
+    /// There may be millions, so none is looked up by its path, and siblings share one change of their parent.
+    private mutating func deleteEphemerals(
+        of session: SessionID, _ zxid: Zxid, firing events: inout WatchEvents
+    ) {
+        while let id = ephemerals[session]?.first(where: { descendantCount(of: $0) > 0 }) {
+            removeDescendants(of: id)
+        }
+        guard let owned = ephemerals.removeValue(forKey: session) else { return }
+        ephemerals.giveBackRoom()
+        var cursor = PathCursor()
+        for id in owned {
+            if cursor.move(to: id, in: self) {
+                updateStat(of: cursor.parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
+            }
+            let path = cursor.bytes
+            deleteLeaf(id, at: path.raw, parentLength: cursor.parentLength, firing: &events)
+        }
     }
 
     // MARK: Nodes
@@ -284,7 +306,7 @@ extension DataTree {
             index.insert(hash: hash, id.rawValue)
         }
         if let owner = stat.owner.session(extendedTypes: extendedTypes) {
-            ephemerals[owner, default: []].insert(id)
+            nodes[id].ownerIndex = ephemerals[owner, default: []].appendReturningIndex(id)
             ephemeralCount += 1
         } else if stat.owner != .none {
             reapable.insert(id)
@@ -302,30 +324,43 @@ extension DataTree {
     }
 
     private mutating func removeNode(_ id: NodeID, path: RawSpan) {
-        precondition(nodes[id].firstChild == .none, "only a node without children is deleted")
-        digest &-= digestValue(of: id)
-        approximateDataSize -= path.byteCount + nodes[id].dataLength
-        if let owner = nodes[id].owner.session(extendedTypes: extendedTypes) {
-            ephemerals[owner]?.remove(id)
-            if ephemerals[owner]?.isEmpty == true {
-                ephemerals[owner] = nil
-                ephemerals.giveBackRoom()
-            }
+        let (firstChild, value, dataLength, owner, acl) = nodes.read(id) {
+            ($0.firstChild, $0.digestValue, $0.dataLength, $0.owner, $0.acl)
+        }
+        precondition(firstChild == .none, "only a node without children is deleted")
+        digest &-= value
+        approximateDataSize -= path.byteCount + dataLength
+        if let session = owner.session(extendedTypes: extendedTypes) {
+            unlist(id, of: session)
             ephemeralCount -= 1
-        } else if nodes[id].owner != .none {
+        } else if owner != .none {
             reapable.remove(id)
         }
         if !busyParents.isEmpty { busyParents.remove(id) }
-        acls.release(nodes[id].acl)
+        acls.release(acl)
         index.remove(hash: hasher.hash(path), id.rawValue)
         unlink(id)
         nodes.remove(id)
     }
 
+    /// The last node of the session's list takes this one's place. A session that is ending has no list.
+    private mutating func unlist(_ id: NodeID, of session: SessionID) {
+        guard let place = ephemerals.index(forKey: session) else { return }
+        let last = ephemerals.values[place].removeLast()
+        if last != id {
+            let position = nodes.read(id) { $0.ownerIndex }
+            ephemerals.values[place][position] = last
+            nodes[last].ownerIndex = position
+        } else if ephemerals.values[place].isEmpty {
+            ephemerals.remove(at: place)
+            ephemerals.giveBackRoom()
+        }
+    }
+
     /// Apache writes snapshots while it applies: they may show children under a node that the log
     /// deletes first, and creates again, with those children, later.
     private mutating func removeDescendants(of id: NodeID) {
-        while nodes[id].firstChild != .none {
+        while descendantCount(of: id) > 0 {
             var leaf = nodes[id].firstChild
             while nodes[leaf].firstChild != .none { leaf = nodes[leaf].firstChild }
             removeNode(leaf, path: path(of: leaf).bytes.raw)
@@ -333,20 +368,27 @@ extension DataTree {
     }
 
     private mutating func link(_ id: NodeID, under parent: NodeID) {
-        let first = nodes[parent].firstChild
+        let first = nodes.read(parent) { $0.firstChild }
         nodes[id].nextSibling = first
         if first != .none { nodes[first].previousSibling = id }
         nodes[parent].changeChildren(by: 1, first: id)
+        changeDescendants(from: parent, by: 1)
     }
 
     private mutating func unlink(_ id: NodeID) {
-        let parent = nodes[id].parent
-        let previous = nodes[id].previousSibling
-        let next = nodes[id].nextSibling
+        let (parent, previous, next) = nodes.read(id) {
+            ($0.parent, $0.previousSibling, $0.nextSibling)
+        }
         if previous != .none { nodes[previous].nextSibling = next }
         if next != .none { nodes[next].previousSibling = previous }
-        let first = previous == .none ? next : nodes[parent].firstChild
+        let first = previous == .none ? next : nodes.read(parent) { $0.firstChild }
         nodes[parent].changeChildren(by: -1, first: first)
+        changeDescendants(from: parent, by: -1)
+    }
+
+    private mutating func changeDescendants(from parent: NodeID, by change: Int32) {
+        var ancestor = parent
+        while ancestor != .none { ancestor = nodes[ancestor].changeDescendants(by: change) }
     }
 
     private mutating func setACL(of id: NodeID, _ acl: [ACL]) {
@@ -368,5 +410,12 @@ extension CreateRecord {
         if type == .createContainer { return .container }
         if type == .createTTL { return .ttl(milliseconds: ttlMilliseconds & NodeOwner.maximumTTL) }
         return isEphemeral ? .session(session) : .none
+    }
+}
+
+extension [NodeID] {
+    fileprivate mutating func appendReturningIndex(_ id: NodeID) -> Int {
+        append(id)
+        return count - 1
     }
 }

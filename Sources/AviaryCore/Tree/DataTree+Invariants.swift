@@ -12,7 +12,9 @@ extension DataTree {
         precondition(digest == count.digest, "the digest is the sum of the nodes' digests")
         // The root's own path is empty, and counts.
         precondition(approximateDataSize == count.bytes + 1, "the size is that of paths and data")
-        precondition(ephemerals == count.ephemerals, "ephemeral nodes are filed by their session")
+        precondition(
+            ephemerals.mapValues(Set.init) == count.ephemerals,
+            "ephemeral nodes are filed by their session")
         precondition(
             ephemeralCount == count.ephemerals.values.reduce(0) { $0 + $1.count },
             "the ephemeral nodes are counted")
@@ -38,6 +40,7 @@ extension DataTree {
         if node.acl != .openToAll { count.aclKeys.insert(node.acl.snapshotKey) }
         if let owner = node.owner.session(extendedTypes: extendedTypes) {
             count.ephemerals[owner, default: []].insert(id)
+            precondition(ephemerals[owner]?[node.ownerIndex] == id, "a node knows its place")
         } else if node.owner != .none {
             count.reapable.insert(id)
         }
@@ -53,15 +56,18 @@ extension DataTree {
 
     private func checkChildren(of id: NodeID) {
         var number: Int32 = 0
+        var descendants: Int32 = 0
         var previous = NodeID.none
         var child = nodes[id].firstChild
         while child != .none {
             precondition(nodes[child].parent == id, "a child knows its parent")
             precondition(nodes[child].previousSibling == previous, "siblings know each other")
             number += 1
+            descendants += 1 + nodes[child].descendantCount
             previous = child
             child = nodes[child].nextSibling
         }
         precondition(nodes[id].numChildren == number, "children are counted")
+        precondition(nodes[id].descendantCount == descendants, "descendants are counted")
     }
 }

@@ -8,8 +8,8 @@ package struct DataTree: ~Copyable, Sendable {
     /// From a path to its node; not part of a snapshot, or the next create would copy it.
     var index = HashIndex()
     let hasher: ByteHasher
-    /// The ephemeral nodes of each session.
-    var ephemerals: [SessionID: Set<NodeID>] = [:]
+    /// The ephemeral nodes of each session; see `Znode.ownerIndex`.
+    var ephemerals: [SessionID: [NodeID]] = [:]
     package internal(set) var ephemeralCount = 0
     /// Containers and nodes with a time to live.
     var reapable: Set<NodeID> = []
@@ -139,11 +139,9 @@ package struct DataTree: ~Copyable, Sendable {
         nodes.writeNames(from: nodes[id].firstChild, to: &reply)
     }
 
-    /// All nodes below one. O(descendants).
+    /// All nodes below one.
     package func descendantCount(of id: NodeID) -> Int {
-        var count = 0
-        forEachDescendant(of: id) { _ in count += 1 }
-        return count
+        Int(nodes.read(id) { $0.descendantCount })
     }
 
     /// Not the node itself.
@@ -252,8 +250,9 @@ package enum ReservedPath {
 
 extension Znode {
     /// What the node adds to the tree's digest.
-    var digestValue: UInt64 { digestValue(with: stat) }
+    @inline(__always) var digestValue: UInt64 { digestValue(with: stat) }
 
+    @inline(__always)
     private func digestValue(with stat: StatPersisted) -> UInt64 {
         isCounted ? NodeDigest.value(content: content, stat: stat) : 0
     }
@@ -268,6 +267,7 @@ extension Znode {
     }
 
     /// - Parameter extendedTypes: see `StatPersisted.clientStat`.
+    @inline(__always)
     func clientStat(extendedTypes: Bool) -> Stat {
         stat.clientStat(
             dataLength: dataLength, numChildren: numChildren, extendedTypes: extendedTypes)

@@ -43,7 +43,7 @@ struct NodeTable: Sendable {
     /// A step further down a path.
     func appendName(of id: NodeID, to path: inout [UInt8]) {
         path.append(UInt8(ascii: "/"))
-        path.append(self[id].name)
+        read(id) { path.append($0.name) }
     }
 
     /// The names of a node and the siblings that come after it.

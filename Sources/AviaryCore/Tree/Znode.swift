@@ -25,6 +25,8 @@ struct Znode: Sendable {
         var aversion: Int32 = 0
         var numChildren: Int32 = 0
         var firstChild = NodeID.none
+        var descendantCount: Int32 = 0
+        var ownerIndex: UInt32 = 0
     }
 
     private var czxid: Zxid
@@ -118,7 +120,7 @@ struct Znode: Sendable {
     }
 
     var stat: StatPersisted {
-        get {
+        @inline(__always) get {
             var stat = StatPersisted()
             stat.czxid = czxid
             stat.mzxid = mzxid
@@ -169,6 +171,20 @@ struct Znode: Sendable {
     var numChildren: Int32 { extras.isEmpty ? 0 : extras[0].numChildren }
 
     var firstChild: NodeID { extras.isEmpty ? .none : extras[0].firstChild }
+
+    var descendantCount: Int32 { extras.isEmpty ? 0 : extras[0].descendantCount }
+
+    /// - Returns: the parent, whose count changes too.
+    mutating func changeDescendants(by change: Int32) -> NodeID {
+        changeExtras { $0.descendantCount += change }
+        return parent
+    }
+
+    /// Where an ephemeral node is in its session's list.
+    var ownerIndex: Int {
+        get { Int(extras[0].ownerIndex) }
+        set { extras[0].ownerIndex = UInt32(newValue) }
+    }
 
     /// A child has come or gone, and `first` is the first one now.
     mutating func changeChildren(by change: Int32, first: NodeID) {

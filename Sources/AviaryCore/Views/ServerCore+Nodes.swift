@@ -24,7 +24,7 @@ extension ServerCore {
             acl: preparer.access.masked(tree.acl(of: id), for: identities),
             owner: owner == 0
                 ? nil : connections.all.first { $0.session.rawValue == owner }?.remote,
-            watchers: watches.watchers(of: path.bytes.raw).map { connections[$0].session })
+            watchers: sessions(ofWatchers: watches.watchers(of: path.bytes.raw)))
     }
 
     /// Whether a client with these identities could come across this path: it may list every ancestor, and read the

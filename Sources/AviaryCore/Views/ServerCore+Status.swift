@@ -59,7 +59,7 @@ extension ServerCore {
     /// The watched paths, sorted, with the sessions that watch their data.
     package var watchesByPath: [(path: Path, sessions: [SessionID])] {
         watches.dataWatchers.map { path, slots in
-            (path: path, sessions: slots.map { connections[$0].session }.sorted())
+            (path: path, sessions: sessions(ofWatchers: slots).sorted())
         }
     }
 

@@ -30,7 +30,7 @@ extension ServerCore {
         var frame = ByteBuffer()
         Self.writeNotification(type, path, zxid, to: &frame)
         let isOpen = acl == ACL.openToAll
-        for slot in firedSlots {
+        for slot in firedSlots where connections[slot].exists {
             guard isOpen || preparer.access.permits(acl, .read, connections[slot].identities) else {
                 continue
             }

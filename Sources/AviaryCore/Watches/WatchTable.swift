@@ -85,7 +85,7 @@ package struct WatchTable: Sendable {
     /// Ends every watch of a connection.
     ///
     /// - Parameter numbers: what `add` returned for it; some may be stale.
-    mutating func removeAll(of slot: UInt32, numbers: [UInt32]) {
+    mutating func removeAll(of slot: UInt32, numbers: ArraySlice<UInt32>) {
         for number in numbers where number < paths.count {
             remove(.all, number: number, slot: slot)
         }
