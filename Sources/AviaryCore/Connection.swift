@@ -85,6 +85,7 @@ struct Connection: Sendable {
     var watched: [UInt32] = []
     /// When `watched` grows to this, the stale ones go.
     var watchedLimit = 64
+    var membership = TenantTable.Membership()
     var statistics = ConnectionStatistics()
     /// Why this server ends it, if it does.
     var end: ConnectionEnd?

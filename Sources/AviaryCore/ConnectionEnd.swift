@@ -15,6 +15,7 @@ package enum ConnectionEnd: Hashable, Sendable {
     // Refused.
     case tooManyOfAddress(limit: Int)
     case tooMany(limit: Int)
+    case tooManyOfTenant(String, limit: Int)
     /// There is no leader, or this one does not serve clients.
     case notServing
     /// Only clients that would read are served for now.

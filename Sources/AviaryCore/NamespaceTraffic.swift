@@ -72,7 +72,7 @@ package struct NamespaceTraffic: Sendable {
 
 extension RawSpan {
     /// The name of the node below the root that a path leads to or through; nil if it is the root.
-    fileprivate var topName: RawSpan? {
+    var topName: RawSpan? {
         @_lifetime(copy self) get {
             guard byteCount > 1 else { return nil }
             var end = 1

@@ -58,6 +58,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var audits: AuditTracker
     var loginThrottle = LoginThrottle()
     var abandonedWatches = AbandonedWatches()
+    var tenants: TenantTable
     /// After one mismatch, every later digest differs too.
     var mismatchNotices = NoticePace(perMinute: 5)
     /// Nil unless somebody looks at the console.
@@ -94,6 +95,7 @@ package struct ServerCore: ~Copyable, Sendable {
         self.authentication = authentication
         frames = FrameDecoder(maximumLength: settings.maximumFrameLength)
         throttle = RequestThrottle(settings)
+        tenants = TenantTable(settings.tenants)
         audits = AuditTracker(seed: randomSeed)
         watches = WatchTable(hashSeed: randomSeed)
         snapshotPolicy = SnapshotPolicy(settings: settings, seed: randomSeed)
@@ -163,6 +165,7 @@ package struct ServerCore: ~Copyable, Sendable {
         case .deadlinePassed:
             closeSessionless()
             sweepAbandonedWatches()
+            resumeDelayed()
             if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
                 drive(.deadlinePassed)
                 if isLeading { handOverIfRequested() }
@@ -180,7 +183,7 @@ package struct ServerCore: ~Copyable, Sendable {
     package var deadline: Int64 {
         let due = min(
             sessionless.first?.due ?? .max, peer.deadline?.milliseconds ?? .max,
-            readOnlyFrom ?? .max, abandonedWatches.deadline)
+            readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline)
         if isLeading { return min(due, sessions.deadline ?? .max, reaper.deadline) }
         return makesLocalSessions ? min(due, sessions.deadline ?? .max) : due
     }
@@ -245,6 +248,7 @@ package struct ServerCore: ~Copyable, Sendable {
         let slot = id.slot
         let former = FormerConnection(connections[slot])
         let watched = connections[slot].watched
+        tenants.release(connections[slot].membership)
         if connections[slot].session != .none {
             sessions.detach(connections[slot].session, from: id)
         }

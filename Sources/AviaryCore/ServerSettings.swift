@@ -37,6 +37,8 @@ package struct ServerSettings: Hashable, Sendable {
     /// Whether changes are reported for the audit log (`audit.enable`).
     package var audits = false
     package var connectionThrottle = ConnectionThrottleSettings()
+    /// By name; at most `Tenant.maximumCount`.
+    package var tenants: [Tenant] = []
     /// Identities of one connection, and their bytes; one more is refused.
     package var maximumIdentities = 100
     package var maximumIdentityBytes = 1 << 20

@@ -59,6 +59,10 @@ extension ConfigurationKey {
 
     @KeyList static var limits: [ConfigurationKey] {
         ConfigurationKey(
+            "tenant.*", .family,
+            "`tenant.NAME.FIELD` defines a [tenant](tenants.md) and its limits.",
+            note: "Aviary's own keys.")
+        ConfigurationKey(
             "maxClientCnxns", .limit(\.core.maxClientCnxns, of: "connections"),
             "How many connections one client address may have; 0: no limit.")
         ConfigurationKey(

@@ -52,6 +52,7 @@ struct ZooCfgReading {
                 warn(entry, "applies, since no zoo.cfg overrides it", isNote: true)
             }
         }
+        try takeTenants(others.filter { $0.key.hasPrefix("tenant.") && last[$0.key] == $0 })
     }
 
     private mutating func take(_ entry: PropertiesText.Entry) throws(ConfigurationError) {
@@ -71,6 +72,7 @@ struct ZooCfgReading {
         case .refused(let reason, let harmless):
             if harmless != entry.value.lowercased() { throw refusal(entry, reason) }
         case .family where entry.key.hasPrefix("authProvider."): takeProvider(entry)
+        case .family where entry.key.hasPrefix("tenant."): break
         case .family: configuration.security.superUsers.append(entry.value)
         }
     }

@@ -1,4 +1,4 @@
-import AviaryWire
+package import AviaryWire
 
 /// Who may do what to a node, and which lists may be set.
 ///
@@ -60,7 +60,7 @@ struct AccessControl: Sendable {
         static let x509 = X509Policy.scheme
     }
 
-    private func matches(_ wanted: Identity, _ identities: [Identity]) -> Bool {
+    func matches(_ wanted: Identity, _ identities: [Identity]) -> Bool {
         switch wanted.scheme {
         case Scheme.world: wanted.id == Scheme.anyone
         case Scheme.digest: hasDigest && identities.contains(wanted)
@@ -82,36 +82,20 @@ struct AccessControl: Sendable {
         if list == ACL.openToAll { return list }
         var result: [ACL] = []
         for entry in Self.withoutRepetition(list) {
-            switch entry.identity.scheme {
-            case "world":
-                guard entry.identity.id == "anyone" else { throw .invalidACL }
-                result.append(entry)
-            case "auth":
-                let own = identities.filter {
-                    $0.scheme == "digest" || $0.scheme == Scheme.x509
-                        || ($0.scheme == "sasl" && sasl.isInACLs)
-                }
-                if own.isEmpty { throw .invalidACL }
-                for identity in own {
-                    result.append(ACL(entry.permissions, identity.scheme, identity.id))
-                }
-            case "digest":
-                guard hasDigest, Self.isDigestID(entry.identity.id) else { throw .invalidACL }
-                result.append(entry)
-            case "sasl":
-                guard sasl.isInACLs, SASLPolicy.isValid(entry.identity.id) else {
+            guard entry.identity.scheme == "auth" else {
+                guard supports(entry.identity.scheme), entry.identity.isWellFormed else {
                     throw .invalidACL
                 }
                 result.append(entry)
-            case Scheme.x509:
-                guard hasX509, DistinguishedNameSyntax.isValid(entry.identity.id) else {
-                    throw .invalidACL
-                }
-                result.append(entry)
-            case "ip":
-                guard IPRange(entry.identity.id) != nil else { throw .invalidACL }
-                result.append(entry)
-            default: throw .invalidACL
+                continue
+            }
+            let own = identities.filter {
+                $0.scheme == "digest" || $0.scheme == Scheme.x509
+                    || ($0.scheme == "sasl" && sasl.isInACLs)
+            }
+            if own.isEmpty { throw .invalidACL }
+            for identity in own {
+                result.append(ACL(entry.permissions, identity.scheme, identity.id))
             }
         }
         result = Self.withoutRepetition(result)
@@ -120,13 +104,22 @@ struct AccessControl: Sendable {
         return result
     }
 
+    private func supports(_ scheme: ByteString) -> Bool {
+        switch scheme {
+        case Scheme.digest: hasDigest
+        case Scheme.sasl: sasl.isInACLs
+        case Scheme.x509: hasX509
+        default: true
+        }
+    }
+
     private static func withoutRepetition(_ list: [ACL]) -> [ACL] {
         var seen: Set<ACL> = []
         return list.filter { seen.insert($0).inserted }
     }
 
     /// Two parts, as Java splits them: empty ones at the end do not count.
-    private static func isDigestID(_ id: ByteString) -> Bool {
+    fileprivate static func isDigestID(_ id: ByteString) -> Bool {
         let parts = id.bytes.split(
             separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
         return parts.lastIndex { !$0.isEmpty } == 1
@@ -140,6 +133,20 @@ struct AccessControl: Sendable {
             let user = entry.identity.id.bytes.prefix { $0 != UInt8(ascii: ":") }
             return ACL(
                 entry.permissions, "digest", ByteString(Array(user) + [UInt8](":x".utf8)))
+        }
+    }
+}
+
+extension Identity {
+    /// Whether an ACL could name it, on a server that has its scheme.
+    package var isWellFormed: Bool {
+        switch scheme {
+        case "world": id == "anyone"
+        case "digest": AccessControl.isDigestID(id)
+        case "sasl": SASLPolicy.isValid(id)
+        case X509Policy.scheme: DistinguishedNameSyntax.isValid(id)
+        case "ip": IPRange(id) != nil
+        default: false
         }
     }
 }

@@ -37,7 +37,7 @@ extension ServerCore {
         case .getData:
             let request = try readRequest(from: &reader)
             writeData(of: try readable(request.path, on: slot), at: request.path, to: &reply)
-            if request.watch { watch(request.path, .data, on: slot) }
+            if request.watch { try watch(request.path, .data, on: slot) }
         case .exists:
             let request = try readRequest(from: &reader)
             try checkExists(request, on: slot)
@@ -49,7 +49,7 @@ extension ServerCore {
             let id = try readable(request.path, on: slot)
             writeChildren(of: id, at: request.path, to: &reply)
             if code == .getChildren2 { tree.stat(of: id).write(to: &reply) }
-            if request.watch { watch(request.path, .child, on: slot) }
+            if request.watch { try watch(request.path, .child, on: slot) }
         case .ping: break
         case .getACL:
             try writeACL(try decode(PathRequest.self, from: &reader), on: slot, to: &reply)
@@ -112,7 +112,7 @@ extension ServerCore {
             throw .badArguments
         }
         if tree.find(request.path) != nil { _ = try readable(request.path, on: slot) }
-        if request.watch { watch(request.path, .data, on: slot) }
+        if request.watch { try watch(request.path, .data, on: slot) }
     }
 
     /// The node at a path, if the connection may read it.

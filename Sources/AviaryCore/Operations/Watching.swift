@@ -2,8 +2,17 @@ import AviaryWire
 import NIOCore
 
 extension ServerCore {
-    mutating func watch(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32) {
-        guard let number = watches.add(modes, at: path, slot: slot) else { return }
+    mutating func watch(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32)
+        throws(ZooKeeperError)
+    {
+        if !tenants.isEmpty { try checkWatchLimit(at: path, on: slot) }
+        arm(path, modes, on: slot)
+    }
+
+    /// Without a limit: a client that reconnects keeps the watches that it had.
+    private mutating func arm(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32) {
+        let pair = tenants.isEmpty ? .none : tenantPair(at: path, on: slot)
+        guard let number = watches.add(modes, at: path, slot: slot, tenants: pair) else { return }
         connections[slot].watched.append(number)
         if connections[slot].watched.count >= connections[slot].watchedLimit {
             dropStaleWatches(of: slot)
@@ -21,8 +30,8 @@ extension ServerCore {
         _ request: WatchRequest, on slot: UInt32
     ) throws(ZooKeeperError) {
         switch request.type {
-        case 0: watch(request.path.bytes.raw, .persistent, on: slot)
-        case 1: watch(request.path.bytes.raw, .persistentRecursive, on: slot)
+        case 0: try watch(request.path.bytes.raw, .persistent, on: slot)
+        case 1: try watch(request.path.bytes.raw, .persistentRecursive, on: slot)
         default: throw .marshallingError
         }
     }
@@ -77,7 +86,7 @@ extension ServerCore {
                 if let type = missed(tree.find(path).map { tree.persistedStat(of: $0) }) {
                     Self.writeNotification(type, path.bytes.raw, .none, to: &reply)
                 } else {
-                    watch(path.bytes.raw, mode, on: slot)
+                    arm(path.bytes.raw, mode, on: slot)
                 }
             }
         }
@@ -92,10 +101,10 @@ extension ServerCore {
             return stat.pzxid > seen ? .nodeChildrenChanged : nil
         }
         for path in request.persistent?.plain ?? [] {
-            watch(path.bytes.raw, .persistent, on: slot)
+            arm(path.bytes.raw, .persistent, on: slot)
         }
         for path in request.persistent?.recursive ?? [] {
-            watch(path.bytes.raw, .persistentRecursive, on: slot)
+            arm(path.bytes.raw, .persistentRecursive, on: slot)
         }
     }
 }

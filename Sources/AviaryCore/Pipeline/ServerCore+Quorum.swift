@@ -198,6 +198,8 @@ extension ServerCore {
         readOnlyFrom = nil
         sessions.removeAll()
         forwarded = ForwardedRequests()
+        tenants.forgetProposals(upTo: Zxid(.max))
+        tree.countEphemerals(for: role == .looking ? SubtreeTenants() : tenants.subtrees)
         preparer.begin(with: tree)
         for id in tree.sessions.keys.sorted() { sessions.reserve(id) }
         switch role {

@@ -45,17 +45,23 @@ extension ServerCore {
                 let isEnough =
                     reply.readableBytes >= settings.maximumReplyBatchBytes
                     || turnWork >= settings.maximumTurnWork || connections[slot].kerberos.isChecking
-                if isEnough || isThrottled(slot, frameBytes: range.count) {
+                let frame = bytes.extracting(range)
+                let mayGo = !isEnough && !isThrottled(slot, frameBytes: range.count)
+                guard mayGo, let payers = tenants.isEmpty ? [] : admitByRate(frame, on: slot) else {
                     connections[slot].input = .pending
                     connections[slot].leftFrameBytes = range.count
                     break
                 }
                 statistics.packetsReceived += 1
                 connections[slot].statistics.received += 1
-                let replyStart = reply.writerIndex
-                try receive(frame: bytes.extracting(range), on: slot, reply: &reply)
-                let replyBytes = reply.writerIndex - replyStart
-                turnWork += Self.workPerFrame + (range.count + replyBytes) / Self.bytesPerWork
+                let (replyStart, costBefore) = (reply.writerIndex, throttle.outstandingCost)
+                try receive(frame: frame, on: slot, reply: &reply)
+                // A read that waits behind a write is counted by its estimate.
+                let moved =
+                    max(range.count, throttle.outstandingCost - costBefore)
+                    + reply.writerIndex - replyStart
+                turnWork += Self.workPerFrame + moved / Self.bytesPerWork
+                if !tenants.isEmpty { charge(bytes: moved, to: payers) }
                 offset = range.upperBound
             }
         } catch {
@@ -147,6 +153,8 @@ extension ServerCore {
         case _ where connections[slot].isLate && code != .ping && code != .closeSession:
             statistics.throttledOperations += 1
             refuse(header.xid, .throttledOp, on: slot, reply: &reply)
+        case _ where !tenants.isEmpty && exceedsConnections(code, on: slot):
+            refuse(header.xid, .quotaExceeded, on: slot, reply: &reply)
         case .write:
             turnWork += Self.workPerWrite
             write(header, reader, on: slot, reply: &reply)
@@ -227,5 +235,5 @@ extension ServerCore {
 }
 
 extension OpCode {
-    fileprivate var setsWatches: Bool { self == .setWatches || self == .setWatches2 }
+    var setsWatches: Bool { self == .setWatches || self == .setWatches2 }
 }

@@ -37,6 +37,11 @@ extension ServerCore {
             close(slot, .readOnly)
             return
         }
+        if isNew, let end = tenantRefusal(ofNewSessionOn: slot) {
+            statistics.connectionsRejected += 1
+            close(slot, end)
+            return
+        }
         connections[slot].readOnlyByte = request.readOnly == nil ? nil : isReadOnly
         connections[slot].timeoutMilliseconds = min(
             max(request.timeoutMilliseconds, settings.minimumSessionTimeoutMilliseconds),

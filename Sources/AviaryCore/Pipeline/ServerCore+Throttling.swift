@@ -12,7 +12,7 @@ extension ServerCore {
 
     /// What the driver is to do with a connection's socket next.
     mutating func next(on slot: UInt32) -> Outbox.Next {
-        if connections[slot].kerberos.isChecking { return .wait }
+        if connections[slot].kerberos.isChecking || isDelayed(slot) { return .wait }
         let input = connections[slot].input
         guard isThrottled(slot, frameBytes: connections[slot].leftFrameBytes) else {
             return input == .consumed ? .read : .takeMore

@@ -90,6 +90,7 @@ extension ServerCore {
             type: code)
         var entry = LogEntryWriter(header, bodyByteCount: body.reader.remaining)
         do throws(ZooKeeperError) {
+            if !tenants.isEmpty { try checkEphemeralLimit(body, for: origin) }
             var reader = body.reader
             if code == .multi {
                 preparer.prepareMulti(body, for: asker, in: tree, into: &entry)

@@ -263,6 +263,7 @@ extension DataTree {
     ) {
         for path in listed { _ = applyDelete(path.bytes.raw, header.zxid, firing: &events) }
         deleteEphemerals(of: header.session, header.zxid, firing: &events)
+        tenantEphemerals.forget(header.session)
         sessions[header.session] = nil
         sessions.giveBackRoom()
     }
@@ -308,6 +309,7 @@ extension DataTree {
         if let owner = stat.owner.session(extendedTypes: extendedTypes) {
             nodes[id].ownerIndex = ephemerals[owner, default: []].appendReturningIndex(id)
             ephemeralCount += 1
+            tenantEphemerals.count(1, at: path, of: owner)
         } else if stat.owner != .none {
             reapable.insert(id)
         }
@@ -333,6 +335,7 @@ extension DataTree {
         if let session = owner.session(extendedTypes: extendedTypes) {
             unlist(id, of: session)
             ephemeralCount -= 1
+            tenantEphemerals.count(-1, at: path, of: session)
         } else if owner != .none {
             reapable.remove(id)
         }

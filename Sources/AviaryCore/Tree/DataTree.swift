@@ -11,6 +11,7 @@ package struct DataTree: ~Copyable, Sendable {
     /// The ephemeral nodes of each session; see `Znode.ownerIndex`.
     var ephemerals: [SessionID: [NodeID]] = [:]
     package internal(set) var ephemeralCount = 0
+    var tenantEphemerals = TenantEphemerals()
     /// Containers and nodes with a time to live.
     var reapable: Set<NodeID> = []
     /// Parents that have used many of their sequence numbers.

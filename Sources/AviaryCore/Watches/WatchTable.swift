@@ -24,6 +24,7 @@ package struct WatchTable: Sendable {
     private struct Watcher: Sendable {
         let slot: UInt32
         var modes: WatchModes
+        let tenants: TenantPair
     }
 
     private struct WatchedPath: Sendable {
@@ -44,6 +45,8 @@ package struct WatchTable: Sendable {
     private var recursiveCounts: [Int] = []
     /// Watches in Apache's two tables: a persistent one counts in both.
     package private(set) var count = 0
+    /// A connection counts once for each path that it watches.
+    private(set) var tenantCounts = TenantCounts()
 
     init(hashSeed: UInt64) {
         hasher = ByteHasher(seed: hashSeed)
@@ -55,7 +58,9 @@ package struct WatchTable: Sendable {
 
     /// - Returns: the path's number if the connection did not watch it before, to be handed to
     ///   `removeAll` when the connection ends.
-    mutating func add(_ modes: WatchModes, at path: RawSpan, slot: UInt32) -> UInt32? {
+    mutating func add(
+        _ modes: WatchModes, at path: RawSpan, slot: UInt32, tenants: TenantPair = .none
+    ) -> UInt32? {
         let number = numberOrNew(path)
         let watchers = paths[Int(number)].watchers
         let position = Self.position(of: slot, in: watchers)
@@ -63,7 +68,9 @@ package struct WatchTable: Sendable {
             change(number, position, to: watchers[position].modes.union(modes))
             return nil
         }
-        paths[Int(number)].watchers.insert(Watcher(slot: slot, modes: []), at: position)
+        paths[Int(number)].watchers.insert(
+            Watcher(slot: slot, modes: [], tenants: tenants), at: position)
+        tenantCounts.add(1, to: tenants)
         change(number, position, to: modes)
         return number
     }
@@ -139,7 +146,11 @@ package struct WatchTable: Sendable {
         for watcher in watchers {
             let rest = watcher.modes.subtracting(spent)
             count -= Self.weight(watcher.modes) - Self.weight(rest)
-            if !rest.isEmpty { left.append(Watcher(slot: watcher.slot, modes: rest)) }
+            if rest.isEmpty {
+                tenantCounts.add(-1, to: watcher.tenants)
+            } else {
+                left.append(Watcher(slot: watcher.slot, modes: rest, tenants: watcher.tenants))
+            }
         }
         paths[Int(number)].watchers = left
         if left.isEmpty { vacate(number) }
@@ -281,7 +292,7 @@ package struct WatchTable: Sendable {
             countRecursive(path.raw, by: isRecursive ? 1 : -1)
         }
         if modes.isEmpty {
-            paths[Int(number)].watchers.remove(at: position)
+            tenantCounts.add(-1, to: paths[Int(number)].watchers.remove(at: position).tenants)
         } else {
             paths[Int(number)].watchers[position].modes = modes
         }

@@ -101,6 +101,7 @@ extension ConnectionEnd {
         case .barred: "barred"
         case .tooManyOfAddress: "too many connections from an address"
         case .tooMany: "too many connections"
+        case .tooManyOfTenant: "too many connections of a tenant"
         case .notServing: "not serving"
         case .readOnly: "read-only"
         case .throttled: "throttled"
@@ -131,6 +132,8 @@ extension ConnectionEnd {
         case .tooMany(let limit):
             "Too many connections - max is \(limit); raise maxCnxns if it is set, else the limit of open "
                 + "files (ulimit -n)"
+        case .tooManyOfTenant(let name, let limit):
+            "refused a new session: tenant.\(name).connections is \(limit)"
         case .notServing:
             "refused a client: ZooKeeperServer not running, as there is no leader yet, or "
                 + "leaderServes=no keeps clients from it"

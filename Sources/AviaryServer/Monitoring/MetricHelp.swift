@@ -5,6 +5,9 @@ enum MetricHelp {
         "data_dir_writable",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
         "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
+        "tenant_requests", "tenant_bytes",
+        "tenant_delayed_requests", "tenant_refusals", "tenant_connections", "tenant_watches",
+        "tenant_ephemerals",
     ]
 
     /// In `mntr` for collectors that ask for them; the page has the same under other names.
@@ -150,6 +153,13 @@ enum MetricHelp {
         "synced_followers": "Followers in sync with this leader.",
         "synced_non_voting_followers": "Non-voting followers in sync with this leader.",
         "synced_observers": "Observers in sync with this server.",
+        "tenant_bytes": "Bytes of a tenant's requests and replies.",
+        "tenant_connections": "A tenant's connections, up to its limit.",
+        "tenant_delayed_requests": "Requests that waited for a tenant's rate limit.",
+        "tenant_ephemerals": "A tenant's ephemeral nodes; by identity, only on the leader.",
+        "tenant_refusals": "Requests and new sessions refused for a tenant's limits.",
+        "tenant_requests": "A tenant's requests.",
+        "tenant_watches": "A tenant's watches.",
         "throttled_ops": "Requests refused because they had waited too long.",
         "tls_certificate_days_left":
             "Days until the first of the server's certificates or their CAs expires.",

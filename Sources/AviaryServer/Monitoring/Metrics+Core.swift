@@ -129,6 +129,15 @@ extension Metrics {
             gauge("quota_bytes_limit_per_namespace", use.byteLimit, of: name)
             gauge("quota_bytes_usage_per_namespace", use.bytes, of: name)
         }
+        for (tenant, usage) in core.tenantUsage {
+            counter("tenant_requests", usage.requests, of: tenant.name)
+            counter("tenant_bytes", usage.bytes, of: tenant.name)
+            counter("tenant_delayed_requests", usage.delayedRequests, of: tenant.name)
+            counter("tenant_refusals", usage.refusals, of: tenant.name)
+            gauge("tenant_connections", usage.connections, of: tenant.name)
+            gauge("tenant_watches", usage.watches, of: tenant.name)
+            gauge("tenant_ephemerals", usage.ephemerals, of: tenant.name)
+        }
         for (name, bytes) in s.reads.all { summary("read_per_namespace", bytes, of: "\(name)") }
         for (name, bytes) in core.tree.writes.all {
             summary("write_per_namespace", bytes, of: "\(name)")

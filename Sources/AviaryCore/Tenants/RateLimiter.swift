@@ -1,0 +1,25 @@
+/// A token bucket that holds one second's worth, kept as the time at which it is no longer in debt.
+struct RateLimiter: Sendable {
+    private static let nanosecondsPerMillisecond: Int64 = 1_000_000
+    private static let burstMilliseconds: Int64 = 1000
+    /// More debt than this is forgiven.
+    private static let maximumDebtMilliseconds: Int64 = 60_000
+
+    /// 0: no limit.
+    private let perSecond: Int64
+    private var readyAtNanoseconds = Int64.min
+
+    init(perSecond: Int) { self.perSecond = Int64(perSecond) }
+
+    /// In monotonic milliseconds.
+    var readyAt: Int64 { readyAtNanoseconds / Self.nanosecondsPerMillisecond }
+
+    mutating func take(_ tokens: Int, at now: Now) {
+        if perSecond == 0 { return }
+        let unit = Self.nanosecondsPerMillisecond
+        let full = (now.monotonicMilliseconds - Self.burstMilliseconds) * unit
+        let latest = (now.monotonicMilliseconds + Self.maximumDebtMilliseconds) * unit
+        let cost = Int64(tokens) * 1000 * unit / perSecond
+        readyAtNanoseconds = min(max(readyAtNanoseconds, full) + cost, latest)
+    }
+}

@@ -1,0 +1,211 @@
+import AviaryWire
+import HeapModule
+import NIOCore
+
+/// Measures and limits tenants. Above a rate, requests wait; above a count, they fail with `quotaExceeded`.
+/// Neither ends a session.
+extension ServerCore {
+    package var tenantUsage: [(tenant: Tenant, usage: TenantUsage)] {
+        tenants.accounts.enumerated().map { index, account in
+            var usage = account.usage
+            usage.watches = watches.tenantCounts[Tenant.ID(index)]
+            usage.ephemerals = tree.tenantEphemerals.counts[Tenant.ID(index)]
+            return (tenant: account.tenant, usage: usage)
+        }
+    }
+
+    // MARK: Connections
+
+    /// Determines a connection's tenant, and counts the connection if there is room.
+    ///
+    /// - Returns: the tenant, if it has no room.
+    @discardableResult
+    mutating func joinTenant(_ slot: UInt32) -> Tenant.ID? {
+        var membership = connections[slot].membership
+        defer { connections[slot].membership = membership }
+        let identities = connections[slot].identities
+        if membership.identityCount != identities.count {
+            tenants.release(membership)
+            membership.isCounted = false
+            membership.identityCount = identities.count
+            membership.tenant = tenants.tenant(of: identities, preparer.access)
+        }
+        guard let id = membership.tenant, !membership.isCounted else { return nil }
+        let limit = tenants[id].tenant.connections
+        if limit > 0, tenants[id].usage.connections >= limit { return id }
+        tenants[id].usage.connections += 1
+        membership.isCounted = true
+        return nil
+    }
+
+    /// Why a connection gets no new session. One that resumes a session is let in, and only its requests are refused.
+    mutating func tenantRefusal(ofNewSessionOn slot: UInt32) -> ConnectionEnd? {
+        // Who is known only by address may be about to log in as somebody else.
+        guard !tenants.isEmpty, let id = joinTenant(slot),
+            case .identity(let identity) = tenants[id].tenant.scope,
+            identity.scheme == X509Policy.scheme
+        else { return nil }
+        tenants[id].usage.refusals += 1
+        return .tooManyOfTenant(tenants[id].tenant.name, limit: tenants[id].tenant.connections)
+    }
+
+    /// Whether a request fails because its tenant has too many other connections.
+    mutating func exceedsConnections(_ code: OpCode?, on slot: UInt32) -> Bool {
+        guard code?.isMetered == true, let id = joinTenant(slot) else { return false }
+        tenants[id].usage.refusals += 1
+        return true
+    }
+
+    // MARK: Rates
+
+    /// A client must hear from its server often enough to stay, and its pings are behind the request that waits.
+    private static let longestDelaysPerTimeout: Int32 = 8
+
+    /// Charges a request, once, and takes its place in line if a rate is exceeded.
+    ///
+    /// - Returns: who pays for its bytes; nil if it has to wait.
+    mutating func admitByRate(_ frame: RawSpan, on slot: UInt32) -> [Tenant.ID]? {
+        guard connections[slot].phase != .new else { return [] }
+        joinTenant(slot)
+        let payers = payers(of: frame, on: slot)
+        let time = now.monotonicMilliseconds
+        if let resumeAt = connections[slot].membership.resumeAt {
+            if resumeAt > time { return nil }
+            connections[slot].membership.resumeAt = nil
+            return payers
+        }
+        var resumeAt = time
+        for id in payers {
+            let readyAt = max(tenants[id].requests.readyAt, tenants[id].bytes.readyAt)
+            if readyAt > time { tenants[id].usage.delayedRequests += 1 }
+            resumeAt = max(resumeAt, readyAt)
+            tenants[id].requests.take(1, at: now)
+            tenants[id].usage.requests += 1
+        }
+        let longest = connections[slot].timeoutMilliseconds / Self.longestDelaysPerTimeout
+        resumeAt = min(resumeAt, time + Int64(longest))
+        if resumeAt == time { return payers }
+        connections[slot].membership.resumeAt = resumeAt
+        tenants.delays.insert(
+            TenantTable.Delay(resumeAt: resumeAt, connection: connections[slot].id))
+        sessions.touch(connections[slot].session, at: now)
+        return nil
+    }
+
+    mutating func charge(bytes: Int, to payers: [Tenant.ID]) {
+        for id in payers {
+            tenants[id].bytes.take(bytes, at: now)
+            tenants[id].usage.bytes += bytes
+        }
+    }
+
+    func isDelayed(_ slot: UInt32) -> Bool {
+        connections[slot].membership.resumeAt.map { $0 > now.monotonicMilliseconds } ?? false
+    }
+
+    mutating func resumeDelayed() {
+        while tenants.deadline <= now.monotonicMilliseconds, let delay = tenants.delays.popMin() {
+            if connections.contains(delay.connection) { list(delay.connection.slot) }
+        }
+    }
+
+    private func payers(of frame: RawSpan, on slot: UInt32) -> [Tenant.ID] {
+        var reader = JuteReader(frame)
+        guard let header = try? RequestHeader(from: &reader),
+            let code = OpCode(rawValue: header.type), code.isMetered,
+            !connections[slot].identities.contains(.superUser)
+        else { return [] }
+        var payers = connections[slot].membership.tenant.map { [$0] } ?? []
+        if tenants.subtrees.isEmpty { return payers }
+        if code == .multi || code == .multiRead {
+            for operation in (try? MultiRequest(from: &reader))?.operations ?? [] {
+                let path = operation.path.bytes
+                if let id = tenants.subtrees[path.raw], !payers.contains(id) { payers.append(id) }
+            }
+        } else if let path = try? reader.readRange(), let id = tenants.subtrees[reader.span(path)] {
+            payers.append(id)
+        }
+        return payers
+    }
+
+    // MARK: Watches and ephemeral nodes
+
+    func tenantPair(at path: RawSpan, on slot: UInt32) -> TenantPair {
+        TenantPair(identity: connections[slot].membership.tenant, subtree: tenants.subtrees[path])
+    }
+
+    mutating func checkWatchLimit(at path: RawSpan, on slot: UInt32) throws(ZooKeeperError) {
+        guard watches.modes(at: path, slot: slot).isEmpty,
+            !connections[slot].identities.contains(.superUser)
+        else { return }
+        for id in tenantPair(at: path, on: slot).ids {
+            let limit = tenants[id].tenant.watches
+            guard limit > 0, watches.tenantCounts[id] >= limit else { continue }
+            tenants[id].usage.refusals += 1
+            throw .quotaExceeded
+        }
+    }
+
+    /// On the leader, before the write is prepared. Creates that are still in flight count, even if they fail.
+    mutating func checkEphemeralLimit(_ body: borrowing WriteBody, for origin: Origin)
+        throws(ZooKeeperError)
+    {
+        let paths = Self.ephemeralPaths(in: body)
+        if paths.isEmpty || origin.identities.contains(.superUser) { return }
+        let owner = tenants.tenant(of: origin.identities, preparer.access)
+        tree.assign(origin.session, to: owner)
+        tenants.forgetProposals(upTo: tree.lastProcessedZxid)
+        let wanted = paths.flatMap {
+            TenantPair(identity: owner, subtree: tenants.subtrees[$0.raw]).ids
+        }
+        var added = TenantCounts()
+        added.add(1, to: wanted)
+        for id in wanted {
+            let limit = tenants[id].tenant.ephemerals
+            let total =
+                tree.tenantEphemerals.counts[id] + tenants.proposedEphemerals[id] + added[id]
+            guard limit > 0, total > limit else { continue }
+            tenants[id].usage.refusals += 1
+            throw .quotaExceeded
+        }
+        tenants.noteProposed(ephemeralsOf: wanted, at: lastProposed.next)
+    }
+
+    private static func ephemeralPaths(in body: borrowing WriteBody) -> [[UInt8]] {
+        func isEphemeral(_ code: OpCode, _ flags: Int32) -> Bool {
+            (code == .create || code == .create2)
+                && CreateMode(rawValue: flags)?.isEphemeral == true
+        }
+        var reader = body.reader
+        if body.code == .multi {
+            return ((try? MultiRequest(from: &reader))?.operations ?? []).compactMap {
+                guard case .create(let code, let create) = $0, isEphemeral(code, create.flags)
+                else { return nil }
+                return create.path.bytes
+            }
+        }
+        guard body.code == .create || body.code == .create2,
+            let create = try? CreateBody(body.code, from: &reader),
+            isEphemeral(body.code, create.flags)
+        else { return [] }
+        return [[UInt8](copying: create.path)]
+    }
+}
+
+extension OpCode {
+    /// Not what a client needs to keep, resume or end its session.
+    fileprivate var isMetered: Bool {
+        kind != .authentication && self != .ping && self != .closeSession && !setsWatches
+    }
+}
+
+extension MultiRequest.Operation {
+    fileprivate var path: Path {
+        switch self {
+        case .create(_, let request): request.path
+        case .delete(let request), .check(let request): request.path
+        case .setData(let request): request.path
+        case .getData(let path, _), .getChildren(let path, _): path
+        }
+    }
+}

@@ -1,0 +1,47 @@
+import AviaryWire
+
+/// Counts a tree's ephemeral nodes by tenant. The log has no identities, so a session's tenant is known only on the
+/// leader, and only once the session has asked that leader for an ephemeral node.
+struct TenantEphemerals: Sendable {
+    fileprivate var subtrees = SubtreeTenants()
+    fileprivate var owners: [SessionID: Tenant.ID] = [:]
+    fileprivate(set) var counts = TenantCounts()
+
+    @inline(__always)
+    mutating func count(_ change: Int, at path: RawSpan, of session: SessionID) {
+        if subtrees.isEmpty && owners.isEmpty { return }
+        counts.add(change, to: TenantPair(identity: owners[session], subtree: subtrees[path]))
+    }
+
+    /// To be called once the session's nodes are gone.
+    mutating func forget(_ session: SessionID) {
+        owners[session] = nil
+        owners.giveBackRoom()
+    }
+}
+
+extension DataTree {
+    /// Starts over. O(ephemeral nodes) if there are tenants by subtree.
+    mutating func countEphemerals(for subtrees: SubtreeTenants) {
+        var tally = TenantEphemerals(subtrees: subtrees)
+        var cursor = PathCursor()
+        for (session, owned) in ephemerals where !subtrees.isEmpty {
+            for id in owned {
+                cursor.move(to: id, in: self)
+                let path = cursor.bytes
+                tally.count(1, at: path.raw, of: session)
+            }
+        }
+        tenantEphemerals = tally
+    }
+
+    /// From now on all ephemeral nodes of the session count for this tenant.
+    mutating func assign(_ session: SessionID, to tenant: Tenant.ID?) {
+        let former = tenantEphemerals.owners[session]
+        if former == tenant { return }
+        let owned = ephemerals[session]?.count ?? 0
+        tenantEphemerals.counts.add(-owned, to: TenantPair(identity: former, subtree: nil))
+        tenantEphemerals.counts.add(owned, to: TenantPair(identity: tenant, subtree: nil))
+        tenantEphemerals.owners[session] = tenant
+    }
+}

@@ -1,0 +1,90 @@
+import AviaryWire
+import HeapModule
+
+/// What a server knows of its tenants, beside the watches and nodes that their tables count.
+struct TenantTable: Sendable {
+    struct Account: Sendable {
+        let tenant: Tenant
+        var usage = TenantUsage()
+        var requests: RateLimiter
+        var bytes: RateLimiter
+    }
+
+    /// A connection's standing.
+    struct Membership: Sendable {
+        var tenant: Tenant.ID?
+        /// Whether it is one of the connections that its tenant may have.
+        var isCounted = false
+        /// How many identities it had when its tenant was determined; they only ever grow.
+        var identityCount = 0
+        /// When its next request, which is paid for, may go; in monotonic milliseconds.
+        var resumeAt: Int64?
+    }
+
+    struct Delay: Comparable, Sendable {
+        let resumeAt: Int64
+        let connection: ConnectionID
+
+        static func < (left: Self, right: Self) -> Bool { left.resumeAt < right.resumeAt }
+    }
+
+    private(set) var accounts: [Account]
+    let isEmpty: Bool
+    let subtrees: SubtreeTenants
+    /// Users before addresses, and those before `world:anyone`.
+    private let identities: [(identity: Identity, tenant: Tenant.ID)]
+    var delays = Heap<Delay>()
+    /// Ephemeral nodes that are proposed and not applied.
+    private var proposals = Backlog<(zxid: Zxid, tenants: [Tenant.ID])>()
+    private(set) var proposedEphemerals = TenantCounts()
+
+    init(_ tenants: [Tenant]) {
+        accounts = tenants.map {
+            Account(
+                tenant: $0, requests: RateLimiter(perSecond: $0.requestsPerSecond),
+                bytes: RateLimiter(perSecond: $0.bytesPerSecond))
+        }
+        isEmpty = tenants.isEmpty
+        subtrees = SubtreeTenants(tenants)
+        let named = tenants.enumerated().compactMap { index, tenant in
+            if case .identity(let identity) = tenant.scope {
+                (identity, Tenant.ID(index))
+            } else {
+                nil
+            }
+        }
+        let ranks: [ByteString: Int] = ["ip": 1, "world": 2]
+        identities = named.sorted {
+            (ranks[$0.0.scheme] ?? 0, $0.1) < (ranks[$1.0.scheme] ?? 0, $1.1)
+        }
+    }
+
+    subscript(id: Tenant.ID) -> Account {
+        _read { yield accounts[Int(id)] }
+        _modify { yield &accounts[Int(id)] }
+    }
+
+    var deadline: Int64 { isEmpty ? .max : delays.min?.resumeAt ?? .max }
+
+    /// The superuser is nobody's, so that an operator always gets in.
+    func tenant(of own: [Identity], _ access: AccessControl) -> Tenant.ID? {
+        if own.contains(.superUser) { return nil }
+        return identities.first { access.matches($0.identity, own) }?.tenant
+    }
+
+    mutating func release(_ membership: Membership) {
+        if membership.isCounted, let id = membership.tenant { self[id].usage.connections -= 1 }
+    }
+
+    /// - Parameter tenants: each once for each of its nodes.
+    mutating func noteProposed(ephemeralsOf tenants: [Tenant.ID], at zxid: Zxid) {
+        proposals.append((zxid: zxid, tenants: tenants))
+        proposedEphemerals.add(1, to: tenants)
+    }
+
+    mutating func forgetProposals(upTo zxid: Zxid) {
+        while let done = proposals.popFirst(if: { $0.zxid <= zxid }) {
+            proposedEphemerals.add(-1, to: done.tenants)
+        }
+    }
+}
