@@ -2,26 +2,28 @@ import AviaryWire
 
 /// Source: ZAB paper, phase 3; Leader.propose and tryToCommit, ZooKeeper 3.9.5.
 extension Leader {
+    /// - Returns: false if this leader resigns instead.
     mutating func propose(
         _ proposal: Proposal, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
-    ) {
+    ) -> Bool {
         precondition(stage == .broadcasting, "only an established leader proposes")
         precondition(proposal.zxid > lastProposed, "proposals are made in the order of their zxids")
         if proposal.zxid.counter >= settings.endOfEpoch {
             // The last number of an epoch is not used, so that none ever overflows
             // (ZOOKEEPER-1277).
             resign(.zxidsUsedUp)
-            return
+            return false
         }
         lastProposed = proposal.zxid
         durable.append(proposal, into: &effects)
         followers.update(from: handlers)
-        if followers.links.isEmpty { return }
+        if followers.links.isEmpty { return true }
         effects.append(.sendToLearners(.proposal(proposal.zxid, proposal.bytes), followers.links))
         for index in handlers.indices where !handlers[index].isObserver {
             noteOwed(proposal.zxid, by: index, at: now)
         }
+        return true
     }
 
     mutating func forward(

@@ -91,6 +91,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
             adopt(notification.configuration, at: now, into: &effects)
             election.update(durable.past)
             elect(.received(notification, from: sender), at: now, into: &effects)
+        case .propose(let proposal):
+            // The hot path: unless the leader resigns, there is nothing to settle.
+            if phase.propose(proposal, at: now, &durable, into: &effects) { return }
+            return settle(at: now, into: &effects)
         case .voterLost(let server): elect(.lost(server), at: now, into: &effects)
         case .voterFound(let server): elect(.found(server), at: now, into: &effects)
         case .persisted(let zxid): durable.hasPersisted(zxid)
@@ -354,6 +358,15 @@ extension QuorumPeer.Phase {
         leader?.acknowledgementTimes = AcknowledgementTimes()
     }
 
+    /// - Returns: whether this server still leads.
+    fileprivate mutating func propose(
+        _ proposal: Proposal, at now: Instant, _ durable: inout DurableState,
+        into effects: inout [QuorumPeer.Effect]
+    ) -> Bool {
+        precondition(part != .looking && part != .learning, "only a leader proposes")
+        return leader?.propose(proposal, at: now, &durable, into: &effects) ?? false
+    }
+
     /// Tells the one part that is played what has happened. What is meant for another is late.
     fileprivate mutating func step(
         _ event: QuorumPeer.Event, at now: Instant, _ durable: inout DurableState,
@@ -362,9 +375,6 @@ extension QuorumPeer.Phase {
         switch part {
         case .idle: break
         case .looking, .leaving:
-            if case .propose = event, part == .looking {
-                preconditionFailure("only a leader proposes")
-            }
             if case .learnerConnected(let link) = event {
                 effects.append(.disconnectLearner(link))
             }
@@ -380,7 +390,6 @@ extension Leader {
         into effects: inout [QuorumPeer.Effect]
     ) {
         switch event {
-        case .propose(let proposal): propose(proposal, at: now, &durable, into: &effects)
         case .persisted: if isBroadcasting { commit(&durable, into: &effects) }
         case .epochsSaved: advance(&durable, at: now, into: &effects)
         case .learnerConnected(let link): connected(link, at: now)
@@ -399,7 +408,7 @@ extension Leader {
         case .vote(let vote, let sender): heard(vote, from: sender, durable)
         case .voterLost(let server): voterLost(server, durable)
         case .voterFound(let server): voterFound(server)
-        case .started, .truncated, .snapshotReceived,
+        case .started, .propose, .truncated, .snapshotReceived,
             .snapshotInstalled, .installProgressed,
             .leaderConnected, .leaderLost, .leaderProgressed, .receivedFromLeader, .forward:
             break
@@ -445,11 +454,10 @@ extension Learner {
         case .answer(let message, let link):
             observerMaster?.answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, into: &effects)
-        case .propose: preconditionFailure("only a leader proposes")
         case .vote(let vote, let sender): heard(vote, from: sender, at: now, durable)
         case .voterLost(let server): if server == leader { isLeaderHeard = false }
         case .voterFound(let server): if server == leader { isLeaderHeard = true }
-        case .started, .answerSync, .confirmLeadership, .handOverRequested: break
+        case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested: break
         }
     }
 }

@@ -34,7 +34,7 @@ extension ServerCore {
         isMember ? peer.membership.committed : nil
     }
 
-    var isLeading: Bool { peer.role == .leading }
+    var isLeading: Bool { if case .leading = peer.role { true } else { false } }
 
     var isLearner: Bool {
         switch peer.role {
@@ -65,11 +65,10 @@ extension ServerCore {
         peer.step(
             event, at: Instant(milliseconds: now.monotonicMilliseconds), into: &ordered)
         var isSnapshotDue = false
-        for index in ordered.indices {
-            // Taken out: one that is only looked at is copied, with all it refers to.
-            var effect = QuorumPeer.Effect.listen
-            swap(&effect, &ordered[index])
-            switch consume effect {
+        // Taken from the end: an effect that is only looked at is copied, with all it refers to.
+        if ordered.count > 1 { ordered.reverse() }
+        while !ordered.isEmpty {
+            switch ordered.removeLast() {
             case .append(let proposal):
                 append(proposal)
                 let isDue = snapshotPolicy.isDue(
@@ -90,8 +89,8 @@ extension ServerCore {
             case let other: pass(on: other)
             }
         }
-        ordered.removeAllForReuse()
-        spareEffects.append(consume ordered)
+        let isLarge = ordered.capacity * MemoryLayout<QuorumPeer.Effect>.stride > Room.bytesKept
+        if !isLarge { spareEffects.append(consume ordered) }
         if isSnapshotDue { orderSnapshot(rollingLog: true) }
     }
 
@@ -148,7 +147,7 @@ extension ServerCore {
     /// proposed to us waits for its commit, or for another leader's.
     private mutating func append(_ proposal: Proposal) {
         effects.disk.append(.append(proposal))
-        if inFlight.last?.zxid == proposal.zxid { return }
+        if isLeading { return }
         lastProposed = proposal.zxid
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
         do throws(WireError) {

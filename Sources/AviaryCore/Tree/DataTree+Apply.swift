@@ -240,13 +240,13 @@ extension DataTree {
         let content = NodeDigest.content(path: id == .root ? RawSpan() : path, data: record.data)
         let change = nodes[id].setData(
             record.data, content: content, version: record.version, by: header.zxid,
-            at: header.time)
+            at: header.time, extendedTypes: extendedTypes)
         digest &+= change.digest
         approximateDataSize += change.growth
         countQuota(at: path, nodes: 0, bytes: change.growth)
         writes.add(path, bytes: record.data?.byteCount ?? 0)
         events.add(.nodeDataChanged, at: path, acl: acls[change.acl])
-        return .changed(stat(of: id))
+        return .changed(change.stat)
     }
 
     private mutating func applySetACL(

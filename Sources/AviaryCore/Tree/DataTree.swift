@@ -210,7 +210,8 @@ package struct DataTree: ~Copyable, Sendable {
         approximateDataSize += text.count - nodes[id].dataLength
         nodes[id].setData(
             text.raw, content: NodeDigest.content(path: path.raw, data: text.raw), version: -1,
-            by: Self.version(in: text) ?? nodes[id].stat.mzxid, at: time)
+            by: Self.version(in: text) ?? nodes[id].stat.mzxid, at: time,
+            extendedTypes: extendedTypes)
     }
 
     /// The zxid with which a configuration came to be; nil if it was only read from a file.

@@ -101,13 +101,15 @@ struct Znode: Sendable {
         let growth: Int
         /// To be added to the tree's.
         let digest: UInt64
+        let stat: Stat
     }
 
     /// All of it where the node is: what leaves the table is copied, and what it refers to retained and
     /// released.
     @discardableResult
     mutating func setData(
-        _ data: RawSpan?, content: CRC32, version: Int32, by zxid: Zxid, at time: Int64
+        _ data: RawSpan?, content: CRC32, version: Int32, by zxid: Zxid, at time: Int64,
+        extendedTypes: Bool
     ) -> DataChange {
         let before = (dataLength, digestValue)
         bytes.setData(data)
@@ -116,7 +118,8 @@ struct Znode: Sendable {
         mzxid = zxid
         mtime = time
         return DataChange(
-            acl: acl, growth: dataLength - before.0, digest: digestValue &- before.1)
+            acl: acl, growth: dataLength - before.0, digest: digestValue &- before.1,
+            stat: clientStat(extendedTypes: extendedTypes))
     }
 
     var stat: StatPersisted {

@@ -1,4 +1,4 @@
-package import NIOCore
+public import NIOCore
 
 extension ByteBuffer {
     package mutating func writeBool(_ value: Bool) {
@@ -100,7 +100,7 @@ let frameLengthByteCount = 4
     }
 
     /// The same; nil is written as null.
-    package mutating func write(_ source: RawSpan?) {
+    @inlinable package mutating func write(_ source: RawSpan?) {
         if let source { write(source) } else { write(Int32(-1)) }
     }
 
@@ -111,6 +111,7 @@ let frameLengthByteCount = 4
 
 extension ByteBuffer {
     /// - Precondition: `write` fills exactly so many bytes.
+    @inlinable @inline(__always)
     package mutating func writeFields(byteCount: Int, _ write: (inout JuteFields) -> Void) {
         _ = unsafe writeWithUnsafeMutableBytes(minimumWritableBytes: byteCount) { room in
             let place = unsafe UnsafeMutableRawBufferPointer(rebasing: room[..<byteCount])
