@@ -65,16 +65,17 @@ extension FastLeaderElection {
     }
 
     /// A voter that is only proposed may be ahead of all current voters, so that it can follow none of
-    /// them. It stands if a quorum of them has the proposal, and so knows of it.
+    /// them. It stands if a quorum of both configurations has the proposal, and so can elect it.
     var mustLeadAsProposedVoter: Bool {
         guard let version = membership.proposed?.version else { return false }
-        let current = membership.verifier.current
-        let informed = current.voters.filter {
-            !unreachable.contains($0) && acquaintances.past(of: $0)?.last ?? .zero >= version
+        let verifier = membership.verifier
+        let informed = verifier.voters.filter {
+            $0 != settings.server && !unreachable.contains($0)
+                && acquaintances.past(of: $0)?.last ?? .zero >= version
         }
-        return hasFailedToFollow && current.isQuorum(informed)
+        return hasFailedToFollow && verifier.isQuorum(informed + [settings.server])
             && informed.allSatisfy {
-                acquaintances.isAhead(of: $0)
+                !verifier.current.voters.contains($0) || acquaintances.isAhead(of: $0)
             }
     }
 

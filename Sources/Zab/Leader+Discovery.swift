@@ -130,17 +130,17 @@ extension Leader {
         advance(&durable, at: now, into: &effects)
     }
 
-    /// A voter that is only proposed cannot lead unless a quorum has the proposal. If none can have it, nothing
-    /// after the proposal was committed, and that voter's longer log does not matter.
+    /// A voter that is only proposed cannot lead unless a quorum of both configurations has the proposal. If none can
+    /// have it, nothing after the proposal was committed, and that voter's longer log does not matter.
     private func mayHoldCommitted(_ learner: LearnerHandler, _ durable: borrowing DurableState)
         -> Bool
     {
-        let current = durable.membership.verifier.current
+        let verifier = durable.membership.verifier
         guard let version = durable.membership.proposed?.version,
-            !current.voters.contains(learner.server)
+            !verifier.current.voters.contains(learner.server)
         else { return true }
-        return current.isQuorum(
-            current.voters.filter { voter in
+        return verifier.isQuorum(
+            verifier.voters.filter { voter in
                 guard acquaintances.heard.contains(voter), let past = acquaintances.past(of: voter)
                 else { return true }
                 return past.isBlank || past.last >= version
