@@ -39,7 +39,8 @@ struct LargeSessionTests {
         for path in paths { _ = owner.create(path, flags: 1) }
         for index in [59, 30, 0] { _ = other.delete(paths.remove(at: index)) }
         for path in paths { _ = other.exists(path, watch: true) }
-        let top = try #require(harness.core.tree.find("/a"))
+        let found = harness.core.tree.find("/a")
+        let top = try #require(found)
         #expect(
             harness.core.tree.descendantCount(of: top) == 1 + paths.count { $0.hasPrefix("/a") })
         harness.core.checkInvariants()
