@@ -276,8 +276,29 @@ struct ConsoleAPI: Sendable {
                             ("paths", .array(paths.prefix(100).map { .string("\($0)") })),
                         ])
                     })
-            )
+            ), ("tenants", tenants),
         ])
+    }
+
+    private var tenants: JSON {
+        .array(
+            monitor.read { $0.tenantUsage }.map { tenant, usage in
+                .object([
+                    ("name", .string(tenant.name)), ("requests", .number(usage.requests)),
+                    ("bytes", .number(usage.bytes)), ("delayed", .number(usage.delayedRequests)),
+                    ("refused", .number(usage.refusals)),
+                    ("connections", .number(usage.connections)),
+                    ("watches", .number(usage.watches)), ("ephemerals", .number(usage.ephemerals)),
+                    (
+                        "limits",
+                        .object([
+                            ("connections", .number(tenant.connections)),
+                            ("watches", .number(tenant.watches)),
+                            ("ephemerals", .number(tenant.ephemerals)),
+                        ])
+                    ),
+                ])
+            })
     }
 
     func watches(for principal: AdminPrincipal) -> JSON {

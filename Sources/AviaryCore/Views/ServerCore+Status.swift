@@ -65,7 +65,7 @@ extension ServerCore {
 
     /// The watched paths, unsorted and with child watches, which `watchesByPath` omits as Apache does.
     package var allWatches: [(path: Path, modes: WatchModes, sessions: [SessionID])] {
-        watches.allWatchers.map { ($0.path, $0.modes, $0.slots.map { connections[$0].session }) }
+        watches.allWatchers.map { ($0.path, $0.modes, sessions(ofWatchers: $0.slots)) }
     }
 
     /// A four letter word came in place of a request, and counts as one.

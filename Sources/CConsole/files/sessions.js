@@ -12,12 +12,39 @@ async function close(row) {
         'Close the session', () => send('close', {session: row.session}));
 }
 
+function tenantColumn(title, field) {
+    const text = (row) => [row[field], ...row.limits[field] ? [row.limits[field]] : []]
+        .map((value) => value.toLocaleString('en')).join(' of ');
+    return {title, number: true, value: (row) => row[field], text};
+}
+
+const tenantColumns = [
+    {title: 'Tenant', value: (row) => row.name},
+    tenantColumn('Requests', 'requests'), tenantColumn('Bytes', 'bytes'),
+    tenantColumn('Delayed', 'delayed'), tenantColumn('Refused', 'refused'),
+    tenantColumn('Connections', 'connections'), tenantColumn('Watches', 'watches'),
+    tenantColumn('Ephemeral nodes', 'ephemerals'),
+];
+
+function tenantTable(place) {
+    let order = {column: 1, down: true};
+    return function draw(rows) {
+        const sort = (column) => {
+            order = {column, down: order.column === column && !order.down};
+            draw(rows);
+        };
+        if (rows.length > 0) place.replaceChildren(table(tenantColumns, rows, order, sort));
+    };
+}
+
 export function sessions(page) {
     const title = h('h1', {}, 'Loading …');
     const list = h('div');
+    const tenants = h('div');
+    const drawTenants = tenantTable(tenants);
     const input = h('input', {type: 'search', placeholder: 'Filter', 'aria-label': 'Filter', oninput: draw});
     page.append(h('div', {class: 'column'}, title,
-        h('p', {class: 'lead'}, 'Clients that are connected to this server.'), list));
+        h('p', {class: 'lead'}, 'Clients that are connected to this server.'), tenants, list));
     let all = [];
     let order = {column: 5, down: true};
     let age = 0;
@@ -61,7 +88,9 @@ export function sessions(page) {
 
     async function read() {
         try {
-            all = (await ask('sessions')).sessions;
+            const answer = await ask('sessions');
+            all = answer.sessions;
+            drawTenants(answer.tenants);
             // Not under a hand that has opened something.
             if (!list.querySelector('details[open], td button:focus')) draw();
         } catch (error) {
