@@ -301,6 +301,7 @@ class Health(InstalledCase):
             self.status: [0 if state == IN_SYNC else 1 for state in row.states],
             self.ensemble_status: list(row.states) if IN_SYNC in row.states else None,
             self.doctor: (2 if is_down else 1 if row.findings else 0, set(row.findings)),
+            self.console: None if is_down else (list(row.states), set(row.findings)),
             self.alerts: set(row.alerts),
         }
 
@@ -376,6 +377,17 @@ class Health(InstalledCase):
         self.details = run.stdout + run.stderr
         found = {each["check"] for each in map(json.loads, run.stdout.splitlines()) if each["urgency"] != "unknown"}
         return (0 if found and found <= EXCUSED else run.returncode), found - EXCUSED
+
+    def console(self):
+        """The members and the findings on its front page; None if it cannot be opened."""
+        runs = [self.entry.attempt(f"curl -s http://127.0.0.1:8080/api/{name}") for name in ("ensemble", "findings")]
+        self.details = [run.stdout for run in runs]
+        if any(run.returncode for run in runs):
+            return None
+        ensemble, checkup = map(json.loads, self.details)
+        states = {int(member["id"]): member["state"] for member in ensemble["members"]}
+        found = {each["check"] for each in checkup["findings"]} - EXCUSED
+        return [states[member.number] for member in self.members], found
 
     def alerts(self):
         self.details = self.prometheus.observe()
