@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryText
 import Testing
 
 @testable import AviaryShell
@@ -13,7 +14,9 @@ struct ExportedNodeTests {
         arguments: ["", "a\0b", "\u{feff}x", "\"\\\n\t\u{7f}", "🐦e\u{301}"].map { Array($0.utf8) }
             + [[0xff, 0]], [false, true])
     func `any data survives an export and an import`(data: [UInt8], inBase64: Bool) throws {
-        let original = try node(#"{"path":"/a","base64":"\#(Base64.encode(data))"}"#)
+        #expect(try node(#"{"path":"/a","base64":"\#(Base64.encode(data))"}"#).data == data)
+        let original = ExportLine(
+            "/a", below: .root, owner: .none, data: data, acl: ACL.openToAll, createdChildren: 0)
         let line = String(decoding: original.json(inBase64: inBase64), as: UTF8.self)
         #expect(try node(line).data == data)
     }

@@ -57,6 +57,7 @@ GET_ROUTES = (
     "/", "/metrics", "/livez", "/readyz", "/missing", "/commands", "/api/state", "/api/ensemble", "/api/sessions",
     "/api/watches", "/api/storage", "/api/findings", "/api/settings", "/api/login", "/api/children?path=/app",
     "/api/node?path=/app", "/api/node?path=/missing", "/api/history?path=/app", "/api/below?path=/app", "/api/compare",
+    "/api/search?path=/&text=app", "/api/export?path=/app",
 )
 COMMAND_ALIASES = ("conf", "config", "cons", "crst", "env", "envi", "gtmk", "icfg", "isro", "lead", "lsnp", "mntr",
                    "obsr", "orst", "srst", "srvr", "stat", "stmk", "sysp", "wchc", "wchp", "wchs", "snap", "rest")
@@ -205,7 +206,8 @@ def routes(http):
         yield from (f"POST /api/{call}: {fact}" for fact in (status, *fields(answer)))
     status, headers, snapshot = http.exchange("/commands/snapshot", "GET", superuser)
     yield from response("GET /commands/snapshot as superuser", status, headers, "")
-    for path in ("/api/compare", "/commands/restore"):
+    for path in ("/api/compare",
+    "/api/search?path=/&text=app", "/api/export?path=/app", "/commands/restore"):
         status, headers, body = http.exchange(path, "POST", superuser, snapshot)
         yield from response(f"POST {path} as superuser", status, headers, body.decode())
 
