@@ -49,7 +49,6 @@ extension Simulator {
         server.inherited = hasOtherVoters ? Set(server.core.tree.sessions.keys) : []
         server.expired = []
         statistics[.epochs] += 1
-        if server.past?.lineage.epochs.last?.beganInDoubt == true { checker.hadBlankVoter = true }
         let before = checker.historiesGivenUp
         checker.established(server.last.epoch, by: server.member)
         if checker.historiesGivenUp > before { beginClientsAnew() }

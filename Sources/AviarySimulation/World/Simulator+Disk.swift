@@ -110,6 +110,8 @@ extension Simulator {
             var files = SimulatedFiles(disk: members[server.member].disk)
             try LineageFile.save(past, in: &files)
             server.past = past
+            // Even if that epoch is never established, later ones inherit the doubt.
+            if past.lineage.epochs.last?.beganInDoubt == true { checker.hadBlankVoter = true }
         case .saveMembership(let membership): members[server.member].membership = membership
         case .noteCommitted(let zxid):
             var files = SimulatedFiles(disk: members[server.member].disk)
