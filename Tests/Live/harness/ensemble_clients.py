@@ -2,6 +2,7 @@
 ephemerals, and tell what they lost."""
 import logging
 import threading
+import time
 
 from kazoo import exceptions
 from kazoo.client import KazooClient, KazooState
@@ -43,6 +44,16 @@ class Writer(roundtrip.Writer):
     def __init__(self, members, number):
         super().__init__(members[number], number)
         self.number = number
+        self.hurry()
+
+    def hurry(self):
+        """Full speed for the next writes, so that some are in flight when a fault comes."""
+        self.hurries_until = self.acknowledged.count + 1000
+
+    def pace(self):
+        """While a test waits for a server, the tree must not grow much: every check reads all of it."""
+        if self.acknowledged.count > self.hurries_until:
+            time.sleep(0.02)
 
     def attach_to_one_of(self, members):
         """And writes: what the last connection left in flight is done before that, or refused as
@@ -88,10 +99,12 @@ class Writers:
     def wait_for_more(self, count=40):
         """Waits until each of those that are not interrupted has written some more."""
         goals = [(writer, writer.acknowledged.count + count) for writer in self.all]
-        harness.wait_until(
-            lambda: all(writer.acknowledged.count >= goal or not writer.thread.is_alive()
-                        for writer, goal in goals),
-            ensembles.LONGEST_WAIT_SECONDS, 'that the writers write')
+
+        def have_written():
+            for writer in self.all:
+                writer.hurry()
+            return all(writer.acknowledged.count >= goal or not writer.thread.is_alive() for writer, goal in goals)
+        harness.wait_until(have_written, ensembles.LONGEST_WAIT_SECONDS, 'that the writers write')
 
     def stop(self):
         for writer in self.all:

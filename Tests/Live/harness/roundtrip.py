@@ -351,9 +351,13 @@ class Writer:
         except Exception as fault:
             self.fault = f'{type(fault).__name__}: {fault}'
 
+    def pace(self):
+        """Called before each batch of requests."""
+
     def write(self):
         ahead = self.acknowledged.copy()
         while True:
+            self.pace()
             requests = b''
             while ahead.count < self.acknowledged.count + self.DEPTH:
                 requests += self.client.encode(*ahead.request())
