@@ -27,6 +27,8 @@ package struct ConfigurationKey: Sendable {
     let example: String?
     /// Where Aviary differs from Apache, for the manual.
     let note: String?
+    /// What stands for the star of a family: in the manual, and in an example.
+    var wildcard = (pattern: "N", example: "1")
 
     init(
         _ name: String, _ setting: Setting, _ meaning: String, default defaultText: String? = nil,
@@ -46,6 +48,12 @@ package struct ConfigurationKey: Sendable {
         self.defaultText = defaultText
         self.example = example
         self.note = note
+    }
+
+    func with(wildcard pattern: String, example: String) -> Self {
+        var key = self
+        key.wildcard = (pattern, example)
+        return key
     }
 }
 

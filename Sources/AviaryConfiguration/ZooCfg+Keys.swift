@@ -2,7 +2,8 @@ extension ZooCfg {
     /// The keys that have an effect, sorted, each as a line with an example of its value.
     package static var keys: [String] {
         ConfigurationKey.sections.flatMap(\.keys).compactMap { key in
-            let name = key.name.hasSuffix("*") ? key.name.dropLast() + "1" : key.name[...]
+            let name =
+                key.name.hasSuffix("*") ? key.name.dropLast() + key.wildcard.example : key.name[...]
             switch key.use {
             case .setting, .family: return "\(name)=\(key.exampleValue ?? "")"
             case .none, .silent, .refused: return nil
@@ -28,7 +29,7 @@ extension ZooCfg {
 extension ConfigurationKey {
     /// A row of the manual's table.
     fileprivate var row: String {
-        let name = name.hasSuffix("*") ? "\(name.dropLast())N" : name
+        let name = name.hasSuffix("*") ? name.dropLast() + wildcard.pattern : name
         let value = defaultText ?? setting?.text(in: .default) ?? ""
         let aviary =
             switch use {

@@ -17,7 +17,7 @@ import Testing
 struct AllocationTests {
     @Test func `a thousand pipelined reads allocate only their replies' buffer`() async {
         await #expect(processExitsWith: .success) {
-            let harness = CoreHarness()
+            let harness = CoreHarness { $0.maximumTurnWork = .max }
             let client = harness.client()
             _ = client.create("/a", "0123456789")
             let pipeline = AllocationTests.pipelined(1000, on: client) { frame, _ in
@@ -32,7 +32,7 @@ struct AllocationTests {
 
     @Test func `a write allocates a bounded number of times`() async {
         await #expect(processExitsWith: .success) {
-            let harness = CoreHarness()
+            let harness = CoreHarness { $0.maximumTurnWork = .max }
             let client = harness.client()
             _ = client.create("/a", "0123456789")
             harness.persistsAtOnce = false

@@ -167,6 +167,7 @@ import Testing
         let (flood, watcher) = (harness.client(), harness.client())
         for number in 0..<5000 { _ = flood.exists("/n\(number)", watch: true) }
         flood.disconnect()
+        for _ in 0..<2 { harness.advance(milliseconds: 2) }
         #expect(harness.core.watches.count == 0)
         _ = watcher.exists("/n1", watch: true)
         _ = watcher.create("/n1")

@@ -60,8 +60,9 @@ extension ConfigurationKey {
     @KeyList static var limits: [ConfigurationKey] {
         ConfigurationKey(
             "tenant.*", .family,
-            "`tenant.NAME.FIELD` defines a [tenant](tenants.md) and its limits.",
-            note: "Aviary's own keys.")
+            "A [tenant](tenants.md) and its limits.", example: "/app",
+            note: "Aviary's own keys."
+        ).with(wildcard: "NAME.FIELD", example: "app.path")
         ConfigurationKey(
             "maxClientCnxns", .limit(\.core.maxClientCnxns, of: "connections"),
             "How many connections one client address may have; 0: no limit.")
