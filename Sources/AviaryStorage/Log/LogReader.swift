@@ -168,7 +168,7 @@ struct LogReader: Sendable {
         return StorageError(
             .corrupt,
             "\(files.directory)/\(window.name) \(what)\(reason), at offset \(place); restore the "
-                + "file from a backup or resync this member from the leader; on a standalone "
+                + "file from a backup or let another server's data take its place; on a standalone "
                 + "server, `aviary data repair` truncates the log and lists what it discards",
             file: window.name, offset: place, cause: cause)
     }
