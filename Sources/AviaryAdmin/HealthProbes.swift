@@ -54,6 +54,9 @@ extension ServerCore {
             return "this member's data is corrupt; waiting for a leader to repair it"
         }
         if staysOut { return "this member's data conflicts with the leader's; see its log" }
+        if hasHistoryConflict {
+            return "no quorum, and the members' histories conflict; see this member's log"
+        }
         return "no quorum: a majority of the voters must run and reach each other"
     }
 }

@@ -6,6 +6,10 @@ package enum SecretSetting {
     package static func matches(_ key: some StringProtocol) -> Bool {
         let key = key.lowercased()
         if key.hasSuffix("passwordpath") || key.hasPrefix("connection_throttle") { return false }
+        // A tenant's identity may be a password hash, and an ACL may hide its path.
+        if key.contains("tenant."), key.hasSuffix(".identity") || key.hasSuffix(".path") {
+            return true
+        }
         return ["password", "passwd", "secret", "superdigest", "token"].contains {
             key.contains($0)
         }

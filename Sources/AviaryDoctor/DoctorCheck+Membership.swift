@@ -60,6 +60,7 @@ extension DoctorCheck {
                 "\(list) \(verb), but \(names.count == 1 ? "has" : "have") no quorum.",
                 "A quorum of voters must run and reach each other on the election port. Check their logs, "
                     + "myid files and host names. Aviary's /readyz says whether its disk or data is the cause. "
+                    + "After a restore or a lost disk, see \"A member that does not join\" in operate.md. "
                     + "If a majority is lost for good, see aviary data recover-quorum --help."
             )
         ])
@@ -251,7 +252,7 @@ extension DoctorCheck {
             new > old
         {
             return .all([
-                (.soon, "The ensemble has elected a leader while it was looked at.", advice)
+                (.soon, "The ensemble elected a leader during this examination.", advice)
             ])
         }
         let known = facts.serving.filter { $0.now.value("looking_count") != nil }

@@ -120,6 +120,9 @@ struct Acquaintances: Hashable, Sendable {
 
     var hasOutsiders: Bool { !outsiders.isEmpty }
 
+    /// Whether a conflict of histories was reported with a voter that takes part in this election.
+    var hasConflict: Bool { reported.contains(where: heard.contains) || isTorn && hasOutsiders }
+
     /// This server will not follow a leader in its epoch.
     mutating func refuse(_ leader: ServerID, in epoch: Int64) { refused[leader] = epoch }
 

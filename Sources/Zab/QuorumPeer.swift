@@ -119,6 +119,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// Whether the others have a leader whose history conflicts with this server's.
     package var staysOut: Bool { election.acquaintances.isOut }
 
+    /// Whether conflicting histories may be why there is no leader.
+    package var hasHistoryConflict: Bool { election.acquaintances.hasConflict }
+
     /// The confirmation round for a sync that arrives now at this leader; 0 if it needs none.
     package var nextSyncRound: Int64 {
         isAlone ? 0 : phase.leader?.round(following: [settings.server], membership) ?? 0

@@ -16,6 +16,8 @@ struct TenantKeyTests {
         var shop = Tenant(name: "shop", scope: .subtree("shop"))
         (shop.watches, shop.ephemerals) = (7, 8)
         #expect(configuration.core.tenants == [app, shop] && warnings.isEmpty)
+        let shown = configuration.origins.entries.map(\.value)
+        #expect(!shown.contains("/shop") && !shown.contains { $0.contains("CN=app") })
     }
 
     @Test(arguments: [

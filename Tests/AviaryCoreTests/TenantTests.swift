@@ -26,7 +26,9 @@ struct TenantTests {
         var counts = clients.map { _ in 0 }
         for _ in 0..<milliseconds / 10 {
             clients[0].harness.advance(milliseconds: 10)
-            for (index, client) in clients.enumerated() { counts[index] += client.replies().count }
+            for (index, client) in clients.enumerated() {
+                counts[index] += client.replies().count { $0.xid > 0 }
+            }
         }
         return counts
     }
@@ -45,7 +47,7 @@ struct TenantTests {
         let harness = server(scope) { $0.requestsPerSecond = 100 }
         let clients = (1...4).map { harness.client(host: ByteString("10.0.0.\($0)")) }
         for client in clients { flood(client, count: 1000) }
-        let burst = clients.map { $0.replies().count }.reduce(0, +)
+        let burst = clients.map { $0.replies().count { $0.xid > 0 } }.reduce(0, +)
         #expect((100...102).contains(burst))
         let counts = run(clients, milliseconds: 4000)
         #expect(counts.allSatisfy { (99...101).contains($0) }, "\(counts)")

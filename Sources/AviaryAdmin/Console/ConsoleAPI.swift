@@ -288,7 +288,8 @@ struct ConsoleAPI: Sendable {
                     ("bytes", .number(usage.bytes)), ("delayed", .number(usage.delayedRequests)),
                     ("refused", .number(usage.refusals)),
                     ("connections", .number(usage.connections)),
-                    ("watches", .number(usage.watches)), ("ephemerals", .number(usage.ephemerals)),
+                    ("watches", .number(usage.watches)),
+                    ("ephemerals", usage.ephemerals.map { .number($0) } ?? .null),
                     (
                         "limits",
                         .object([

@@ -48,7 +48,8 @@ extension ZooCfgReading {
             throw missing("tenant.\(name).identity or tenant.\(name).path", in: fields)
         }
         if let path = fields["path"], let other = fields["identity"] ?? fields["connections"] {
-            throw refusal(other, "cannot be combined with \(path.key); define a second tenant")
+            throw refusal(
+                other, "cannot be combined with \(path.key); it needs a tenant by identity")
         }
         let scope = fields["path"] == nil ? try identityScope(entry) : try subtreeScope(entry)
         if let twin = configuration.core.tenants.first(where: { $0.scope == scope }) {

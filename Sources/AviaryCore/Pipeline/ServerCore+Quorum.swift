@@ -9,6 +9,7 @@ extension ServerCore {
     package var dataCondition: DataCondition { peer.condition }
     package var isWaitingForDisk: Bool { peer.isWaitingForDisk }
     package var staysOut: Bool { peer.staysOut }
+    package var hasHistoryConflict: Bool { peer.hasHistoryConflict }
     package var voterCount: Int { peer.voterCount }
     package var learnerCounts: QuorumPeer.LearnerCounts? { peer.learnerCounts }
     package var learners: [QuorumPeer.LearnerView] { peer.learners }

@@ -47,7 +47,9 @@ extension ServerCore {
                     || turnWork >= settings.maximumTurnWork || connections[slot].kerberos.isChecking
                 let frame = bytes.extracting(range)
                 let mayGo = !isEnough && !isThrottled(slot, frameBytes: range.count)
-                guard mayGo, let payers = tenants.isEmpty ? [] : admitByRate(frame, on: slot) else {
+                guard mayGo,
+                    let payers = tenants.isEmpty ? [] : admitByRate(frame, on: slot, reply: &reply)
+                else {
                     connections[slot].input = .pending
                     connections[slot].leftFrameBytes = range.count
                     break

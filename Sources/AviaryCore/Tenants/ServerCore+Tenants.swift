@@ -1,6 +1,7 @@
 import AviaryWire
 import HeapModule
 import NIOCore
+import Zab
 
 /// Measures and limits tenants. Above a rate, requests wait; above a count, they fail with `quotaExceeded`.
 /// Neither ends a session.
@@ -9,7 +10,10 @@ extension ServerCore {
         tenants.accounts.enumerated().map { index, account in
             var usage = account.usage
             usage.watches = watches.tenantCounts[Tenant.ID(index)]
-            usage.ephemerals = tree.tenantEphemerals.counts[Tenant.ID(index)]
+            let isByIdentity = if case .identity = account.tenant.scope { true } else { false }
+            if isByIdentity ? isLeading : role != .looking {
+                usage.ephemerals = tree.tenantEphemerals.counts[Tenant.ID(index)]
+            }
             return (tenant: account.tenant, usage: usage)
         }
     }
@@ -58,13 +62,15 @@ extension ServerCore {
 
     // MARK: Rates
 
-    /// A client must hear from its server often enough to stay, and its pings are behind the request that waits.
+    /// Only a request that is taken renews a session, and a client's pings are behind the one that waits.
     private static let longestDelaysPerTimeout: Int32 = 8
 
     /// Charges a request, once, and takes its place in line if a rate is exceeded.
     ///
     /// - Returns: who pays for its bytes; nil if it has to wait.
-    mutating func admitByRate(_ frame: RawSpan, on slot: UInt32) -> [Tenant.ID]? {
+    mutating func admitByRate(_ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer) -> [Tenant
+        .ID]?
+    {
         guard connections[slot].phase != .new else { return [] }
         joinTenant(slot)
         let payers = payers(of: frame, on: slot)
@@ -89,7 +95,20 @@ extension ServerCore {
         tenants.delays.insert(
             TenantTable.Delay(resumeAt: resumeAt, connection: connections[slot].id))
         sessions.touch(connections[slot].session, at: now)
+        answerQueuedPings(on: slot, every: Int64(longest) / 2, reply: &reply)
         return nil
+    }
+
+    /// Kazoo drops a connection whose ping goes unanswered, however many other replies it gets. That ping may not even
+    /// have been read, so the reply is sent unasked; clients do not match ping replies with requests.
+    private mutating func answerQueuedPings(
+        on slot: UInt32, every interval: Int64, reply: inout ByteBuffer
+    ) {
+        guard connections[slot].phase == .established,
+            connections[slot].membership.heartbeatAt <= now.monotonicMilliseconds
+        else { return }
+        connections[slot].membership.heartbeatAt = now.monotonicMilliseconds + interval
+        reply.writeReply(ReplyHeader(xid: SpecialXid.ping, zxid: tree.lastProcessedZxid))
     }
 
     mutating func charge(bytes: Int, to payers: [Tenant.ID]) {

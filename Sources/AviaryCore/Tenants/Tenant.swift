@@ -37,7 +37,8 @@ package struct TenantUsage: Hashable, Sendable {
     package var refusals = 0
     package var connections = 0
     package var watches = 0
-    package var ephemerals = 0
+    /// Nil if only the leader knows.
+    package var ephemerals: Int?
 }
 
 /// The tenants that a watch or a node counts for: at most one of each scope.

@@ -19,6 +19,8 @@ struct TenantTable: Sendable {
         var identityCount = 0
         /// When its next request, which is paid for, may go; in monotonic milliseconds.
         var resumeAt: Int64?
+        /// When it is next sent a ping reply, if it is delayed then.
+        var heartbeatAt = Int64.min
     }
 
     struct Delay: Comparable, Sendable {

@@ -136,7 +136,7 @@ extension Metrics {
             counter("tenant_refusals", usage.refusals, of: tenant.name)
             gauge("tenant_connections", usage.connections, of: tenant.name)
             gauge("tenant_watches", usage.watches, of: tenant.name)
-            gauge("tenant_ephemerals", usage.ephemerals, of: tenant.name)
+            if let count = usage.ephemerals { gauge("tenant_ephemerals", count, of: tenant.name) }
         }
         for (name, bytes) in s.reads.all { summary("read_per_namespace", bytes, of: "\(name)") }
         for (name, bytes) in core.tree.writes.all {

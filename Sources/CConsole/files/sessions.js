@@ -13,7 +13,7 @@ async function close(row) {
 }
 
 function tenantColumn(title, field) {
-    const text = (row) => [row[field], ...row.limits[field] ? [row.limits[field]] : []]
+    const text = (row) => [row[field] ?? 'unknown', ...row.limits[field] ? [row.limits[field]] : []]
         .map((value) => value.toLocaleString('en')).join(' of ');
     return {title, number: true, value: (row) => row[field], text};
 }
@@ -33,7 +33,7 @@ function tenantTable(place) {
             order = {column, down: order.column === column && !order.down};
             draw(rows);
         };
-        if (rows.length > 0) place.replaceChildren(table(tenantColumns, rows, order, sort));
+        if (rows.length > 0) place.replaceChildren(h('h2', {}, 'Tenants'), table(tenantColumns, rows, order, sort));
     };
 }
 
@@ -44,7 +44,7 @@ export function sessions(page) {
     const drawTenants = tenantTable(tenants);
     const input = h('input', {type: 'search', placeholder: 'Filter', 'aria-label': 'Filter', oninput: draw});
     page.append(h('div', {class: 'column'}, title,
-        h('p', {class: 'lead'}, 'Clients that are connected to this server.'), tenants, list));
+        h('p', {class: 'lead'}, 'Clients that are connected to this server.'), list, tenants));
     let all = [];
     let order = {column: 5, down: true};
     let age = 0;

@@ -5,6 +5,7 @@ import threading
 
 import harness
 from harness import rawclient, wait_until
+from harness.marks import needs_kazoo
 
 QUOTA_EXCEEDED = -125
 
@@ -45,11 +46,13 @@ class Tenants(harness.ServerCase):
         "tenant.slow.bytesPerSecond=1",
         "tenant.few.path=/few",
         "tenant.few.ephemerals=2",
+        "tenant.paced.path=/paced",
+        "tenant.paced.requestsPerSecond=2",
         "minSessionTimeout=1000",
     )
 
     def test_requests_above_a_rate_wait_longer_than_the_session_timeout_and_all_succeed(self):
-        client = self.server.client(timeout_milliseconds=2000)
+        client = self.server.client(timeout_milliseconds=2000, ping_seconds=0.5)
         client.create("/slow", flags=rawclient.EPHEMERAL)
         for _ in range(20):
             client.send(rawclient.GET_DATA, rawclient.watch_record("/slow"))
@@ -57,6 +60,18 @@ class Tenants(harness.ServerCase):
         self.assertEqual(metric(self.server, "slow_tenant_delayed_requests"), 20)
         self.assertEqual(metric(self.server, "slow_tenant_ephemerals"), 1)
         client.close_session()
+
+    @needs_kazoo
+    def test_kazoo_stays_connected_while_its_requests_wait(self):
+        client = harness.optional("kazoo.client").KazooClient(self.server.hosts, timeout=4)
+        client.start(15)
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        states = []
+        client.add_listener(states.append)
+        results = [client.exists_async("/paced") for _ in range(13)]
+        self.assertEqual([result.get(timeout=30) for result in results], [None] * 13)
+        self.assertEqual(states, [])
 
     def test_an_ephemeral_node_too_many_is_refused_and_counted(self):
         client = self.server.client()
