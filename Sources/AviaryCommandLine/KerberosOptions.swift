@@ -69,6 +69,13 @@ package struct KerberosOptions: ParsableArguments {
             writeToStandardError("aviary: \(file): \(error.reason); continuing without it\n")
             return nil
         }
+        if let section = properties["zookeeper.sasl.clientconfig"],
+            (try? LoginModule.all(in: section, jaas: text, file: file)) == nil
+        {
+            writeToStandardError(
+                "aviary: \(file): cannot find section \(section), which zookeeper.sasl.clientconfig "
+                    + "names; continuing without it\n")
+        }
         guard text.contains(KerberosLogin.module) else { return nil }
         do {
             return try KerberosLogin(

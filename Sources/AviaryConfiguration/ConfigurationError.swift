@@ -38,6 +38,8 @@ package struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible
     package var message: String
     /// It is good to know, and nothing to mend.
     package var isNote = false
+    /// Logged as a warning, but `config check` passes: the key may be there in preparation.
+    package var isAdvisory = false
 
     package var description: String {
         (line.map { "\(file):\($0)" } ?? file) + ": \(key) \(message)"

@@ -10,9 +10,15 @@ extension ServerConfiguration {
     package var summary: String {
         """
         \(role)
-        clients connect to \(clientEndpoint(port: clientPort))
+        clients connect to \(clientAddress)
         \(directories)
         """
+    }
+
+    private var clientAddress: String {
+        guard clientPort < 0 else { return "\(clientEndpoint(port: clientPort))" }
+        let host = encryption.secureClientPortAddress ?? "0.0.0.0"
+        return "\(PeerAddress.Endpoint(host, encryption.secureClientPort)), with TLS only"
     }
 
     private var role: String {

@@ -11,6 +11,8 @@ package import AviarySystem
 package enum ZooCfg {
     /// The variables of the environment that hold options for Java.
     package static let variables = JavaOptions.variables
+    /// Java itself reads this variable. Its settings are reported, and not applied.
+    package static let ignoredVariable = "JAVA_TOOL_OPTIONS"
 
     /// Reads no file itself.
     ///
@@ -36,6 +38,8 @@ package enum ZooCfg {
                     PropertiesText.Entry(key: $0.key, value: $0.value, line: 0, source: $0.option)
                 })
         try reading.finish(exists: exists, readFile: readFile)
+        reading.warnAboutInactiveKeys()
+        reading.warnAboutIgnored(JavaOptions.entries(in: environment, from: [ignoredVariable]))
         return (reading.configuration, reading.warnings)
     }
 

@@ -151,9 +151,17 @@ package final class KerberosTickets: Sendable {
         switch source {
         case .keytab(let path, let principal):
             let number = Self.memoryCaches.add(1, ordering: .relaxed).newValue
-            return try GSSCredential(
-                .initiate, as: principal, from: ["client_keytab": "FILE:\(path)"],
-                memoryCache: "MEMORY:aviary-\(number)")
+            do throws(KerberosError) {
+                return try GSSCredential(
+                    .initiate, as: principal, from: ["client_keytab": "FILE:\(path)"],
+                    memoryCache: "MEMORY:aviary-\(number)")
+            } catch {
+                // Without a key, the library reports only that the new cache is empty.
+                guard error.description.contains("No credentials cache found") else { throw error }
+                throw KerberosError(
+                    "no usable key for \(principal ?? "any principal") in \(path); "
+                        + "list its keys with klist -k")
+            }
         case .ticketCache(let name, let principal):
             return try GSSCredential(
                 .initiate, as: principal, from: name.map { ["ccache": $0] } ?? [:])

@@ -6,7 +6,9 @@ enum JavaOptions {
     /// What the scripts put on the command line, in their order.
     static let variables = ["SERVER_JVMFLAGS", "JVMFLAGS", "KAFKA_OPTS"]
 
-    static func entries(in environment: [String: String]) -> [PropertiesText.Entry] {
+    static func entries(
+        in environment: [String: String], from variables: [String] = variables
+    ) -> [PropertiesText.Entry] {
         variables.flatMap { variable in
             properties(in: environment[variable] ?? "").compactMap { name, value in
                 key(of: name).map {

@@ -9,6 +9,14 @@ extension ZooCfgReading {
             warn("ssl.quorum.protocol", "has no effect: only TLSv1.2 and TLSv1.3 are supported")
         }
         finishMetrics()
+        if configuration.clientPort > 0, configuration.clientPort == encryption.secureClientPort,
+            configuration.clientPortAddress == encryption.secureClientPortAddress
+        {
+            warn(
+                "secureClientPort",
+                "and the plaintext client port are both \(configuration.clientPort); use two "
+                    + "ports, or one with client.portUnification=true")
+        }
         for side in TLSSide.zooKeeper {
             warnAboutSuites(of: side)
             let isUsed =

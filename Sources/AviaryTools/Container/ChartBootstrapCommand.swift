@@ -67,7 +67,7 @@ struct ChartBootstrapCommand: AsyncParsableCommand {
             return "no pod has data; waiting for a restore, or for the value bootstrap=true"
         }
         try volume.found(from: restore)
-        writeToStandardError("aviary: no pod had data; founded a new ensemble\n")
+        writeToStandardError("aviary: no pod had data; bootstrapped a new ensemble\n")
         return nil
     }
 

@@ -9,8 +9,29 @@ struct ContainerSecurity {
 
     static let jaasKey = "java.security.auth.login.config"
     static let superuserVariable = "AVIARY_SUPERUSER_PASSWORD"
+    static let superuserKey = "DigestAuthenticationProvider.superDigest"
+    static let algorithmKey = "DigestAuthenticationProvider.digestAlg"
+
+    /// How the keys of `zoo.cfg` begin that protect a server.
+    private static let keyPrefixes = [
+        "enforce.auth.", "sessionRequireClientSASLAuth", "ssl", "secureClientPort", "quorum.auth.",
+        "authProvider.", "java.security.auth.", "sasl.", "DigestAuthenticationProvider.",
+        "X509AuthenticationProvider.", "initialTree.", "admin.forceHttps", "admin.needClientAuth",
+        "console.readOnly", "metricsProvider.ssl.",
+    ]
 
     init() {}
+
+    static func isSecurityKey(_ key: String) -> Bool { keyPrefixes.contains { key.hasPrefix($0) } }
+
+    /// The variable that causes a key of `settings`.
+    func variable(for key: String) -> String {
+        if key == Self.superuserKey { return Self.superuserVariable }
+        if key == "sslQuorum" || key.hasPrefix("ssl.quorum.") { return "ZOO_TLS_QUORUM_ENABLE" }
+        if key == "secureClientPort" || key.hasPrefix("ssl.") { return "ZOO_TLS_CLIENT_ENABLE" }
+        let isForMembers = key.hasPrefix("quorum.") || settings["authProvider.1"] == nil
+        return isForMembers ? "ZOO_ENABLE_QUORUM_AUTH" : "ZOO_ENABLE_AUTH"
+    }
 
     /// - Parameter digestAlgorithm: the value of `DigestAuthenticationProvider.digestAlg`, if it is set.
     init(_ variables: inout ContainerVariables, jaasFile: String, digestAlgorithm: String?) throws {
@@ -37,7 +58,7 @@ struct ContainerSecurity {
             let algorithm =
                 digestAlgorithm.flatMap { DigestAlgorithm(rawValue: $0.uppercased()) } ?? .sha1
             let hash = algorithm.hash(Array("\(SuperPassword.user):\(password)".utf8))
-            settings["DigestAuthenticationProvider.superDigest"] =
+            settings[Self.superuserKey] =
                 "\(SuperPassword.user):\(Base64.encode(hash))"
         }
     }
@@ -56,7 +77,7 @@ struct ContainerSecurity {
             variables.skip(["\(side)_\(name)_TYPE"])
         }
         guard try variables.flag("\(side)_ENABLE") == true else {
-            variables.skip(keys.map(\.name))
+            try variables.skip(keys.map(\.name), without: "\(side)_ENABLE")
             return false
         }
         for (name, key) in keys { settings[prefix + key] = try variables.text(name) }
@@ -67,7 +88,8 @@ struct ContainerSecurity {
         // These two are the login of Bitnami's zkCli.sh.
         variables.skip(["ZOO_CLIENT_USER", "ZOO_CLIENT_PASSWORD"])
         guard try variables.flag("ZOO_ENABLE_AUTH") == true else {
-            variables.skip(["ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS"])
+            try variables.skip(
+                ["ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS"], without: "ZOO_ENABLE_AUTH")
             if try variables.flag("ALLOW_ANONYMOUS_LOGIN") != false { return }
             throw ContainerError(
                 "ALLOW_ANONYMOUS_LOGIN=no needs ZOO_ENABLE_AUTH=yes, with users and passwords")
@@ -81,8 +103,9 @@ struct ContainerSecurity {
     private mutating func readMemberLogins(_ variables: inout ContainerVariables) throws {
         let learner = ["ZOO_QUORUM_LEARNER_USER", "ZOO_QUORUM_LEARNER_PASSWORD"]
         guard try variables.flag("ZOO_ENABLE_QUORUM_AUTH") == true else {
-            return variables.skip(
-                learner + ["ZOO_QUORUM_SERVER_USERS", "ZOO_QUORUM_SERVER_PASSWORDS"])
+            return try variables.skip(
+                learner + ["ZOO_QUORUM_SERVER_USERS", "ZOO_QUORUM_SERVER_PASSWORDS"],
+                without: "ZOO_ENABLE_QUORUM_AUTH")
         }
         guard let user = try variables.text(learner[0]),
             let password = try variables.text(learner[1])

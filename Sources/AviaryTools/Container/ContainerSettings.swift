@@ -8,10 +8,16 @@ struct ContainerSettings {
     private var lines: [String] = []
     /// The keys that protect the server, which an existing `zoo.cfg` must have too.
     private(set) var security = ContainerSecurity()
+    /// The variables that hold lines of `zoo.cfg`, in the order in which they apply.
+    private(set) var extras: [(variable: String, text: String)] = []
     private(set) var serverID: String?
     private(set) var logLevel: String?
 
     var text: String { lines.map { $0 + "\n" }.joined() }
+
+    /// Marks a generated file, whose superuser is updated at each start.
+    static let superuserComment =
+        "# The superDigest follows \(ContainerSecurity.superuserVariable) while this line is here."
 
     private static let values = [
         "ZOO_TICK_TIME": "tickTime", "ZOO_INIT_LIMIT": "initLimit", "ZOO_SYNC_LIMIT": "syncLimit",
@@ -64,17 +70,25 @@ struct ContainerSettings {
         let isBitnami =
             try variables.flag("ALLOW_ANONYMOUS_LOGIN") != nil || bitnamiID != nil
             || dataDir.hasPrefix("/bitnami/")
-        var settings = isBitnami ? Self.bitnamiDefaults : Self.officialDefaults
+        let defaults = isBitnami ? Self.bitnamiDefaults : Self.officialDefaults
+        var settings = defaults
         settings["dataDir"] = dataDir
         settings["dataLogDir"] = logDir
         try Self.read(&variables, into: &settings)
         let servers = try members ?? Self.servers(&variables, isBitnami: isBitnami, &settings)
-        let extra = try Self.extraLines(&variables)
-        let algorithm = try ZooCfg.values(of: extra.joined(separator: "\n"), file: "AVIARY_CONFIG")[
-            "DigestAuthenticationProvider.digestAlg"]
-        security = try ContainerSecurity(&variables, jaasFile: jaasFile, digestAlgorithm: algorithm)
+        extras = try Self.extras(&variables)
+        let extra = extras.map(\.text)
+        let overrides = try ZooCfg.values(of: extra.joined(separator: "\n"), file: "AVIARY_CONFIG")
+        // The server would warn of each default that is overridden.
+        settings = settings.filter { overrides[$0.key] == nil || defaults[$0.key] != $0.value }
+        security = try ContainerSecurity(
+            &variables, jaasFile: jaasFile,
+            digestAlgorithm: overrides[ContainerSecurity.algorithmKey])
         settings.merge(security.settings) { $1 }
         lines = settings.sorted { $0.key < $1.key }.map(Self.line) + servers + extra
+        if security.settings[ContainerSecurity.superuserKey] != nil {
+            lines.insert(Self.superuserComment, at: 0)
+        }
     }
 
     private static func logLevel(_ name: String) throws -> String {
@@ -124,17 +138,22 @@ struct ContainerSettings {
         }
     }
 
-    private static func extraLines(_ variables: inout ContainerVariables) throws -> [String] {
+    private static func extras(
+        _ variables: inout ContainerVariables
+    ) throws -> [(variable: String, text: String)] {
         var lines = try (variables.text("ZOO_CFG_EXTRA") ?? "").split(
             whereSeparator: \.isWhitespace
-        ).map(String.init)
+        ).map { (variable: "ZOO_CFG_EXTRA", text: String($0)) }
         let prefix = "ZOO_CFG_"
         for name in variables.unread(withPrefix: prefix) {
             let name = name.hasSuffix("_FILE") ? String(name.dropLast("_FILE".count)) : name
             let key = name.dropFirst(prefix.count).replacing("_", with: ".")
-            if let value = try variables.text(name) { lines.append(line(String(key), value)) }
+            if let value = try variables.text(name) {
+                lines.append((name, line(String(key), value)))
+            }
         }
-        return lines + [try variables.text("AVIARY_CONFIG")].compactMap(\.self)
+        if let text = try variables.text("AVIARY_CONFIG") { lines.append(("AVIARY_CONFIG", text)) }
+        return lines
     }
 
     /// The value stays one value, whatever it contains.

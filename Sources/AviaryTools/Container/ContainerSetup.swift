@@ -63,15 +63,18 @@ package struct ContainerSetup: ParsableArguments {
         for name in try variables.unsupported() {
             writeToStandardError("aviary: \(name) is not supported, and is ignored\n")
         }
+        for warning in variables.warnings { writeToStandardError("aviary: \(warning)\n") }
+        let text = isKept ? try FileText.read(config) ?? "" : settings.text
+        let values = try ZooCfg.values(of: text, file: config)
+        if isKept { try KeptConfiguration(path: config, text: text).reconcile(with: settings) }
+        // A refused id leaves no file behind that would override the corrected variables.
+        try writeID(ofPod: try pods?.own().id.description, variable: settings.serverID, values)
         if !isKept {
-            try Self.write(settings.text, to: config, isSecret: !settings.security.settings.isEmpty)
+            try Self.write(text, to: config, isSecret: !settings.security.settings.isEmpty)
         }
-        let values = try ZooCfg.values(of: FileText.read(config) ?? "", file: config)
-        if isKept { try checkSecurity(of: settings, against: values) }
         if !settings.security.jaas.isEmpty {
             try Self.write(settings.security.jaas, to: jaasFile, isSecret: true)
         }
-        try writeID(ofPod: try pods?.own().id.description, variable: settings.serverID, values)
         return [config] + (settings.logLevel.map { ["--log-level", $0] } ?? [])
     }
 
@@ -80,6 +83,11 @@ package struct ContainerSetup: ParsableArguments {
         let dataDir = values["dataDir"].flatMap { $0.hasPrefix("/") ? $0 : nil } ?? paths.dataDir
         let path = "\(dataDir)/myid"
         if let existing = try FileText.read(path)?.filter({ !$0.isWhitespace }) {
+            if pod == nil, let variable, Int64(variable.trimmed) != Int64(existing) {
+                writeToStandardError(
+                    "aviary: the id \(variable) in ZOO_MY_ID or ZOO_SERVER_ID is ignored, because "
+                        + "\(path) exists and has \(existing)\n")
+            }
             guard let pod, existing != pod else { return }
             throw ContainerError(
                 "\(path) has the id \(existing), but the chart gives this pod \(pod); set minServerId to the id of pod 0"
@@ -89,6 +97,7 @@ package struct ContainerSetup: ParsableArguments {
             Files.canonical(dataDir) == Files.canonical(paths.dataDir)
             ? defaultId?.description : nil
         if let id = pod ?? variable ?? Self.idOfThisHost(in: values) ?? fallback {
+            if pod == nil { try Self.checkIsListed(id, in: values) }
             try Self.write(id + "\n", to: path, isSecret: false)
         }
     }
@@ -114,17 +123,18 @@ package struct ContainerSetup: ParsableArguments {
         return directory
     }
 
-    /// Variables do not change an existing `zoo.cfg`, so they must not promise more protection than it has.
-    private func checkSecurity(of settings: ContainerSettings, against values: [String: String])
-        throws
-    {
-        let wanted = try ZooCfg.values(of: settings.text, file: "the variables")
-        // The file may keep its stores and their passwords elsewhere.
-        let keys = settings.security.settings.keys.sorted().filter { !$0.contains("Store.") }
-        guard let key = keys.first(where: { values[$0] != wanted[$0] }) else { return }
+    /// A standalone server may have any id.
+    private static func checkIsListed(_ id: String, in values: [String: String]) throws {
+        let prefix = "server."
+        let ids = values.keys.filter { $0.hasPrefix(prefix) }
+            .compactMap { Int64($0.dropFirst(prefix.count)) }.sorted()
+        let isEnsemble =
+            ids.count > 1
+            || (ids.count == 1 && values["standaloneEnabled"]?.lowercased() == "false")
+        guard isEnsemble, Int64(id.trimmed).map({ ids.contains($0) }) != true else { return }
+        let known = ids.map(\.description).joined(separator: ", ")
         throw ContainerError(
-            "the variables about TLS or passwords set \(key), but \(paths.config) exists and does not match; "
-                + "remove the file so that it is generated, or put the settings into it and remove the variables"
+            "the id \(id) is not in the list of members, which are \(known); set ZOO_MY_ID to this server's id"
         )
     }
 

@@ -19,6 +19,8 @@ struct ContainerError: Error, CustomStringConvertible {
 struct ContainerVariables {
     private let values: [String: String]
     private var consulted: Set<String> = []
+    /// About variables that are set without the one that enables them.
+    private(set) var warnings: [String] = []
 
     /// Parts of the name of a variable that must not be ignored.
     private static let securityTerms = [
@@ -59,6 +61,14 @@ struct ContainerVariables {
     /// Marks variables as known that have no effect with the other settings.
     mutating func skip(_ names: [String]) {
         consulted.formUnion(names + names.map { "\($0)_FILE" })
+    }
+
+    /// Skips the variables of a feature that is off, and warns of them unless `flag` turns it off explicitly.
+    mutating func skip(_ names: [String], without flag: String) throws {
+        skip(names)
+        let given = names.flatMap { [$0, "\($0)_FILE"] }.filter { values[$0] != nil }
+        guard !given.isEmpty, try text(flag) == nil else { return }
+        warnings += given.map { "\($0) has no effect without \(flag)=yes" }
     }
 
     /// The variables with this prefix that have not been read, sorted by name.

@@ -206,8 +206,10 @@ struct EnsemblePlan: Sendable {
         let voters = configuration.voters.count
         let spare = configuration.voters.count { inSync.contains($0) } - (voters / 2 + 1)
         remarks.append(
-            "afterwards there are \(voters) voters, of which "
-                + (spare > 0 ? "\(spare) more may fail" : "none may fail"))
+            (voters == 1
+                ? "afterwards there is 1 voter, which must not fail"
+                : "afterwards there are \(voters) voters, of which "
+                    + (spare > 0 ? "\(spare) more may fail" : "none may fail")))
         if voters.isMultiple(of: 2) {
             remarks.append(
                 "\(voters) voters tolerate no more failures than \(voters - 1); use an odd number")

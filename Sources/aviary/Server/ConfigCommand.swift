@@ -34,7 +34,8 @@ struct CheckConfigCommand: ParsableCommand {
         discussion: """
             Prints warnings, then the effective settings. Nothing is started and \
             nothing is written. Exit status: 0 if a server would start with the file, 1 if it \
-            would start with warnings, 2 if it would not.
+            would start with warnings, 2 if it would not. Some warnings about keys that \
+            have no effect leave the status at 0.
             """)
 
     @OptionGroup var source: ConfigurationSource
@@ -56,7 +57,7 @@ struct CheckConfigCommand: ParsableCommand {
             throw unusable(error.message)
         }
         json ? printJSON(configuration, warnings) : printText(configuration, warnings)
-        if warnings.contains(where: { !$0.isNote }) { throw ExitCode(1) }
+        if warnings.contains(where: { !$0.isNote && !$0.isAdvisory }) { throw ExitCode(1) }
     }
 
     private func unusable(_ reason: String) -> ExitCode {

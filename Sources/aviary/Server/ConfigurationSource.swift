@@ -37,6 +37,6 @@ struct ConfigurationSource: ParsableArguments {
 
     /// The variables that hold options for Java.
     private static var environment: [String: String] {
-        ZooCfg.variables.reduce(into: [:]) { $0[$1] = Environment[$1] }
+        (ZooCfg.variables + [ZooCfg.ignoredVariable]).reduce(into: [:]) { $0[$1] = Environment[$1] }
     }
 }

@@ -157,7 +157,7 @@ class Chart(ChartCase):
         self.wait_for_log(0, "no pod has data; waiting")
         self.assertEqual([], self.workload.violations)
         self.upgrade(bootstrap=True)
-        self.assertIn("founded a new ensemble", self.pod(0).log.read_text())
+        self.assertIn("bootstrapped a new ensemble", self.pod(0).log.read_text())
         self.assertEqual([1, 2, 3], self.workload.voters(self.pod(1)))
 
     # Takeover
