@@ -89,7 +89,7 @@ tls:
     # Whether clients need a certificate: need, want or none.
     auth: want
     # The superuser's client certificate, and its subject, such as CN=admin. Backups need both. The hooks use TLS
-    # if the secret is set.
+    # if the secret is set, and `auth` must then be need or want.
     adminSecret: ""
     adminSubject: ""
     # For a secret with JKS or PKCS #12 stores: their keys, and a secret with keystore-password and truststore-password.
@@ -100,6 +100,7 @@ tls:
     enabled: false
     # For *.HEADLESS.NAMESPACE.svc.CLUSTERDOMAIN, as a server and as a client, from a CA that issues to members only.
     existingSecret: ""
+    # want and none need SASL between members.
     auth: need
     existingSecretKeystoreKey: tls.crt
     existingSecretTruststoreKey: ca.crt
@@ -146,7 +147,8 @@ resources:
     cpu: 100m
     memory: 256Mi
 
-# On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
+# On OpenShift, set runAsUser, runAsGroup and fsGroup to null. As a subchart, pass the nulls with --values or --set:
+# they have no effect in the parent chart's values.yaml.
 podSecurityContext:
   enabled: true
   fsGroup: 1001

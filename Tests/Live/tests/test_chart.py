@@ -12,14 +12,17 @@ from harness import control_plane, marks
 from harness.control_plane import CHART
 
 ON = {"enabled": True}
+TLS = ON | {"existingSecret": "server"}
+ADMIN = TLS | {"adminSecret": "admin", "adminSubject": "CN=admin"}
+ENFORCED = {"enforce.auth.enabled": True, "enforce.auth.schemes": "sasl, x509"}
 
 
 @marks.only_aviary
 @control_plane.needs_kubernetes
 class Rendering(unittest.TestCase):
-    def render(self, values):
+    def render(self, values, *options, command="template"):
         with tempfile.TemporaryDirectory() as home:
-            return control_plane.run("helm", "template", "zk", CHART, "--values=-", home=pathlib.Path(home),
+            return control_plane.run("helm", command, "zk", CHART, "--values=-", *options, home=pathlib.Path(home),
                                      text=json.dumps(values))
 
     def test_bad_values_are_refused_by_name(self):
@@ -40,12 +43,38 @@ class Rendering(unittest.TestCase):
             ({"backup": ON | {"existingClaim": "backups"}}, "adminSubject"),
             ({"backup": {"restore": "backup-1"}}, "existingClaim"),
             ({"fullnameOverride": "z" * 53}, "52 characters"),
+            ({"config": {"sessionRequireClientSASLAuth": True}}, "enforce.auth.enabled=true and enforce.auth.schemes"),
+            ({"config": ENFORCED}, "lock out the hooks"),
+            ({"config": ENFORCED | {"enforce.auth.schemes": "sasl"}, "tls": {"client": ADMIN}}, "lock out the hooks"),
+            ({"tls": {"quorum": TLS | {"auth": "none"}}}, "does not authenticate members"),
+            ({"tls": {"client": ADMIN | {"auth": "none"}}}, "want or need"),
+            ({"dataLogDir": "/bitnami/zookeeper"}, "dataLogDir cannot be"),
+            ({"backup": ON | {"existingClaim": "b", "schedule": "daily"}, "tls": {"client": ADMIN}}, "backup.schedule"),
         ]
         for values, reason in cases:
             with self.subTest(values):
                 done = self.render(values)
                 self.assertNotEqual(0, done.returncode)
                 self.assertIn(reason, done.stderr)
+
+    def test_the_advised_values_are_accepted(self):
+        for schedule in ("@daily", "*/5 3 * * MON"):
+            done = self.render({"config": ENFORCED, "tls": {"client": ADMIN, "quorum": TLS},
+                                "backup": ON | {"existingClaim": "backups", "schedule": schedule}})
+            self.assertEqual(0, done.returncode, done.stderr)
+
+    def test_an_upgrade_cannot_restore(self):
+        values = {"backup": {"existingClaim": "backups", "restore": "backup-1"}}
+        self.assertIn('restoredFrom: "backup-1"', self.render(values).stdout)
+        self.assertIn("only in an installation", self.render(values, "--is-upgrade").stderr)
+
+    def test_a_secret_without_tls_is_reported(self):
+        done = self.render({"tls": {"client": TLS, "quorum": {"existingSecret": "members"}}}, "--dry-run=client",
+                           command="install")
+        self.assertEqual(["quorum"], re.findall(r"WARNING: tls\.(\w+)\.existingSecret", done.stdout), done.stderr)
+
+    def test_a_name_stays_a_string(self):
+        self.assertNotRegex(self.render({"fullnameOverride": "123"}).stdout, r"[nN]ame: 123\n")
 
     def test_it_needs_no_rights_and_no_custom_resources(self):
         kinds = set(re.findall(r"^kind: (\w+)", self.render({}).stdout, re.MULTILINE))

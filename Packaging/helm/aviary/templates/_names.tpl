@@ -1,7 +1,7 @@
 {{/* Names and selectors equal those of Bitnami's chart, because a StatefulSet cannot change them. */}}
 
 {{- define "aviary.name" -}}
-{{- .Values.nameOverride | default (eq .Chart.Name "aviary" | ternary "zookeeper" .Chart.Name) -}}
+{{- .Values.nameOverride | default (eq .Chart.Name "aviary" | ternary "zookeeper" (lower .Chart.Name | replace "_" "-")) -}}
 {{- end -}}
 
 {{- define "aviary.fullname" -}}
@@ -54,7 +54,7 @@ app.kubernetes.io/component: zookeeper
 {{- $_ := set $labels "app.kubernetes.io/component" (.component | default "zookeeper") -}}
 {{- $_ = set $labels "app.kubernetes.io/managed-by" $root.Release.Service -}}
 {{- $_ = set $labels "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version | replace "+" "_") -}}
-name: {{ .name | default (printf "%s%s" (include "aviary.fullname" $root) (.suffix | default "")) }}
+name: {{ .name | default (printf "%s%s" (include "aviary.fullname" $root) (.suffix | default "")) | quote }}
 namespace: {{ include "aviary.namespace" $root | quote }}
 labels: {{- merge $labels (.labels | default dict) $root.Values.commonLabels | toYaml | nindent 2 }}
 {{- with merge dict (.annotations | default dict) $root.Values.commonAnnotations }}

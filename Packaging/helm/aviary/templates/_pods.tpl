@@ -72,7 +72,7 @@ restartPolicy: Never
 terminationGracePeriodSeconds: 1
 {{ include "aviary.pod" $root }}
 {{- if not $isBefore }}
-serviceAccountName: {{ include "aviary.serviceAccount" $root }}
+serviceAccountName: {{ include "aviary.serviceAccount" $root | quote }}
 {{- end }}
 containers:
   - name: {{ .command }}

@@ -15,7 +15,7 @@ spec:
           annotations: {{ toJson .Values.hooks.podAnnotations }}
         spec:
           restartPolicy: Never
-          serviceAccountName: {{ include "aviary.serviceAccount" . }}
+          serviceAccountName: {{ include "aviary.serviceAccount" . | quote }}
           {{- include "aviary.pod" . | nindent 10 }}
           containers:
             - name: backup

@@ -13,3 +13,6 @@ data:
   # For pods that start without data, and for the hook that compares an upgrade with the release before it.
   members: | {{- include "aviary.members" . | trim | nindent 4 }}
   bootstrap: {{ and .Values.bootstrap (not .Values.backup.restore) | quote }}
+  {{- with .Values.backup.restore }}
+  restoredFrom: {{ quote . }}
+  {{- end }}

@@ -12,7 +12,7 @@ spec:
       annotations: {{ toJson .Values.hooks.podAnnotations }}
     spec:
       restartPolicy: Never
-      serviceAccountName: {{ include "aviary.serviceAccount" . }}
+      serviceAccountName: {{ include "aviary.serviceAccount" . | quote }}
       {{- include "aviary.pod" . | nindent 6 }}
       # It shares pod 0's volume, which only one node can mount.
       affinity:

@@ -19,7 +19,7 @@ spec:
       labels: {{- merge (include "aviary.selector" . | fromYaml) .Values.podLabels .Values.commonLabels | toYaml | nindent 8 }}
       annotations: {{- merge (dict "checksum/secrets" (include "aviary.secrets" . | sha256sum)) .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
-      serviceAccountName: {{ include "aviary.serviceAccount" . }}
+      serviceAccountName: {{ include "aviary.serviceAccount" . | quote }}
       {{- include "aviary.pod" . | nindent 6 }}
       {{- if .Values.affinity }}
       affinity: {{ toJson .Values.affinity }}

@@ -3,13 +3,31 @@
 {{- if gt (len (include "aviary.fullname" .)) 52 -}}
   {{- fail "a StatefulSet's name may have 52 characters; set a shorter fullnameOverride" -}}
 {{- end -}}
-{{- range $key, $_ := .Values.config -}}
+{{- $config := dict -}}
+{{- range $key, $value := .Values.config -}}
   {{- $name := trimPrefix "zookeeper." $key -}}
+  {{- $_ := set $config $name (toString $value | nospace | lower) -}}
   {{- if regexMatch "^((server|group|weight|metricsProvider)\\..*|data(Log)?Dir|(secureC|c)lientPort|dynamicConfigFile|joinOnly|peerType|(reconfig|standalone)Enabled|DigestAuthenticationProvider\\.(enabled|superDigest))$" $name -}}
     {{- fail (printf "config.%s cannot be set: the chart depends on it" $key) -}}
   {{- else if eq $name "sessionRequireClientSASLAuth" -}}
-    {{- fail "config.sessionRequireClientSASLAuth would lock out the hooks; use enforce.auth.schemes=sasl,x509 with tls.client.adminSecret" -}}
+    {{- fail "config.sessionRequireClientSASLAuth would lock out the hooks; set both enforce.auth.enabled=true and enforce.auth.schemes=sasl,x509 in config, with tls.client.enabled and tls.client.adminSecret" -}}
   {{- end -}}
+{{- end -}}
+{{- if eq (get $config "enforce.auth.enabled") "true" -}}
+  {{- $schemes := get $config "enforce.auth.schemes" | splitList "," -}}
+  {{- if not (or (has "digest" $schemes) (has "ip" $schemes) (and (has "x509" $schemes) $client.enabled $client.adminSecret)) -}}
+    {{- fail "config.enforce.auth.enabled would lock out the hooks; add x509 to enforce.auth.schemes, with tls.client.enabled and tls.client.adminSecret" -}}
+  {{- end -}}
+{{- end -}}
+{{- if and $client.enabled $client.adminSecret (eq $client.auth "none") -}}
+  {{- fail "tls.client.adminSecret needs tls.client.auth set to want or need: with none, servers ask for no certificate" -}}
+{{- end -}}
+{{- $hasMemberSASL := or .Values.auth.quorum.enabled (eq (get $config "quorum.auth.serverRequireSasl") "true") -}}
+{{- if and .Values.tls.quorum.enabled (ne .Values.tls.quorum.auth "need") (not $hasMemberSASL) -}}
+  {{- fail (printf "tls.quorum.auth=%s does not authenticate members; set it to need, or enable auth.quorum" .Values.tls.quorum.auth) -}}
+{{- end -}}
+{{- if has .Values.dataLogDir (list "/bitnami/zookeeper" "/bitnami/zookeeper/data" "/conf" "/tmp" "/ensemble") -}}
+  {{- fail (printf "dataLogDir cannot be %s, which the pods already use; choose a path such as /bitnami/zookeeper/dataLog" .Values.dataLogDir) -}}
 {{- end -}}
 {{- range $side := list "client" "quorum" -}}
   {{- $tls := index $.Values.tls $side -}}
@@ -36,6 +54,16 @@
 {{- end -}}
 {{- if and .Values.backup.restore (not .Values.persistence.enabled) -}}
   {{- fail "backup.restore needs persistence.enabled" -}}
+{{- end -}}
+{{- if and .Values.backup.restore .Release.IsUpgrade -}}
+  {{- /* The value that the release was installed with may stay. */ -}}
+  {{- $installed := (lookup "v1" "ConfigMap" (include "aviary.namespace" .) (printf "%s-ensemble" (include "aviary.fullname" .))).data | default dict -}}
+  {{- if ne (get $installed "restoredFrom") .Values.backup.restore -}}
+    {{- fail "backup.restore works only in an installation; install a new release with it, or unset it for this upgrade" -}}
+  {{- end -}}
+{{- end -}}
+{{- if and .Values.backup.enabled (not (regexMatch "^\\s*(@(yearly|annually|monthly|weekly|daily|midnight|hourly|every \\S+)|\\S+(\\s+\\S+){4})\\s*$" .Values.backup.schedule)) -}}
+  {{- fail "backup.schedule needs five cron fields, such as \"0 3 * * *\", or a macro such as @daily" -}}
 {{- end -}}
 {{- if and .Values.metrics.serviceMonitor.enabled (not .Values.metrics.enabled) -}}
   {{- fail "metrics.serviceMonitor.enabled needs metrics.enabled" -}}
