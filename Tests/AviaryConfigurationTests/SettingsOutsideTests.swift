@@ -14,6 +14,30 @@ import Testing
             options: options, readFile: noFiles)
     }
 
+    @Test(arguments: [
+        ("enforce.auth.schemes=digest", "enforce.auth.enabled=true"),
+        ("quorum.auth.kerberos.servicePrincipal=zk/_HOST", "quorum.auth.enableSasl=true"),
+        ("metricsProvider.httpsPort=7443", "metricsProvider.className="),
+    ])
+    func `a key without its switch is reported`(line: String, needed: String) throws {
+        let warning = try #require(try parse(line).warnings.first)
+        #expect(warning.isAdvisory)
+        #expect(warning.message.hasPrefix("has no effect without \(needed)"))
+    }
+
+    @Test func `settings in JAVA_TOOL_OPTIONS are reported and not applied`() throws {
+        let flags = "-Xmx1g -Dzookeeper.skipACL=yes -Dzookeeper.snapCount=9"
+        let (configuration, warnings) = try parse(
+            "snapCount=9", environment: ["JAVA_TOOL_OPTIONS": flags])
+        #expect(!configuration.core.skipACL)
+        #expect(warnings.map(\.key) == ["skipACL"])
+    }
+
+    @Test func `one port for plaintext and TLS is reported`() throws {
+        let messages = try parse("server.1=h:2888:3888;2181;2181").warnings.map(\.message)
+        #expect(messages.contains { $0.contains("are both 2181") })
+    }
+
     @Test func `options for Java count where the file has none`() throws {
         let flags = """
             -Xmx1g -Djute.maxbuffer=4000000 "-Dzookeeper.4lw.commands.whitelist=ruok, mntr" \

@@ -3,7 +3,9 @@
 Tests/Packaging/run builds the image's layout, and starts it as root.
 """
 
+import base64
 import contextlib
+import hashlib
 import pathlib
 import shutil
 import tempfile
@@ -77,6 +79,37 @@ class Image(unittest.TestCase):
         container = self.start(volumes=("/data", "/datalog", "/conf"), ZOO_TLS_QUORUM_ENABLE="true")
         self.assertEqual(2, container.process.wait(30))
         self.assertIn("set sslQuorum, but /conf/zoo.cfg exists", container.log.read_text())
+
+    def test_extra_lines_that_an_existing_configuration_lacks_are_reported(self):
+        volumes = ("/data", "/datalog", "/conf")
+        (self.volume("/conf") / "zoo.cfg").write_text("dataDir=/data\nclientPort=2181\n")
+        for name, value in (("ZOO_CFG_EXTRA", "enforce.auth.enabled=true"), ("ZOO_CFG_enforce_auth_enabled", "true"),
+                            ("AVIARY_CONFIG", "enforce.auth.enabled=true")):
+            container = self.start(volumes=volumes, **{name: value})
+            self.assertEqual(2, container.process.wait(30))
+            self.assertIn(f"{name} would set enforce.auth.enabled", container.log.read_text())
+        container = self.start(volumes=volumes, ZOO_CFG_EXTRA="snapCount=5000", ZOO_SERVER_USERS="alice")
+        self.serving(container)
+        self.assertIn("snapCount in ZOO_CFG_EXTRA is ignored", container.log.read_text())
+        self.assertIn("ZOO_SERVER_USERS has no effect without ZOO_ENABLE_AUTH", container.log.read_text())
+
+    def test_a_generated_configuration_follows_the_superuser_password(self):
+        for password, server in (("one", "1"), ("two", "2")):
+            container = self.start(volumes=("/data", "/datalog", "/conf"), AVIARY_SUPERUSER_PASSWORD=password,
+                                   ZOO_MY_ID=server, AVIARY_CONFIG="initLimit=20")
+            self.serving(container)
+            container.kill()
+            digest = base64.b64encode(hashlib.sha1(f"super:{password}".encode()).digest()).decode()
+            self.assertIn(f"superDigest=super:{digest}\n", (self.volume("/conf") / "zoo.cfg").read_text())
+        self.assertIn("/data/myid exists and has 1", container.log.read_text())
+        self.assertNotIn("replaces the value", container.log.read_text())
+
+    def test_an_unlisted_id_is_not_stored(self):
+        servers = "server.1=localhost:2888:3888;2181 server.2=localhost:2889:3889;2182"
+        container = self.start(ZOO_MY_ID="11", ZOO_SERVERS=servers)
+        self.assertEqual(2, container.process.wait(30))
+        self.assertIn("11 is not in the list of members", container.log.read_text())
+        self.assertEqual([], list(self.volume("/data").iterdir()))
 
     def test_bitnami_member_without_a_quorum_is_alive_and_not_ready(self):
         self.images.set_hosts(["127.0.0.4 zk-0.zk", "127.0.0.5 zk-1.zk"])
