@@ -75,6 +75,15 @@ def double_barrier(client):
             began = time.monotonic()
             step()
             say(name, round_number, began, time.monotonic())
+            if name == 'enter':
+                wait_for_both(client, f'{PATH}/entered-{round_number}')
+
+
+def wait_for_both(client, path):
+    """Kazoo's barrier strands a worker that is still entering when the other leaves, which deletes `ready`."""
+    client.create(f'{path}/{NAME}', makepath=True)
+    while len(client.get_children(path)) < 2:
+        time.sleep(0.002)
 
 
 def party(client):
