@@ -161,12 +161,6 @@ private struct Members: Decodable {
         let acl = entries.filter { $0.count == 3 }.compactMap {
             ACLText.entry("\($0[1]):\($0[2]):\($0[0])") { _ in }
         }
-        if entries.contains(where: { $0.count == 3 && $0[1] == "digest" && $0[2].hasSuffix(":x") })
-        {
-            throw ShellError(
-                "\"acl\" has a masked password hash, which would lock its user out; export with the admin permission"
-            )
-        }
         if !acl.isEmpty && acl.count == entries.count { return acl }
         throw ShellError("\"acl\" is not a list such as [[\"cdrwa\",\"world\",\"anyone\"]]")
     }
