@@ -3,6 +3,7 @@ import AviaryKerberos
 /// How a client logs in with Kerberos (SASL GSSAPI).
 ///
 /// ```swift
+/// var configuration = ClientConfiguration()
 /// configuration.kerberos = .keytab("/etc/app.keytab", principal: "app@EXAMPLE.COM")
 /// ```
 ///
