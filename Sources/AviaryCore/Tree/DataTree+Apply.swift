@@ -272,19 +272,34 @@ extension DataTree {
     private mutating func deleteEphemerals(
         of session: SessionID, _ zxid: Zxid, firing events: inout WatchEvents
     ) {
-        while let id = ephemerals[session]?.first(where: { descendantCount(of: $0) > 0 }) {
+        while let id = ephemerals[session]?.first(where: {
+            descendantCount(of: $0) > 0 && isIndexed($0, at: path(of: $0).bytes.raw)
+        }) {
             removeDescendants(of: id)
         }
         guard let owned = ephemerals.removeValue(forKey: session) else { return }
         ephemerals.giveBackRoom()
         var cursor = PathCursor()
+        var kept: [NodeID] = []
         for id in owned {
-            if cursor.move(to: id, in: self) {
+            if id != .root, cursor.move(to: id, in: self) {
                 updateStat(of: cursor.parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
             }
             let path = cursor.bytes
-            deleteLeaf(id, at: path.raw, parentLength: cursor.parentLength, firing: &events)
+            if isIndexed(id, at: path.raw) {
+                deleteLeaf(id, at: path.raw, parentLength: cursor.parentLength, firing: &events)
+            } else {
+                kept.append(id)
+            }
         }
+        for id in kept {
+            nodes[id].ownerIndex = ephemerals[session, default: []].appendReturningIndex(id)
+        }
+    }
+
+    /// False for the root, and for a node with a malformed path. A corrupt snapshot can make either ephemeral.
+    private func isIndexed(_ id: NodeID, at path: RawSpan) -> Bool {
+        index.find(hash: hasher.hash(path)) { $0 == id.rawValue } != nil
     }
 
     // MARK: Nodes
