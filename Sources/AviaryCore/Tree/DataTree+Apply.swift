@@ -282,7 +282,7 @@ extension DataTree {
         var cursor = PathCursor()
         var kept: [NodeID] = []
         for id in owned {
-            if id != .root, cursor.move(to: id, in: self) {
+            if cursor.move(to: id, in: self) {
                 updateStat(of: cursor.parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
             }
             let path = cursor.bytes
