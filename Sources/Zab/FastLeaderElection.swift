@@ -255,9 +255,10 @@ package struct FastLeaderElection: Hashable, Sendable {
 
     /// Voters come back with other disks, so the history that most of them share can change.
     private mutating func reconsiderSides(at now: Instant, into effects: inout [Effect]) {
-        guard patience == nil || acquaintances.hasOutsiders, !acquaintances.sides(into: &effects),
-            patience == nil
-        else { return }
+        guard patience == nil || acquaintances.hasOutsiders else { return }
+        // Also while this voter is already waiting: the call updates the outsiders and reports a conflict.
+        let takesSides = acquaintances.sides(into: &effects)
+        guard !takesSides, patience == nil else { return }
         patience = Patience(settings, membership)
         patience?.begin(at: now, into: &effects)
         initialVote = ownVote
