@@ -36,6 +36,8 @@ package struct AdminConfiguration: Sendable, Hashable {
     package var metricsWantsClientCertificate = true
 
     package static let defaultPort = 8080
+    package static let prometheusProvider =
+        "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 
     /// Source: PrometheusMetricsProvider, ZooKeeper 3.9.5.
     package var servesMetricsApart: Bool {

@@ -69,9 +69,7 @@ struct StorageReport {
     // MARK: Files
 
     private func files() throws(StorageError) -> [(key: String, value: JSON)] {
-        let paths = [configuration.dataDir, configuration.dataLogDir].map {
-            "\($0)/\(Recovery.versionDirectory)"
-        }
+        let paths = [configuration.snapshotDirectory, configuration.logDirectory]
         let purges = configuration.autopurgeIntervalMilliseconds > 0
         let kept = configuration.autopurgeSnapRetainCount
         // A purge follows a snapshot, which is one of those that it keeps.

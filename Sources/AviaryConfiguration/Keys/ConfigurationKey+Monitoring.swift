@@ -56,7 +56,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "metricsProvider.className", .optionalText(\.admin.metricsProvider),
             "`…PrometheusMetricsProvider` serves `/metrics` on a port of its own as well.",
-            example: "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider")
+            example: AdminConfiguration.prometheusProvider)
         ConfigurationKey(
             "metricsProvider.httpHost", .text(\.admin.metricsHost), "The address of that port.")
         ConfigurationKey(

@@ -13,8 +13,7 @@ extension ZooCfgReading {
         if !configuration.admin.servesMetricsApart, configuration.admin.metricsSecurePort >= 0 {
             warnAboutKeys(
                 "metricsProvider.httpsPort",
-                without: "metricsProvider.className="
-                    + "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider")
+                without: "metricsProvider.className=\(AdminConfiguration.prometheusProvider)")
         }
     }
 

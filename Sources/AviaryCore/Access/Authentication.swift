@@ -75,5 +75,5 @@ extension Authentication.Digest {
 
 extension Identity {
     /// Who has it bypasses all checks.
-    static let superUser = Identity(scheme: "super", id: "")
+    package static let superUser = Identity(scheme: "super", id: "")
 }

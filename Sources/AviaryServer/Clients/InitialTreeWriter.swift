@@ -28,7 +28,7 @@ struct InitialTreeWriter: Sendable {
             identities = monitor.read { $0.identities(ofCertificate: ByteString(name)) }
         } else {
             rootACL = security.initialTree.saslOwners.map { ACL(.all, "sasl", $0) }
-            identities = [Identity(scheme: "super", id: "")]
+            identities = [.superUser]
         }
         if rootACL.isEmpty { return nil }
         subtrees = security.initialTree.subtrees

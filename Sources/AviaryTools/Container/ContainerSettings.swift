@@ -109,8 +109,7 @@ struct ContainerSettings {
         }
         let metricsPort = try variables.text("ZOO_PROMETHEUS_METRICS_PORT_NUMBER")
         if try variables.flag("ZOO_ENABLE_PROMETHEUS_METRICS") == true {
-            settings["metricsProvider.className"] =
-                "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
+            settings["metricsProvider.className"] = AdminConfiguration.prometheusProvider
             settings["metricsProvider.httpPort"] = metricsPort
         }
     }
