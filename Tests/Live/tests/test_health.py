@@ -16,6 +16,7 @@ from collections.abc import Callable
 
 import harness
 from harness import admin, marks, process_faults, rawclient
+from harness.damage import delete, empty, flip_bit, truncate
 from harness.deployment import WAIT_SECONDS, wait
 from harness.installed import ADMIN, DATA, LOG, NAMES, SECURE_PORT, InstalledCase
 
@@ -108,25 +109,6 @@ def hung(place, directory=LOG):
     return slow(place, process_faults.FROZEN, directory)
 
 
-def flip_a_bit(path):
-    content = bytearray(path.read_bytes())
-    content[len(content.rstrip(b"\0")) // 2] ^= 1
-    path.write_bytes(content)
-
-
-def lose_the_tail(path):
-    content = path.read_bytes().rstrip(b"\0")
-    path.write_bytes(content[: len(content) // 2])
-
-
-def empty(path):
-    path.write_bytes(b"")
-
-
-def remove(path):
-    shutil.rmtree(path) if path.is_dir() else path.unlink()
-
-
 def stop_with_history(case, member):
     """Stops a member once it has noted some transactions as committed."""
     wait(lambda: len(case.writer.acknowledged) > 20, "some writes")
@@ -154,7 +136,7 @@ def lose_the_only_other_copy(case, leader, damaged, behind):
     wait(lambda: len(case.writer.acknowledged) > count, "a write that one member lacks")
     stop_with_history(case, damaged)
     leader.kill()
-    remove(damaged.path(LOG) / "version-2")
+    delete(damaged.path(LOG) / "version-2")
     for member in (damaged, behind):
         member.run("systemctl start aviary")
 
@@ -210,12 +192,12 @@ TABLE = [
     *on_each_role("a_very_slow_log_disk", lambda place: slow(place, 2000), IN_SYNC, {"slow-disk"}, {SLOW}),
 
     # A member repairs these by itself.
-    *on_each_role("a_corrupt_log", lambda place: damage(place, LOG, "version-2/log.*", flip_a_bit)),
-    *on_each_role("a_lost_tail", lambda place: damage(place, LOG, "version-2/log.*", lose_the_tail)),
-    *on_each_role("a_lost_log_disk", lambda place: damage(place, LOG, "version-2", remove)),
-    *on_each_role("a_lost_data_disk", lambda place: damage(place, DATA, "version-2", remove)),
-    *on_each_role("a_corrupt_snapshot", lambda place: damage(place, DATA, "version-2/snapshot.*", flip_a_bit)),
-    Row("a_corrupt_lineage", damage(FOLLOWER, DATA, "version-2/lineage", flip_a_bit)),
+    *on_each_role("a_corrupt_log", lambda place: damage(place, LOG, "version-2/log.*", flip_bit)),
+    *on_each_role("a_lost_tail", lambda place: damage(place, LOG, "version-2/log.*", truncate)),
+    *on_each_role("a_lost_log_disk", lambda place: damage(place, LOG, "version-2", delete)),
+    *on_each_role("a_lost_data_disk", lambda place: damage(place, DATA, "version-2", delete)),
+    *on_each_role("a_corrupt_snapshot", lambda place: damage(place, DATA, "version-2/snapshot.*", flip_bit)),
+    Row("a_corrupt_lineage", damage(FOLLOWER, DATA, "version-2/lineage", flip_bit)),
     Row("an_empty_epoch_file", damage(FOLLOWER, DATA, "version-2/currentEpoch", empty)),
 
     Row("the_loss_of_the_only_other_copy", lose_the_only_other_copy, (DOWN, LOOKING, LOOKING), {"gone", "no-leader"},

@@ -6,26 +6,8 @@ import subprocess
 
 import harness
 from harness import rawclient
+from harness.damage import delete, empty, flip_bit, truncate
 from harness.deployment import DeploymentCase, wait
-
-
-def flip_bit(path):
-    content = bytearray(path.read_bytes())
-    content[len(content.rstrip(b"\0")) // 2] ^= 1
-    path.write_bytes(content)
-
-
-def truncate(path):
-    content = path.read_bytes().rstrip(b"\0")
-    path.write_bytes(content[: len(content) // 2])
-
-
-def empty(path):
-    path.write_bytes(b"")
-
-
-def delete(path):
-    path.unlink()
 
 
 def kill_when_noted(host):
