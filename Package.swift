@@ -265,7 +265,8 @@ let package = Package(
             dependencies: ["AviaryConfiguration", "AviaryDigests", "AviaryWire"],
             swiftSettings: relaxed),
         .testTarget(
-            name: "AviaryTLSTests", dependencies: ["AviaryTLS"], swiftSettings: relaxed),
+            name: "AviaryTLSTests", dependencies: ["AviaryTLS", nioEmbedded], swiftSettings: relaxed
+        ),
         .testTarget(
             name: "ZabTests",
             dependencies: ["Zab", "AviarySimulation", "AviaryWire", nioCore],

@@ -238,7 +238,11 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         hasHeldRead = false
         let channel = context.channel
         // This may end at once, and the connection with it.
-        channel.writeAndFlush(farewell).whenComplete { _ in channel.close(promise: nil) }
+        channel.writeAndFlush(farewell).whenComplete { _ in
+            // Otherwise TLS keeps waiting for the close_notify of a client that has hung up without one.
+            try? channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: false)
+            channel.close(promise: nil)
+        }
         guard channel.isActive else { return }
         closeLimit = context.eventLoop.scheduleTask(in: Self.longestClose) {
             channel.close(promise: nil)

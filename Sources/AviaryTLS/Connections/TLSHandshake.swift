@@ -168,10 +168,18 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
+        failAsClosed(context.channel)
+        context.fireChannelInactive()
+    }
+
+    /// The only event for a handler that was added just after its channel closed.
+    func handlerRemoved(context: ChannelHandlerContext) { failAsClosed(context.channel) }
+
+    private func failAsClosed(_ channel: any Channel) {
+        guard finished != nil else { return }
         end(
             .failure(TLSFailure("closes the connection during the TLS handshake", cause: .silence)),
-            context.channel)
-        context.fireChannelInactive()
+            channel)
     }
 
     private func end(_ result: Result<TLSPeer?, TLSFailure>, _ channel: any Channel) {

@@ -284,6 +284,14 @@ class Ports(TLSCase):
         server.client().close_session()
         self.assertEqual(plain + 2, value('non_mtls_local_conn_count'))
 
+    @only_aviary
+    def test_a_client_that_leaves_without_close_notify_frees_its_slot(self):
+        server = self.start('maxClientCnxns=10')
+        for _ in range(50):
+            with server.open() as connection:
+                connection.sendall(b'ruok')
+                self.assertEqual(connection.makefile('rb').read(), b'imok')
+
     def test_plain_words_on_the_port_for_tls(self):
         server = self.start()
         with socket.create_connection((LOOPBACK, server.secure_port), 10) as connection:
