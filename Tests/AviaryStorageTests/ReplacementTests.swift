@@ -74,6 +74,20 @@ struct ReplacementTests {
             floor == RandomHistory.tree(after: history.entries[..<50]).snapshot.newestVisibleZxid)
     }
 
+    @Test func `digests are compared once a received tree has matched one`() throws {
+        let history = RandomHistory(seed: 4, count: 50)
+        let other = RandomHistory(seed: 5, count: 60)
+        let directory = try TemporaryDirectory()
+        var store = try directory.store()
+        var log = try directory.log(after: .zero)
+        try log.replace(
+            with: RandomHistory.tree(after: history.entries[..<40]).snapshot, in: &store)
+        log.append(history.entries[40...] + other.entries[50...])
+        try log.flush()
+        let hasMismatch = try directory.recover().hasMismatch
+        #expect(hasMismatch)
+    }
+
     /// A directory as a crash of version 0.1.0 left it once the marker was durable.
     private func interrupted(in directory: TemporaryDirectory) throws -> RandomHistory {
         var member = try MemberDirectory(seed: 5)

@@ -2,8 +2,8 @@ import AviaryWire
 
 /// Compares the tree's digest with what snapshot and log say of it.
 struct DigestCheck: Sendable {
-    /// Before this the tree of a fuzzy snapshot matches nothing; nil if that is not known.
-    private var comparedFrom: Zxid? = .zero
+    /// Before this the tree of a fuzzy snapshot may match nothing.
+    private var comparedFrom = Zxid.zero
     /// The tree of a snapshot does not match the snapshot's own digest. Part of the next transaction
     /// may be in it; then that one puts it right.
     private var suspect: Zxid?
@@ -11,17 +11,19 @@ struct DigestCheck: Sendable {
     private var first: Zxid?
 
     mutating func begin(_ zxid: Zxid, _ trailer: SnapshotReader.Trailer, _ digest: UInt64) {
-        comparedFrom = trailer.digestZxid?.next
+        // A leader's snapshot has no digest, and nothing of a later epoch.
+        comparedFrom = trailer.digestZxid?.next ?? Zxid(epoch: Int64(zxid.epoch) + 1)
         if trailer.digestZxid == zxid && trailer.digest != digest { suspect = zxid }
     }
 
     mutating func replayed(_ entry: LogEntry, _ digest: UInt64) {
-        guard let expected = entry.digest, expected.version == TxnDigest.currentVersion,
-            let comparedFrom, entry.header.zxid >= comparedFrom
-        else { return }
+        guard let expected = entry.digest, expected.version == TxnDigest.currentVersion else {
+            return
+        }
         if expected.treeDigest == digest {
+            comparedFrom = min(comparedFrom, entry.header.zxid)
             suspect = nil
-        } else {
+        } else if entry.header.zxid >= comparedFrom {
             mismatches += 1
             if first == nil { first = entry.header.zxid }
         }
