@@ -118,7 +118,9 @@ extension Leader {
             return refuse(message, from: index, into: &effects)
         }
         let hasAcceptedHere = currentEpoch != -1
-        let isAhead = (Int64(currentEpoch), lastZxid) > (initialEpoch, initialZxid)
+        // A learner may have entered an epoch before its leader did; with the same log it has nothing more.
+        let isAhead =
+            lastZxid != initialZxid && (Int64(currentEpoch), lastZxid) > (initialEpoch, initialZxid)
         if stage == .inviting && hasAcceptedHere && isAhead,
             mayHoldCommitted(handlers[index], durable)
         {

@@ -141,7 +141,9 @@ extension Learner {
             committed = durable.appended
         case .trunc(let zxid):
             guard keeps(zxid, durable) else { return }
-            guard zxid >= durable.floor else {
+            // The start of an epoch is no entry of a log: only a snapshot of that name can be returned to.
+            guard zxid > .zero && zxid.beginsEpoch ? zxid == durable.floor : zxid >= durable.floor
+            else {
                 askForSnapshot(into: &effects)
                 return
             }

@@ -127,7 +127,15 @@ extension Past {
 
     /// Whether both can be of one ensemble. What is committed is in the log of each server that could
     /// be elected since, so of two servers one has what the other knows to be committed.
-    func isCompatible(with other: Past) -> Bool { covers(other) || other.covers(self) }
+    func isCompatible(with other: Past) -> Bool { supersedes(other) || other.supersedes(self) }
+
+    /// A server that is ahead may not have noted what it committed, so all its transactions count.
+    private func supersedes(_ other: Past) -> Bool {
+        let last = other.last
+        return covers(other)
+            && (!other.isAhead(of: self) || last.counter == 0
+                || holds(last, mark: other.lineage.mark(of: last.epoch)))
+    }
 
     /// Whether two voters can agree on one of them. If the one that is ahead lacks something of the other, each
     /// refuses the other's vote, and it takes a third voter or an operator to decide.

@@ -136,6 +136,15 @@ struct LeaderTests {
         }
     }
 
+    /// A learner can enter an epoch before its leader's own disk has recorded it.
+    @Test func `a server with the leader's log is not ahead, whatever its epoch`() {
+        var bench = elected()
+        _ = bench.meet(1, link: 10)
+        bench.step(.epochsSaved)
+        let effects = bench.fromLearner(.ackEpoch(lastZxid: zxid(1, 2), currentEpoch: 2), link: 10)
+        #expect(effects.contains(.saveEpochs(accepted: 2, current: 2)))
+    }
+
     @Test func `H.45: an epoch that was accepted from another does not count`() {
         var bench = elected()
         _ = bench.meet(1, link: 10)

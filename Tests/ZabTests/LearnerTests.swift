@@ -297,6 +297,14 @@ struct LearnerTests {
         #expect(bench.fromLeader(.snap(zxid(1, 1)), link: 2) == [])
     }
 
+    /// The leader's log begins with a snapshot that is named after an epoch, which is no entry of this log.
+    @Test func `a server does not truncate to the start of an epoch`() {
+        var bench = accepted()
+        #expect(
+            bench.fromLeader(.trunc(zxid(1, 0)))
+                == [.disconnectLeader(link), .connect(to: ServerID(3), LinkID(2))])
+    }
+
     /// One of Apache opens its port only some time after it was elected.
     @Test func `a leader that is there and does not listen yet is tried until initLimit`() {
         var bench = learner()

@@ -132,6 +132,19 @@ struct PastTests {
         #expect(sure.covers(late))
     }
 
+    /// A power failure has kept the later history from noting that its own transactions were committed.
+    @Test func `two tails that may both be committed are a conflict`() {
+        let late = Past(
+            lineage: Self.lineage((1, 7, .zero)), last: zxid(1, 9), committed: zxid(1, 2))
+        let doubt = Lineage.Epoch.mark(8, inDoubt: true)
+        var later = Past(
+            lineage: Self.lineage((1, 7, .zero), (2, doubt, zxid(1, 3))), last: zxid(2, 5),
+            committed: zxid(2, 0))
+        #expect(!later.isCompatible(with: late) && !late.isCompatible(with: later))
+        later.last = zxid(1, 3)
+        #expect(later.isCompatible(with: late) && late.isCompatible(with: later))
+    }
+
     @Test func `the first epoch is never forgotten`() {
         var lineage = Self.lineage((3_000_000, 5, .zero))
         for epoch in 1...80 as ClosedRange<Int64> {
