@@ -203,7 +203,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         acquaintances.hear(
             heard, from: sender, isLooking: state == .looking, into: &effects)
         if state == .looking, isBlankVoter { reconsiderSides(at: now, into: &effects) }
-        if state == .looking, isForEarlierLife(heard, of: sender) {
+        if state == .looking, isForEarlierLife(heard, of: sender) || followsAnother(heard, sender) {
             giveUpVote(at: now, into: &effects)
         }
         guard state == .looking else {
@@ -273,6 +273,11 @@ package struct FastLeaderElection: Hashable, Sendable {
         let last = heard.leader == sender ? heard.zxid : vote.zxid
         return acquaintances.areStrangers(sender)
             || Past(of: sender, in: heard)?.last ?? last < vote.zxid
+    }
+
+    /// Whether the favourite has decided for another leader in this round, so that it will not lead.
+    private func followsAnother(_ heard: Notification, _ sender: ServerID) -> Bool {
+        sender == vote.leader && heard.state == .following && heard.electionEpoch == round
     }
 
     /// Nobody can follow who is voted for, and who knows it never comes to this round.

@@ -40,6 +40,15 @@ struct FastLeaderElectionTests {
         #expect(bench.election.deadline == Instant(milliseconds: 200))
     }
 
+    @Test func `a favourite that follows another server is given up`() {
+        var bench = looking()
+        bench.receive(heard(leader: 3), from: 3)
+        bench.receive(heard(.following, leader: 1), from: 3, at: 1)
+        bench.step(.deadlinePassed, at: 200)
+        #expect(bench.election.state == .looking)
+        #expect(bench.election.vote.leader == ServerID(2))
+    }
+
     @Test func `a vote is sent again at growing intervals, up to a limit`() {
         var bench = looking()
         var times: [Int64] = []

@@ -72,8 +72,10 @@ extension ProtocolChecker {
 
     /// A member starts with a history that ends so. What was durable is there again.
     ///
-    /// - Parameter committed: what the disk says to be.
-    mutating func recovered(_ last: Zxid, committed: Zxid = .zero, by member: Int) {
+    /// - Parameters:
+    ///   - committed: what the disk says to be.
+    ///   - hasEpoch: whether the disk has been in an epoch. Without transactions it is then an old copy, not a blank one.
+    mutating func recovered(_ last: Zxid, committed: Zxid = .zero, hasEpoch: Bool = false, by member: Int) {
         let replica = replicas[member]
         let hasReplaced = replica.isReplacing && replica.received.zxid == last
         let log = hasReplaced ? replica.received.place : replica.log
@@ -89,7 +91,7 @@ extension ProtocolChecker {
         replicas[member].restoredAt = replica.restoredAt
         replicas[member].known = ledger.last(of: end, upTo: committed)
         if last <= .zero {
-            replicas[member].emptySince = now
+            if !hasEpoch { replicas[member].emptySince = now }
             if voters.contains(member), history.last > .zero { hadBlankVoter = true }
         }
     }

@@ -186,7 +186,9 @@ extension Simulator {
         addForeign(message, to: &bytes)
         send(bytes, from: .initiator, on: wire)
         if case .ping(let zxid, _) = message, zxid.round == nil {
-            wire.touches.append((behind: wire.sentToAcceptor, sessions: server.touched))
+            // A local session is not reported, so its touch must not count once the session has been upgraded.
+            let sessions = server.touched.filter { !knobs.localSessions || server.core.tree.sessions[$0] != nil }
+            wire.touches.append((behind: wire.sentToAcceptor, sessions: sessions))
             server.touched = []
         }
     }
