@@ -41,6 +41,15 @@ struct FairQueueTests {
         #expect(flood.turns(1) == [50])
     }
 
+    /// Equal turns begin at the same virtual time, so by start times the quiet client would wait for a whole round.
+    @Test func `a quiet client goes before floods that keep in step, again and again`() {
+        var flood = Flood(costs: [Int](repeating: 500, count: 50) + [1])
+        for client in 0..<50 { flood.join(client) }
+        _ = flood.turns(110)
+        flood.join(50)
+        #expect(flood.turns(3) == [50, 50, 50])
+    }
+
     @Test func `idle time earns no credit`() {
         var flood = Flood(costs: [100, 100])
         flood.join(0)
