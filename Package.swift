@@ -13,6 +13,15 @@ let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
 ]
 
+/// For the targets on the path of every request. Their state is in values, whose exclusive access the compiler checks,
+/// so the only checks at run time would be those in NIO's inlined buffer code.
+let hot: [SwiftSetting] =
+    strict + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
+
+/// Swift inlines no `package` function across modules by default.
+let inlined: [SwiftSetting] =
+    hot + [.unsafeFlags(["-enable-cmo-everything"], .when(platforms: [.linux], configuration: .release))]
+
 /// For tests, which may use the library's experiments as freely but need no import discipline.
 let relaxed: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
@@ -101,7 +110,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.7.3"),
     ],
     targets: [
-        .target(name: "AviaryWire", dependencies: [nioCore], swiftSettings: strict),
+        .target(name: "AviaryWire", dependencies: [nioCore], swiftSettings: inlined),
         .target(
             name: "AviaryDigests", dependencies: ["AviaryWire", "CDigests"], swiftSettings: strict),
         .target(name: "AviarySockets", dependencies: [nioCore], swiftSettings: strict),
@@ -116,17 +125,17 @@ let package = Package(
             ],
             swiftSettings: strict),
         .target(
-            name: "Zab", dependencies: ["AviaryWire", nioCore, deque], swiftSettings: strict),
+            name: "Zab", dependencies: ["AviaryWire", nioCore, deque], swiftSettings: hot),
         .target(
             name: "AviaryCore",
             dependencies: ["AviaryWire", "Zab", "CChecksums", nioCore, deque, heap],
-            swiftSettings: strict),
+ swiftSettings: hot),
         .target(
             name: "AviaryStorage",
             dependencies: [
                 "AviaryCore", "AviaryText", "AviaryWire", "CChecksums", "CZlib", nioCore,
-            ],
-            swiftSettings: strict),
+ ],
+ swiftSettings: hot),
         .target(name: "AviaryText", dependencies: ["AviaryWire"], swiftSettings: strict),
         .target(
             name: "AviarySystem",

@@ -2,38 +2,40 @@ package import AviaryWire
 package import Zab
 
 /// What a step asks of the world: three lanes, each in order. One value is reused.
+///
+/// Large, rare cases are `indirect`, so that the frequent ones are cheap to move.
 package struct StepEffects: ~Copyable, Sendable {
     package enum Disk: Sendable {
         case append(Proposal)
         /// The next entry opens a new file.
         case rollLog
-        case writeSnapshot(TreeSnapshot)
+        indirect case writeSnapshot(TreeSnapshot)
         /// Answered by `QuorumPeer.Event.epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
         /// See `QuorumPeer.Effect`.
         case quarantine
-        case savePast(Past)
+        indirect case savePast(Past)
         case noteCommitted(Zxid)
         /// The members that are decided, and those that are proposed.
-        case saveMembership(Membership)
+        indirect case saveMembership(Membership)
         /// Drop what is in the log after a zxid, and every snapshot of a later one; answered by
         /// `truncated`, with the tree read anew. If it fails, the process must not go on.
         case truncate(after: Zxid)
         /// Make this all there is: no entry of the old log may be read on top of it. Answered by
         /// `QuorumPeer.Event.snapshotInstalled`.
-        case installSnapshot(TreeSnapshot)
+        indirect case installSnapshot(TreeSnapshot)
     }
 
     /// What goes to the other servers, in order on each link. See `QuorumPeer.Effect`.
     package enum Peer: Sendable {
         /// On the election port. Only the newest one for a server matters.
-        case vote(Notification, to: ServerID)
+        indirect case vote(Notification, to: ServerID)
         /// Learners are welcome from now on.
         case listen
         case sendToLearner(LeaderMessage, LinkID)
         case sendToLearners(LeaderMessage, [LinkID])
         /// `snap` with this zxid, and then the tree.
-        case sendSnapshot(Zxid, TreeSnapshot, LinkID)
+        indirect case sendSnapshot(Zxid, TreeSnapshot, LinkID)
         /// Answered by `QuorumPeer.Event.logRead`.
         case readLog(from: Zxid, through: Zxid, LinkID)
         case disconnectLearner(LinkID)
@@ -43,7 +45,7 @@ package struct StepEffects: ~Copyable, Sendable {
         case sendToLeader(LearnerMessage, LinkID)
         case disconnectLeader(LinkID)
         /// Others are members now, or may be soon.
-        case configure(Membership)
+        indirect case configure(Membership)
     }
 
     package enum Notice: Hashable, Sendable {

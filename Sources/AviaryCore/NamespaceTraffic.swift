@@ -18,6 +18,8 @@ package struct NamespaceTraffic: Sendable {
     private var slots = [UInt8](repeating: 0, count: slotCount)
     /// The namespace that was used last is often the next.
     private var last = 0
+ /// Its name, where reading it retains nothing.
+ private var lastName: [UInt8] = []
 
     package init() {}
 
@@ -30,15 +32,21 @@ package struct NamespaceTraffic: Sendable {
     /// - Parameter bytes: besides those of the path.
     mutating func add(_ path: RawSpan, bytes: Int) {
         let total = Int64(path.byteCount + bytes)
+        if isInLast(path) { return namespaces[last].bytes.add(total) }
         guard let name = path.topName else { return }
-        if last < namespaces.count, isName(name, of: last) {
-            namespaces[last].bytes.add(total)
-        } else if let index = place(of: name) {
-            last = index
+        if let index = place(of: name) {
+            (last, lastName) = (index, namespaces[index].name.bytes)
             namespaces[index].bytes.add(total)
         } else {
             others.add(total)
         }
+    }
+
+    @inline(__always)
+ private func isInLast(_ path: RawSpan) -> Bool {
+        let end = 1 + lastName.count
+        guard end > 1, path.byteCount == end || path.byteCount > end && path.byte(at: end) == UInt8(ascii: "/") else { return false }
+        return path.extracting(1..<end).isEqual(to: lastName.raw)
     }
 
     /// Nil if there is no room for one more.

@@ -1,4 +1,5 @@
 package import AviaryWire
+import DequeModule
 package import NIOCore
 package import Zab
 
@@ -27,6 +28,7 @@ package struct ServerCore: ~Copyable, Sendable {
 
     /// Proposed and not committed, in order.
     var inFlight = Backlog<InFlight>()
+    var entries = EntryArena()
     var lastProposed: Zxid
     var throttle: RequestThrottle
     var connectionThrottle: ConnectionThrottle
@@ -64,7 +66,8 @@ package struct ServerCore: ~Copyable, Sendable {
     /// Nil unless somebody looks at the console.
     package var observedChanges: ObservedChanges?
     /// The tree's digest after every 128th transaction, the newest last.
-    package internal(set) var digests: [(zxid: Zxid, digest: UInt64)] = []
+    package var digests: [(zxid: Zxid, digest: UInt64)] { Array(recentDigests) }
+ var recentDigests: Deque<(zxid: Zxid, digest: UInt64)> = []
 
     /// What the requests of this socket read have cost; see `ServerSettings.maximumTurnWork`.
     package internal(set) var turnWork = 0
@@ -165,6 +168,7 @@ package struct ServerCore: ~Copyable, Sendable {
         case .deadlinePassed:
             closeSessionless()
             sweepAbandonedWatches()
+ tree.freeDeletedNodes()
             resumeDelayed()
             if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
                 drive(.deadlinePassed)
@@ -183,7 +187,7 @@ package struct ServerCore: ~Copyable, Sendable {
     package var deadline: Int64 {
         let due = min(
             sessionless.first?.due ?? .max, peer.deadline?.milliseconds ?? .max,
-            readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline)
+            readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline, tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
         if isLeading { return min(due, sessions.deadline ?? .max, reaper.deadline) }
         return makesLocalSessions ? min(due, sessions.deadline ?? .max) : due
     }

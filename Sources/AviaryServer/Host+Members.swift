@@ -51,7 +51,10 @@ extension Host {
 
     func carryOutPeerOrders() {
         var orders: [StepEffects.Peer] = []
-        state.withLock { swap(&orders, &$0.peers) }
+        state.withLock { state in
+ swap(&orders, &state.effects.peers)
+ state.arePeersDue = false
+ }
         links.value?.carryOut(orders)
     }
 

@@ -19,10 +19,10 @@ final class Host: Sendable {
     struct State: ~Copyable {
         var core: ServerCore
         var effects = StepEffects()
-        /// Orders for the log thread that it is not shown yet.
-        var disk: [StepEffects.Disk] = []
-        /// Orders for the links to the other servers.
-        var peers: [StepEffects.Peer] = []
+        /// Whether loop 0 is about to take the orders for the log thread, and those for the links. They gather in
+        /// `effects` until then.
+        var isDiskDue = false
+        var arePeersDue = false
         /// For each loop, the connections whose outboxes it is to empty.
         var listed: [[ConnectionID]]
         /// The loop of each connection, by slot.
@@ -38,8 +38,9 @@ final class Host: Sendable {
     /// What the log thread takes. It has a lock of its own, so that the thread never waits for the
     /// core; only loop 0 puts orders in, which keeps them in order.
     private struct DiskQueue: Sendable {
-        var orders: [StepEffects.Disk] = []
-        /// When the first of them came, in monotonic milliseconds.
+        /// In the lists in which they came, since joining those would copy each.
+ var orders: [[StepEffects.Disk]] = []
+ /// When the first of them came, in monotonic milliseconds.
         var since: Int64 = 0
         var isThreadBusy = false
         var isStopped = false
@@ -223,14 +224,14 @@ final class Host: Sendable {
     /// wakes it again.
     ///
     /// - Returns: the orders, and since when the first of them has waited.
-    func takeDiskOrders() -> ([StepEffects.Disk], since: Int64)? {
+    func takeDiskOrders() -> ([[StepEffects.Disk]], since: Int64)? {
         diskQueue.withLock { queue in
             if queue.orders.isEmpty || queue.isStopped {
                 queue.isThreadBusy = false
                 return nil
             }
-            var orders: [StepEffects.Disk] = []
-            swap(&orders, &queue.orders)
+            var orders: [[StepEffects.Disk]] = []
+ swap(&orders, &queue.orders)
             return (orders, queue.since)
         }
     }
@@ -297,13 +298,13 @@ final class Host: Sendable {
 
     /// Under the lock: puts the effects into their queues.
     private func file(_ state: inout State, _ wakeUps: inout WakeUps) {
-        if !state.effects.disk.isEmpty {
-            if state.disk.isEmpty { wakeUps.showsDisk = true }
-            state.disk.takeAll(of: &state.effects.disk)
+        if !state.effects.disk.isEmpty, !state.isDiskDue {
+            state.isDiskDue = true
+            wakeUps.showsDisk = true
         }
-        if !state.effects.peers.isEmpty {
-            if state.peers.isEmpty { wakeUps.showsPeers = true }
-            state.peers.takeAll(of: &state.effects.peers)
+        if !state.effects.peers.isEmpty, !state.arePeersDue {
+            state.arePeersDue = true
+            wakeUps.showsPeers = true
         }
         for id in state.effects.clients where state.core.isListed(id) {
             let loop = Int(state.loops[Int(id.slot)])
@@ -386,11 +387,14 @@ final class Host: Sendable {
     /// into one sync.
     private func showDiskOrders() {
         var orders: [StepEffects.Disk] = []
-        state.withLock { swap(&orders, &$0.disk) }
+        state.withLock { state in
+ swap(&orders, &state.effects.disk)
+ state.isDiskDue = false
+ }
         let now = Clock.now.monotonicMilliseconds
         let wasIdle = diskQueue.withLock { queue in
             if queue.orders.isEmpty { queue.since = now }
-            queue.orders.takeAll(of: &orders)
+            queue.orders.append(orders)
             let wasIdle = !queue.isThreadBusy
             queue.isThreadBusy = true
             return wasIdle
@@ -447,14 +451,3 @@ final class Host: Sendable {
     }
 }
 
-extension Array {
-    /// Appends what another holds, and empties it. Into an empty one nothing is copied.
-    fileprivate mutating func takeAll(of other: inout [Element]) {
-        if isEmpty {
-            swap(&self, &other)
-        } else {
-            append(contentsOf: other)
-            other.removeAllForReuse()
-        }
-    }
-}

@@ -10,7 +10,7 @@ typedef uint32_t WideSums __attribute__((vector_size(64)));
 
 enum { LANES = sizeof(Bytes), MOST_BLOCKS = 22 };  // 255 * (0 + 1 + ... + 21) is below 65,536
 
-size_t aviary_adler32_add(uint64_t *low, uint64_t *high, const void *source, size_t count) {
+void aviary_adler32_add(uint64_t *low, uint64_t *high, const void *source, size_t count) {
     const WideSums weights = {16, 15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1};
     const uint8_t *bytes = source;
     for (size_t left = count / LANES; left > 0;) {
@@ -30,7 +30,10 @@ size_t aviary_adler32_add(uint64_t *low, uint64_t *high, const void *source, siz
         *low += __builtin_reduce_add(widened);
         left -= blocks;
     }
-    return count / LANES * LANES;
+    uint64_t sum = *low, sums = *high;
+    for (size_t i = 0; i < count % LANES; i++) sums += sum += bytes[i];
+    *low = sum;
+    *high = sums;
 }
 
 // MARK: CRC-32

@@ -30,6 +30,8 @@ struct DurableState: Sendable {
     /// The disk is more than a heartbeat behind, so commits do not wait for it.
     private var isDiskLagging = false
     private let leaderTimeout: Int64
+ /// False in a standalone server, which has no learners.
+ var keepsHistory = true
     private var saving: Epochs?
     /// The log is being cut, or replaced by a snapshot.
     private var isReplacing = false
@@ -109,20 +111,25 @@ struct DurableState: Sendable {
     // MARK: Orders
 
     mutating func append(_ proposal: Proposal, into effects: inout [QuorumPeer.Effect]) {
+        // Who has it in its log goes by it.
+        if let next = proposal.configuration { propose(next, into: &effects) }
+        hasAppended(proposal)
+        effects.append(.append(proposal))
+    }
+
+    /// The caller orders the disk to append it.
+    mutating func hasAppended(_ proposal: Proposal) {
         precondition(!isReplacing, "a log that is replaced is not added to")
         precondition(proposal.zxid > appended, "a log only grows at its end")
         if let last = lineage.epochs.last, last.number < Int64(proposal.zxid.epoch) {
             // From the history of a leader that does not tell its lineage.
             lineage.enter(Int64(proposal.zxid.epoch), after: appended)
         }
-        // Who has it in its log goes by it.
-        if let next = proposal.configuration { propose(next, into: &effects) }
         appended = proposal.zxid
-        history.append(proposal)
-        effects.append(.append(proposal))
-    }
+        if keepsHistory { history.append(proposal) }
+ }
 
-    mutating func accept(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {
+ mutating func accept(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {
         precondition(epoch > acceptedEpoch, "an accepted epoch only rises")
         save(Epochs(accepted: epoch, current: currentEpoch), into: &effects)
     }

@@ -7,23 +7,29 @@ extension Leader {
         _ proposal: Proposal, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) -> Bool {
-        precondition(stage == .broadcasting, "only an established leader proposes")
-        precondition(proposal.zxid > lastProposed, "proposals are made in the order of their zxids")
-        if proposal.zxid.counter >= settings.endOfEpoch {
-            // The last number of an epoch is not used, so that none ever overflows
-            // (ZOOKEEPER-1277).
+        guard let links = broadcast(proposal, at: now, &durable) else {
             resign(.zxidsUsedUp)
             return false
         }
+        if let next = proposal.configuration { durable.propose(next, into: &effects) }
+        effects.append(.append(proposal))
+        if !links.isEmpty { effects.append(.sendToLearners(.proposal(proposal.zxid, proposal.bytes), links)) }
+        return true
+    }
+
+    /// See `QuorumPeer.broadcast`.
+    mutating func broadcast(_ proposal: Proposal, at now: Instant, _ durable: inout DurableState) -> [LinkID]? {
+        precondition(stage == .broadcasting, "only an established leader proposes")
+        precondition(proposal.zxid > lastProposed, "proposals are made in the order of their zxids")
+        // The last number of an epoch is not used, so that none ever overflows (ZOOKEEPER-1277).
+        guard proposal.zxid.counter < settings.endOfEpoch else { return nil }
         lastProposed = proposal.zxid
-        durable.append(proposal, into: &effects)
+        durable.hasAppended(proposal)
         followers.update(from: handlers)
-        if followers.links.isEmpty { return true }
-        effects.append(.sendToLearners(.proposal(proposal.zxid, proposal.bytes), followers.links))
         for index in handlers.indices where !handlers[index].isObserver {
             noteOwed(proposal.zxid, by: index, at: now)
         }
-        return true
+        return followers.links
     }
 
     mutating func forward(

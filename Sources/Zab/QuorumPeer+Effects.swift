@@ -56,7 +56,7 @@ extension QuorumPeer {
         case handOverRequested(epoch: Int64)
 
         // The election port.
-        case vote(Notification, from: ServerID)
+        indirect case vote(Notification, from: ServerID)
         /// The connection to another's election port broke, or came about.
         case voterLost(ServerID)
         case voterFound(ServerID)
@@ -118,7 +118,7 @@ extension QuorumPeer {
         case saveEpochs(accepted: Int64, current: Int64)
         /// Where the history that is logged from here on comes from. Not answered: durable before what
         /// is ordered after it.
-        case savePast(Past)
+        indirect case savePast(Past)
         /// Everything up to here is committed. It may be lost in a crash of the machine.
         case noteCommitted(Zxid)
         /// Drop what is in the log after a zxid, every snapshot of a later one, and the tree if it
@@ -136,13 +136,13 @@ extension QuorumPeer {
         case adopt(upTo: Zxid)
         /// Other members are decided or proposed. Not answered: where they may change, this is durable
         /// before what is ordered after it.
-        case configured(Membership)
+        indirect case configured(Membership)
         /// All that came before this epoch is applied; its transactions are numbered after this.
         case startEpoch(Zxid)
         case changed(Role)
 
         // The election port.
-        case vote(Notification, to: ServerID)
+        indirect case vote(Notification, to: ServerID)
 
         // The quorum port, of a leader. What is sent on one link keeps its order.
         /// Learners are welcome from now on.
@@ -171,6 +171,6 @@ extension QuorumPeer {
         case receivedFromLeader(LeaderMessage)
 
         // The operator.
-        case report(Report)
+        indirect case report(Report)
     }
 }

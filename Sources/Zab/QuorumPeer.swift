@@ -64,12 +64,12 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     /// A standalone server.
     package init(alone server: ServerID, lastZxid: Zxid) {
-        var settings = QuorumSettings(
-            server: server, ensemble: EnsembleConfiguration(voters: [server]))
-        settings.historyLimit = 0
+        let settings = QuorumSettings(
+ server: server, ensemble: EnsembleConfiguration(voters: [server]))
         self.settings = settings
         isAlone = true
         durable = DurableState(Recovered(lastZxid: lastZxid), settings)
+ durable.keepsHistory = false
         election = FastLeaderElection(settings)
     }
 
@@ -92,7 +92,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             election.update(durable.past)
             elect(.received(notification, from: sender), at: now, into: &effects)
         case .propose(let proposal):
-            // The hot path: unless the leader resigns, there is nothing to settle.
+            // Unless the leader resigns, there is nothing to settle.
             if phase.propose(proposal, at: now, &durable, into: &effects) { return }
             return settle(at: now, into: &effects)
         case .voterLost(let server): elect(.lost(server), at: now, into: &effects)
@@ -105,6 +105,14 @@ package struct QuorumPeer: ~Copyable, Sendable {
         }
         phase.step(event, at: now, &durable, into: &effects)
         settle(at: now, into: &effects)
+    }
+
+    /// The event `propose` without its list of effects, for all transactions but reconfigurations. The caller appends the
+    /// proposal to the log and sends it.
+    ///
+    /// - Returns: the links to send it on; nil, with nothing changed, if it takes the event.
+    package mutating func broadcast(_ proposal: Proposal, at now: Instant) -> [LinkID]? {
+        phase.broadcast(proposal, at: now, &durable)
     }
 
     package var voterCount: Int { membership.verifier.voters.count }
@@ -359,6 +367,10 @@ extension QuorumPeer.Phase {
 
     fileprivate mutating func resetStatistics() {
         leader?.acknowledgementTimes = AcknowledgementTimes()
+    }
+
+    fileprivate mutating func broadcast(_ proposal: Proposal, at now: Instant, _ durable: inout DurableState) -> [LinkID]? {
+        leader?.broadcast(proposal, at: now, &durable)
     }
 
     /// - Returns: whether this server still leads.

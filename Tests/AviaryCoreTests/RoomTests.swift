@@ -71,7 +71,7 @@ struct RoomTests {
             for number in 0..<(round * 10_000) { backlog.append(number) }
             #expect(backlog.popFirst { $0 > 0 } == nil)
             for number in 0..<(round * 10_000) { #expect(backlog.popFirst() == number) }
-            #expect(backlog.isEmpty)
+            #expect(backlog.count == 0)
             #expect(backlog.popFirst() == nil)
         }
     }

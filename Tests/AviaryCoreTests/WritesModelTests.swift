@@ -27,8 +27,9 @@ struct WritesModelTests {
         harness.persist()
         #expect(harness.core.statistics.digestMismatches == 0)
         #expect(harness.core.tree.digest == harness.core.tree.recomputedDigest)
-        #expect(harness.core.preparer.outstanding.isEmpty)
-        #expect(harness.core.preparer.outstanding.hasNoACL)
+        let (isEmpty, hasNoACL) = (harness.core.preparer.outstanding.isEmpty, harness.core.preparer.outstanding.hasNoACL)
+ #expect(isEmpty)
+ #expect(hasNoACL)
         for client in clients { #expect(!client.isClosed) }
     }
 

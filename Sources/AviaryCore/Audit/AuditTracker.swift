@@ -2,7 +2,7 @@ import AviaryWire
 import Zab
 
 /// Decides which member writes the audit lines of a change: see docs/decisions/0025-audit-lines-survive.md.
-struct AuditTracker: Sendable {
+struct AuditTracker: ~Copyable, Sendable {
     /// A write of one of this server's clients, which will become a transaction.
     struct Request: Sendable {
         let session: SessionID

@@ -8,7 +8,7 @@ struct InFlight: Sendable {
     enum Work: Sendable {
         /// A transaction in the log's form, and which parts of a multi that was asked for here are a
         /// create2: their records do not tell them from a create, and their client wants to know.
-        case transaction(ByteBuffer, create2s: Set<Int>)
+        case transaction(ByteBuffer, create2s: Set<Int>?)
         /// At a leader it also waits until a quorum has confirmed this round.
         case sync(path: ByteString?, round: Int64 = 0)
         /// A client, here or at a learner, is to be told that its session is no more.
@@ -40,14 +40,14 @@ struct InFlight: Sendable {
 ///
 /// The leader answers a write by committing it, so who asked is found by session and cxid.
 /// Source: CommitProcessor and FollowerZooKeeperServer.pendingSyncs, ZooKeeper 3.9.5.
-struct ForwardedRequests: Sendable {
+struct ForwardedRequests: ~Copyable, Sendable {
     struct Write: Sendable {
         let session: SessionID
         /// Of the client; 0 where it asks for a session.
         let cxid: Int32
         let request: OpCode
         /// Of a multi.
-        let create2s: Set<Int>
+        let create2s: Set<Int>?
         /// Nil for the upgrade of a session, of which its client hears nothing.
         let connection: ConnectionID?
         let arrivedAt: Int64

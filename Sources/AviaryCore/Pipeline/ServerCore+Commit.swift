@@ -1,4 +1,5 @@
 import AviaryWire
+import DequeModule
 import NIOCore
 import Zab
 
@@ -9,25 +10,26 @@ extension ServerCore {
         while let next = inFlight.popFirst(if: {
             $0.isDecided(committed: zxid, confirmedRound: round)
         }) {
-            switch next.work {
+            let (decided, caller) = (next.zxid, next.caller)
+            switch (consume next).work {
             case .transaction(let bytes, let create2s):
                 do throws(WireError) {
-                    try apply(bytes.readableBytesSpan, create2s, for: next.caller)
+                    try apply(bytes.readableBytesSpan, create2s, for: caller)
                 } catch {
                     // Nothing may be applied on top of a tree that lacks it.
-                    effects.notices.append(.unreadableTransaction(next.zxid, error))
+                    effects.notices.append(.unreadableTransaction(decided, error))
                     return
                 }
-            case .sync: completeSync(next)
+            case .sync(let path, _): completeSync(of: path, for: caller)
             case .refusal(let session, let link):
                 if let link { drive(.answer(.revalidated(session, isValid: false), link)) }
-                if let id = next.caller.connection { revalidated(session, false, for: id) }
+                if let id = caller.connection { revalidated(session, false, for: id) }
             }
         }
         releaseHeld()
     }
 
-    private mutating func apply(_ bytes: RawSpan, _ create2s: Set<Int>, for asked: InFlight.Caller)
+    private mutating func apply(_ bytes: RawSpan, _ create2s: Set<Int>?, for asked: InFlight.Caller)
         throws(WireError)
     {
         var reader = JuteReader(bytes)
@@ -35,17 +37,20 @@ extension ServerCore {
         var record = Record(reader, create2s)
         let isObserved = observedChanges?.take() ?? false
         events.areWanted = !watches.isEmpty || isObserved
-        let result: TxnResult
+        var result = OperationResult.done
         let digest: TxnDigest?
         if settings.audits { try audit(bytes) }
         if header.type == .closeSession {
             // Its record may be missing.
             let entry = try LogEntry(header, restFrom: &reader)
-            result = tree.apply(header, entry.txn, firing: &events)
+            _ = tree.apply(header, entry.txn, firing: &events)
             digest = entry.digest
+        } else if header.type == .multi {
+            let parts = try TxnParts(from: &reader)
+            record.multi = (parts, try tree.apply(header, parts, reader, &preparer.prepared, firing: &events))
+            digest = try LogEntry.readDigest(from: &reader)
         } else {
-            if header.type == .multi { record.parts = try TxnParts(from: &reader) }
-            result = try tree.apply(header, record.parts, from: &reader, firing: &events)
+            result = try tree.apply(header, from: &reader, &preparer.prepared, firing: &events)
             digest = try LogEntry.readDigest(from: &reader)
         }
         if isInStep { measure(header, proposedAt: asked.arrivedAt) }
@@ -54,7 +59,7 @@ extension ServerCore {
             notifyOfEvents(header.zxid, isObserved: isObserved)
         }
         var caller = asked
-        if let write = forwarded.claim(header) {
+        if forwarded.count > 0, let write = forwarded.claim(header) {
             caller = InFlight.Caller(asked, write)
             record.create2s = write.create2s
         }
@@ -74,8 +79,8 @@ extension ServerCore {
             drive(.digestMismatch)
         }
         guard zxid.rawValue % Self.digestInterval == 0 else { return }
-        if digests.count >= Self.digestsKept { digests.removeFirst() }
-        digests.append((zxid, tree.digest))
+        if recentDigests.count >= Self.digestsKept { recentDigests.removeFirst() }
+ recentDigests.append((zxid, tree.digest))
     }
 
     private mutating func measure(_ header: TxnHeader, proposedAt: Int64) {

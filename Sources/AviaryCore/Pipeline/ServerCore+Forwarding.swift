@@ -11,7 +11,7 @@ extension ServerCore {
     mutating func forward(_ request: ForwardedRequest, for connection: ConnectionID?) {
         guard let code = OpCode(rawValue: request.type) else { return }
         // The leader refuses a multi that cannot be read.
-        var create2s: Set<Int> = []
+        var create2s: Set<Int>?
         if code == .multi, let body = try? WriteBody(.multi, JuteReader(request.body)) {
             create2s = body.create2s
         }
@@ -72,7 +72,8 @@ extension ServerCore {
         switch message {
         case .sync:
             switch forwarded.syncs.popFirst() {
-            case .client(let sync): completeSync(sync)
+            case .client(let sync):
+ if case .sync(let path, _) = sync.work { completeSync(of: path, for: sync.caller) }
             case .observer(let link): drive(.answer(.sync, link))
             case nil: break
             }

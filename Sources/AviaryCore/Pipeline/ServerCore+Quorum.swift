@@ -71,10 +71,8 @@ extension ServerCore {
         while !ordered.isEmpty {
             switch ordered.removeLast() {
             case .append(let proposal):
-                append(proposal)
-                let isDue = snapshotPolicy.isDue(
-                    afterAppending: proposal.bytes.readableBytes, nodes: tree.nodeCount)
-                if isDue { isSnapshotDue = true }
+                if !isLeading { awaitCommit(of: proposal) }
+                if log(proposal) { isSnapshotDue = true }
             case .commit(let zxid), .adopt(let zxid): commit(upTo: zxid)
             case .startEpoch(let zxid): start(zxid)
             case .configured(let membership): configure(membership)
@@ -144,11 +142,14 @@ extension ServerCore {
         return forwarded.touched.values.sorted { $0.session < $1.session }
     }
 
-    /// A transaction goes to the log. What a leader proposes is in flight already; what it has
-    /// proposed to us waits for its commit, or for another leader's.
-    private mutating func append(_ proposal: Proposal) {
+    /// - Returns: whether a snapshot is due.
+    mutating func log(_ proposal: Proposal) -> Bool {
         effects.disk.append(.append(proposal))
-        if isLeading { return }
+        return snapshotPolicy.isDue(afterAppending: proposal.bytes.readableBytes, nodes: tree.nodeCount)
+    }
+
+    /// What a leader has proposed to us waits for its commit, or for another leader's.
+    private mutating func awaitCommit(of proposal: Proposal) {
         lastProposed = proposal.zxid
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
         do throws(WireError) {
@@ -159,7 +160,7 @@ extension ServerCore {
             }
             inFlight.append(
                 InFlight(
-                    zxid: proposal.zxid, work: .transaction(proposal.bytes, create2s: []),
+                    zxid: proposal.zxid, work: .transaction(proposal.bytes, create2s: nil),
                     caller: InFlight.Caller(
                         request: header.type, xid: header.cxid, connection: nil,
                         arrivedAt: now.monotonicMilliseconds)))

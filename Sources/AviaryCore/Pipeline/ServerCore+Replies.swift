@@ -9,12 +9,12 @@ extension ServerCore {
         /// After the header.
         let reader: JuteReader
         /// Of a multi.
-        var parts: TxnParts?
+        var multi: (parts: TxnParts, results: [OperationResult])?
         /// Which of the parts are one.
-        var create2s: Set<Int>
+        var create2s: Set<Int>?
 
         @_lifetime(copy reader)
-        init(_ reader: JuteReader, _ create2s: Set<Int>) {
+        init(_ reader: JuteReader, _ create2s: Set<Int>?) {
             self.reader = reader
             self.create2s = create2s
         }
@@ -37,7 +37,7 @@ extension ServerCore {
 
         /// What a client asked for with a part.
         func code(_ index: Int, of part: TxnParts.Part) -> OpCode {
-            part.type == .create && create2s.contains(index) ? .create2 : part.type
+            part.type == .create && create2s?.contains(index) == true ? .create2 : part.type
         }
 
         @_lifetime(copy self)
@@ -54,13 +54,12 @@ extension ServerCore {
     }
 
     mutating func answer(
-        _ caller: InFlight.Caller, _ header: TxnHeader, _ result: TxnResult,
+        _ caller: InFlight.Caller, _ header: TxnHeader, _ result: OperationResult,
         of record: borrowing Record
     ) {
         if header.type == .createSession { return complete(caller) { _, _, _ in } }
-        if header.type == .error,
-            result == .one(.failed(ZooKeeperError.sessionMoved.rawValue))
-                || caller.request == .createSession
+        if header.type == .error, case .failed(let code) = result,
+            code == ZooKeeperError.sessionMoved.rawValue || caller.request == .createSession
         {
             // Its client is at another server, or never got a session: there is nothing to say.
             // Source: FinalRequestProcessor.processRequest, ZooKeeper 3.9.5.
@@ -73,19 +72,19 @@ extension ServerCore {
         if header.type == .closeSession { sessionEnded(header.session) }
     }
 
-    mutating func completeSync(_ sync: InFlight) {
-        guard case .sync(let path, _) = sync.work else { return }
-        complete(sync.caller) { core, reply, slot in
+    mutating func completeSync(of path: ByteString?, for caller: InFlight.Caller) {
+        complete(caller) { core, reply, slot in
             core.writeReply(
-                sync.caller.xid, core.tree.lastProcessedZxid, to: &reply, slot,
-                arrivedAt: sync.caller.arrivedAt, byteCount: JuteFields.byteCount(of: path?.bytes)
+                caller.xid, core.tree.lastProcessedZxid, to: &reply, slot,
+                arrivedAt: caller.arrivedAt, byteCount: JuteFields.byteCount(of: path?.bytes)
             ) { $0.write(path?.bytes) }
         }
     }
 
     /// Lets `body` write the reply of a request whose turn it is, and then answers what waited
     /// behind it.
-    private mutating func complete(
+    @inline(__always)
+ private mutating func complete(
         _ caller: InFlight.Caller, body: (inout ServerCore, inout ByteBuffer, UInt32) -> Void
     ) {
         guard let id = caller.connection, connections.contains(id),
@@ -104,7 +103,7 @@ extension ServerCore {
                 preconditionFailure("a connection waits for each of its writes in order")
             }
             body(&self, &reply, slot)
-            answerWaiting(on: slot, reply: &reply)
+ if connections[slot].parkedCount > 0 { answerWaiting(on: slot, reply: &reply) }
         }
         swap(&reply, &connections[slot].outbox)
         limitOutbox(of: slot)
@@ -140,17 +139,18 @@ extension ServerCore {
     }
 
     private mutating func writeResult(
-        _ caller: InFlight.Caller, _ zxid: Zxid, _ result: TxnResult, of record: borrowing Record,
+        _ caller: InFlight.Caller, _ zxid: Zxid, _ result: OperationResult, of record: borrowing Record,
         to reply: inout ByteBuffer, _ slot: UInt32
     ) {
         switch result {
-        case .one(.done):
+        case .done where record.multi != nil: writeResults(caller, zxid, of: record, to: &reply, slot)
+ case .done:
             writeReply(caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt)
-        case .one(.failed(let code)):
+        case .failed(let code):
             writeReply(
                 caller.xid, zxid, error: ZooKeeperError(rawValue: code) ?? .runtimeInconsistency,
                 to: &reply, slot, arrivedAt: caller.arrivedAt)
-        case .one(.created(let stat)):
+        case .created(let stat):
             let hasStat = caller.request != .create
             let path = record.path
             writeReply(
@@ -160,7 +160,7 @@ extension ServerCore {
                 fields.write(path)
                 if hasStat { stat.write(to: &fields) }
             }
-        case .one(.changed(let stat)) where caller.request == .reconfig:
+        case .changed(let stat) where caller.request == .reconfig:
             let data = record.data
             writeReply(
                 caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
@@ -169,13 +169,19 @@ extension ServerCore {
                 fields.write(data)
                 stat.write(to: &fields)
             }
-        case .one(.changed(let stat)):
+        case .changed(let stat):
             writeReply(
                 caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
                 byteCount: Stat.byteCount
             ) { stat.write(to: &$0) }
-        case .multi(let results):
-            guard let parts = record.parts?.list else { return }
+        }
+    }
+
+    private mutating func writeResults(
+        _ caller: InFlight.Caller, _ zxid: Zxid, of record: borrowing Record, to reply: inout ByteBuffer, _ slot: UInt32
+    ) {
+            guard let multi = record.multi else { return }
+            let (parts, results) = (multi.parts.list, multi.results)
             var byteCount = MultiHeader.byteCount
             for index in parts.indices {
                 byteCount += Self.byteCount(of: results[index], parts[index], index, record)
@@ -188,8 +194,7 @@ extension ServerCore {
                     Self.write(results[index], parts[index], index, record, to: &fields)
                 }
                 MultiHeader.end.write(to: &fields)
-            }
-        }
+ }
     }
 
     private static func byteCount(

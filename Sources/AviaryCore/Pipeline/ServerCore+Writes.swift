@@ -88,7 +88,7 @@ extension ServerCore {
         let header = TxnHeader(
             session: asker.session, cxid: origin.xid, zxid: asker.zxid, time: asker.time,
             type: code)
-        var entry = LogEntryWriter(header, bodyByteCount: body.reader.remaining)
+        var entry = entries.draft(header, bodyByteCount: body.reader.remaining)
         do throws(ZooKeeperError) {
             if !tenants.isEmpty { try checkEphemeralLimit(body, for: origin) }
             var reader = body.reader
@@ -102,18 +102,16 @@ extension ServerCore {
             }
             var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
             if settings.audits, isMember { tag(&bytes, of: body, from: origin) }
-            propose(bytes, as: code, body.create2s, xid: origin.xid, for: origin.connection)
+            propose(entries.store(consume bytes), as: code, body.create2s, xid: origin.xid, for: origin.connection)
         } catch {
             proposeError(error, code, for: origin)
         }
-        takeNotices()
-    }
+        if !preparer.notices.isEmpty || !preparer.overQuota.isEmpty { takeNotices() }
+ }
 
     private mutating func takeNotices() {
-        if !preparer.notices.isEmpty {
-            effects.notices += preparer.notices
-            preparer.notices.removeAll()
-        }
+        effects.notices += preparer.notices
+ preparer.notices.removeAll()
         while let name = preparer.overQuota.popLast() {
             guard name.bytes.count <= NamespaceTraffic.maximumNameBytes else { continue }
             statistics.quotaExceeded[name, default: 0] += 1
@@ -144,7 +142,7 @@ extension ServerCore {
 
     /// - Parameter entry: of the next zxid, which it takes.
     private mutating func propose(
-        _ entry: ByteBuffer, as code: OpCode, _ create2s: Set<Int> = [], xid: Int32,
+        _ entry: ByteBuffer, as code: OpCode, _ create2s: Set<Int>? = nil, xid: Int32,
         for connection: ConnectionID?
     ) {
         let zxid = lastProposed.next
@@ -158,8 +156,14 @@ extension ServerCore {
         // Source: Leader.propose, ZooKeeper 3.9.5, which a standalone server does not have.
         if isMember { statistics.proposals += 1 }
         statistics.proposalSizes.add(entry.readableBytes)
-        drive(.propose(Proposal(zxid: zxid, bytes: entry)))
-        if !isLeading { forgetUnproposed(zxid) }
+        let proposal = Proposal(zxid: zxid, bytes: entry)
+        guard code != .reconfig, let links = peer.broadcast(proposal, at: Instant(milliseconds: now.monotonicMilliseconds)) else {
+            drive(.propose(proposal))
+            if !isLeading { forgetUnproposed(zxid) }
+            return
+        }
+        if !links.isEmpty { effects.peers.append(.sendToLearners(.proposal(zxid, entry), links)) }
+        if log(proposal) { orderSnapshot(rollingLog: true) }
     }
 
     /// A leader that is out of zxids gives up instead of proposing: this must not be applied when a

@@ -43,10 +43,12 @@ extension WritePreparer {
         _ request: borrowing SetDataRecord, for asker: Asker, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
-        guard request.path.isValidPath else { throw .badArguments }
         let path = request.path.withoutRootSlash
         let hash = tree.hasher.hash(path)
-        guard let before = state(of: path, hash: hash, in: tree) else { throw .noNode }
+        // The path of a node that exists is valid.
+        guard !request.path.isEmpty, let before = state(of: path, hash: hash, in: tree) else {
+            throw request.path.isValidPath ? .noNode : .badArguments
+        }
         try checkAccess(to: before, .write, for: asker, in: tree)
         let length = request.data?.byteCount ?? 0
         if length != before.dataLength {
@@ -60,9 +62,10 @@ extension WritePreparer {
         node.stat.mtime = asker.time
         node.dataLength = length
         node.content = NodeDigest.content(path: path, data: request.data)
-        outstanding.set(path, hash: hash, to: node, before: before, zxid: asker.zxid)
+        let digestBefore = outstanding.set(path, hash: hash, to: node, before: before, zxid: asker.zxid)
+        prepared.append(PreparedWrites.Write(zxid: asker.zxid, node: node.id, content: node.content, digestBefore: digestBefore))
         let record = SetDataRecord(
-            path: request.path, data: request.data, version: node.stat.version)
+ path: request.path, data: request.data, version: node.stat.version)
         entry.write(.setData, byteCount: record.byteCount) { record.write(to: &$0) }
     }
 
@@ -116,6 +119,7 @@ extension WritePreparer {
                 }
             } catch {
                 outstanding.takeBack(asker.zxid)
+ prepared.takeBack(asker.zxid)
                 let errors = (request.operationCount - index) * LogEntryWriter.errorByteCount
                 if entry.byteCount + errors > settings.maximumTransactionBytes {
                     // Nothing of it is applied, and no server could read it with the errors.

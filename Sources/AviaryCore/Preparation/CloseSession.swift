@@ -20,12 +20,12 @@ extension WritePreparer {
         for id in tree.ephemerals[id] ?? [] {
             if cursor.move(to: id, in: tree) {
                 loseChildren(parent.lost, of: parent.path, zxid: zxid, in: tree)
-                parent = (Array(cursor.bytes[..<cursor.parentLength]), 0)
+                parent = ([UInt8](copying: cursor.path.extracting(first: cursor.parentLength)), 0)
             }
-            let path = cursor.bytes
+            let path = cursor.path
             // Touched, or no longer this session's: another may have made it anew since.
-            if outstanding.find(path.raw, hash: tree.hasher.hash(path.raw)) != nil { continue }
-            list.append(path.raw)
+            if outstanding.find(path, hash: tree.hasher.hash(path)) != nil { continue }
+            list.append(path)
             digest &+= tree.digestValue(of: id)
             parent.lost += 1
         }
@@ -56,7 +56,9 @@ extension WritePreparer {
 /// The paths that a closeSession lists, or none if they do not fit: a transaction that nobody can read ends an ensemble
 /// (ZOOKEEPER-4306). Without the list every server, Apache's too, finds the same nodes by their owner.
 private struct EphemeralList {
-    private(set) var paths: [Path] = []
+    /// All in one, so that a list that turns out too long has cost no allocation for each path.
+    private var bytes: [UInt8] = []
+    private var ends: [Int] = []
     private var room: Int
 
     init(limit: Int) {
@@ -67,6 +69,11 @@ private struct EphemeralList {
     mutating func append(_ path: RawSpan) {
         if room < 0 { return }
         room -= JuteFields.byteCount(of: path)
-        if room < 0 { paths = [] } else { paths.append(Path([UInt8](copying: path))) }
+        bytes.append(path)
+        ends.append(bytes.count)
+    }
+
+    var paths: [Path] {
+        room < 0 ? [] : zip([0] + ends, ends).map { Path(Array(bytes[$0..<$1])) }
     }
 }

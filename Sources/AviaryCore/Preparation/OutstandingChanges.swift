@@ -14,6 +14,8 @@ enum NodeACL: Hashable, Sendable {
 /// A node as it will be when everything that is proposed is applied.
 struct NodeState: Sendable {
     var exists = true
+    /// `.none` for a node that is not in the tree yet.
+    var id = NodeID.none
     var stat: StatPersisted
     var numChildren: Int32
     var acl: NodeACL
@@ -30,14 +32,33 @@ struct NodeState: Sendable {
 /// What writes that are not applied yet will change, so that the next write is checked against it.
 ///
 /// Source: ZooKeeperServer.outstandingChanges and PrepRequestProcessor, 3.9.5.
-struct OutstandingChanges: Sendable {
+struct OutstandingChanges: ~Copyable, Sendable {
     private struct Record: Sendable {
         /// Room for a path stays in a slot that is free.
-        var path: [UInt8]
+        var buffer = PathBuffer()
         var hash: UInt32
         /// Of the newest change; `.zero` in a slot that is free.
         var zxid: Zxid
         var state: NodeState
+        /// That of the state.
+        var digestValue: UInt64
+
+        mutating func change(to state: NodeState, digestValue: UInt64, by zxid: Zxid) {
+            self.zxid = zxid
+            self.state = state
+            self.digestValue = digestValue
+        }
+
+        mutating func occupy(_ path: RawSpan, hash: UInt32) {
+            buffer.replace(from: 0, with: path)
+            self.hash = hash
+        }
+
+        mutating func vacate() {
+            zxid = .zero
+            state.acl = .openToAll
+            if buffer.capacity > pathRoomKept { buffer = PathBuffer() }
+        }
     }
 
     private struct Touch: Sendable {
@@ -58,7 +79,7 @@ struct OutstandingChanges: Sendable {
     private var acls = ACLTable()
     private var vacant: [UInt32] = []
     private var index = HashIndex()
-    private var touches: Deque<Touch> = []
+    private var touches = UniqueDeque<Touch>()
     /// The records of nodes that belong to a session.
     private var slotsByOwner: [NodeOwner: Set<UInt32>] = [:]
     /// Sessions whose end is proposed: their nodes in the tree are as good as gone.
@@ -89,11 +110,13 @@ struct OutstandingChanges: Sendable {
     ///   - hash: of the path.
     ///   - acl: the list it has from now on, nil if it keeps that of its state.
     ///   - before: the node's state so far, nil if it is new.
+    /// - Returns: what that state added to the digest.
+    @discardableResult
     mutating func set(
         _ path: RawSpan, hash: UInt32, to state: NodeState, _ acl: [ACL]? = nil,
         before: NodeState?, zxid: Zxid
-    ) {
-        digest = digest &- (before?.digestValue ?? 0) &+ state.digestValue
+    ) -> UInt64 {
+        let value = state.digestValue
         var state = state
         if let acl {
             state.acl = acl == ACL.openToAll ? .openToAll : .outstanding(acls.use(acl))
@@ -101,7 +124,9 @@ struct OutstandingChanges: Sendable {
             acls.useAgain(id)
         }
         if let slot = number(of: path, hash: hash) {
-            let old = (zxid: records[Int(slot)].zxid, state: records[Int(slot)].state)
+            let valueBefore = records[Int(slot)].digestValue
+ digest &+= value &- valueBefore
+ let old = (zxid: records[Int(slot)].zxid, state: records[Int(slot)].state)
             if canTakeBack {
                 undo.append(Undo(slot: slot, before: old))
             } else {
@@ -109,32 +134,32 @@ struct OutstandingChanges: Sendable {
             }
             if old.zxid != zxid { touches.append(Touch(zxid: zxid, slot: slot)) }
             changeOwner(of: slot, to: state.stat.owner)
-            records[Int(slot)].zxid = zxid
-            records[Int(slot)].state = state
-            return
-        }
-        let slot: UInt32
+            records[Int(slot)].change(to: state, digestValue: value, by: zxid)
+ return valueBefore
+ }
+ let valueBefore = before?.digestValue ?? 0
+ digest &+= value &- valueBefore
+ let slot: UInt32
         if let free = vacant.popLast() {
             slot = free
-            records[Int(slot)].path.append(path)
-            records[Int(slot)].hash = hash
-            records[Int(slot)].zxid = zxid
-            records[Int(slot)].state = state
+            records[Int(slot)].occupy(path, hash: hash)
+ records[Int(slot)].change(to: state, digestValue: value, by: zxid)
         } else {
             slot = UInt32(records.count)
-            records.append(
-                Record(path: [UInt8](copying: path), hash: hash, zxid: zxid, state: state))
+            records.append(Record(hash: hash, zxid: zxid, state: state, digestValue: value))
+ records[Int(slot)].occupy(path, hash: hash)
         }
         index.insert(hash: hash, slot)
         if state.stat.owner != .none { slotsByOwner[state.stat.owner, default: []].insert(slot) }
         touches.append(Touch(zxid: zxid, slot: slot))
         if canTakeBack { undo.append(Undo(slot: slot, before: nil)) }
+ return valueBefore
     }
 
     /// A transaction was applied: what it and those before it changed is in the tree now.
     mutating func forget(upTo zxid: Zxid) {
-        while let touch = touches.first, touch.zxid <= zxid {
-            touches.removeFirst()
+        while !touches.isEmpty, touches[0].zxid <= zxid {
+ let touch = touches.removeFirst()
             if records[Int(touch.slot)].zxid == touch.zxid { vacate(touch.slot) }
         }
         while let ending = endingsInOrder.popFirst(if: { $0.zxid <= zxid }) {
@@ -150,7 +175,7 @@ struct OutstandingChanges: Sendable {
         records = []
         vacant = []
         index = HashIndex()
-        touches = []
+        touches = UniqueDeque()
         slotsByOwner = [:]
     }
 
@@ -195,13 +220,12 @@ struct OutstandingChanges: Sendable {
             if let before = change.before {
                 changeOwner(of: change.slot, to: before.state.stat.owner)
                 release(records[Int(change.slot)].state.acl)
-                records[Int(change.slot)].zxid = before.zxid
-                records[Int(change.slot)].state = before.state
+                records[Int(change.slot)].change(to: before.state, digestValue: before.state.digestValue, by: before.zxid)
             } else {
                 vacate(change.slot)
             }
         }
-        while touches.last?.zxid == zxid { touches.removeLast() }
+        while !touches.isEmpty, touches[touches.count - 1].zxid == zxid { _ = touches.removeLast() }
         digest = digestBefore
         endUndo()
     }
@@ -210,14 +234,14 @@ struct OutstandingChanges: Sendable {
     func records(of owner: NodeOwner) -> [(path: Path, state: NodeState)] {
         (slotsByOwner[owner] ?? []).sorted().map { slot in
             let record = records[Int(slot)]
-            return (path: Path(record.path), state: record.state)
+            return (path: Path([UInt8](copying: record.buffer.path)), state: record.state)
         }
     }
 
     private func number(of path: RawSpan, hash: UInt32) -> UInt32? {
         index.find(hash: hash) { slot in
-            let known = records[Int(slot)].path
-            return known.raw.isEqual(to: path)
+            let known = records[Int(slot)].buffer
+ return known.path.isEqual(to: path)
         }
     }
 
@@ -233,9 +257,13 @@ struct OutstandingChanges: Sendable {
         if case .outstanding(let id) = acl { acls.release(id) }
     }
 
+    @inline(__always)
     private mutating func changeOwner(of slot: UInt32, to owner: NodeOwner) {
         let old = records[Int(slot)].state.stat.owner
-        if old == owner { return }
+        if old != owner { move(slot, from: old, to: owner) }
+    }
+
+    private mutating func move(_ slot: UInt32, from old: NodeOwner, to owner: NodeOwner) {
         if old != .none {
             slotsByOwner[old]?.remove(slot)
             if slotsByOwner[old]?.isEmpty == true { slotsByOwner[old] = nil }
@@ -247,12 +275,8 @@ struct OutstandingChanges: Sendable {
         if records[Int(slot)].zxid == .zero { return }
         changeOwner(of: slot, to: .none)
         index.remove(hash: records[Int(slot)].hash, slot)
-        // The rest takes no memory of its own.
-        records[Int(slot)].zxid = .zero
-        let isLong = records[Int(slot)].path.count > Self.pathRoomKept
-        records[Int(slot)].path.removeAll(keepingCapacity: !isLong)
         release(records[Int(slot)].state.acl)
-        records[Int(slot)].state.acl = .openToAll
+ records[Int(slot)].vacate()
         vacant.append(slot)
     }
 }

@@ -20,10 +20,11 @@ extension RawSpan {
 /// will change.
 ///
 /// Source: PrepRequestProcessor, ZooKeeper 3.9.5.
-struct WritePreparer: Sendable {
+struct WritePreparer: ~Copyable, Sendable {
     let settings: ServerSettings
     let access: AccessControl
     var outstanding: OutstandingChanges
+    var prepared = PreparedWrites()
     /// For the operator, since they were last taken.
     var notices: [StepEffects.Notice] = []
     /// The first names of paths whose quota has refused something, since they were last taken.
@@ -32,6 +33,8 @@ struct WritePreparer: Sendable {
     var quotaNoticeTimes: [Path: Int64] = [:]
     /// Of creates that are refused because their parent's sequence numbers are used up.
     var sequenceNotices = NoticePace()
+    /// See the same in `ServerCore`.
+    private let isHandedOnByAddress: any Sendable = true
 
     init(_ settings: ServerSettings, _ access: AccessControl, digest: UInt64) {
         self.settings = settings
@@ -42,6 +45,7 @@ struct WritePreparer: Sendable {
     /// What was outstanding will not come to be.
     mutating func begin(with tree: borrowing DataTree) {
         outstanding = OutstandingChanges(digest: tree.digest)
+        prepared = PreparedWrites()
     }
 
     /// Writes the record of an operation, or says why there is none.
@@ -123,10 +127,10 @@ extension WritePreparer {
 extension DataTree {
     /// A node as it is applied.
     func state(of id: NodeID) -> NodeState {
-        nodes.read(id) { node in
-            NodeState(
-                stat: node.stat, numChildren: node.numChildren, acl: .applied(node.acl),
-                content: node.content, dataLength: node.dataLength, isCounted: node.isCounted)
-        }
+        // In two reads, each small enough that the compiler does not copy the node for it.
+        let (stat, numChildren) = nodes.read(id) { ($0.stat, $0.numChildren) }
+        let (acl, content, dataLength, isCounted) = nodes.read(id) { ($0.acl, $0.content, $0.dataLength, $0.isCounted) }
+        return NodeState(
+            id: id, stat: stat, numChildren: numChildren, acl: .applied(acl), content: content, dataLength: dataLength, isCounted: isCounted)
     }
 }

@@ -1,28 +1,23 @@
 import DequeModule
 
-/// What waits for its turn, in the order it came.
-struct Backlog<Element: Sendable>: Sendable {
-    private var elements: Deque<Element> = []
-    /// How many there were at most since it was empty.
-    private var highest = 0
+/// What waits for its turn, in the order it came. Elements are moved in and out, where a `Deque` would copy them.
+struct Backlog<Element: Sendable>: ~Copyable, Sendable {
+    private var elements = UniqueDeque<Element>()
 
     var count: Int { elements.count }
     var isEmpty: Bool { elements.isEmpty }
-    var first: Element? { elements.first }
-    var last: Element? { elements.last }
+    var first: Element? { isEmpty ? nil : elements[0] }
+    var last: Element? { isEmpty ? nil : elements[count - 1] }
 
-    mutating func append(_ element: consuming Element) {
-        elements.append(consume element)
-        highest = max(highest, elements.count)
-    }
+    mutating func append(_ element: consuming Element) { elements.append(consume element) }
 
     /// Takes the first, if it is one of these.
-    @discardableResult
-    mutating func popFirst(if isWanted: (Element) -> Bool = { _ in true }) -> Element? {
+    @discardableResult @inline(__always)
+    mutating func popFirst(if isWanted: (borrowing Element) -> Bool = { _ in true }) -> Element? {
         // Taken out first: to look at it where it is would copy it.
         guard let first = elements.popFirst() else { return nil }
         guard isWanted(first) else {
-            elements.prepend(first)
+            elements.prepend(consume first)
             return nil
         }
         if elements.isEmpty { giveBackRoom() }
@@ -30,12 +25,15 @@ struct Backlog<Element: Sendable>: Sendable {
     }
 
     mutating func removeLast() {
-        elements.removeLast()
+        _ = elements.removeLast()
         if elements.isEmpty { giveBackRoom() }
     }
 
     mutating func removeAll(where isUnwanted: (Element) -> Bool = { _ in true }) {
-        elements.removeAll(where: isUnwanted)
+        for _ in 0..<count {
+            let element = elements.removeFirst()
+            if !isUnwanted(element) { elements.append(element) }
+        }
         if elements.isEmpty { giveBackRoom() }
     }
 
@@ -45,7 +43,6 @@ struct Backlog<Element: Sendable>: Sendable {
 
     /// A deque never shrinks.
     private mutating func giveBackRoom() {
-        if highest * MemoryLayout<Element>.stride > Room.bytesKept { elements = [] }
-        highest = 0
+        if elements.capacity * MemoryLayout<Element>.stride > Room.bytesKept { elements = UniqueDeque() }
     }
 }

@@ -28,8 +28,7 @@ extension DataTree {
         for (session, owned) in ephemerals where !subtrees.isEmpty {
             for id in owned {
                 cursor.move(to: id, in: self)
-                let path = cursor.bytes
-                tally.count(1, at: path.raw, of: session)
+                tally.count(1, at: cursor.path, of: session)
             }
         }
         tenantEphemerals = tally

@@ -2,7 +2,7 @@ import AviaryWire
 import HeapModule
 
 /// What a server knows of its tenants, beside the watches and nodes that their tables count.
-struct TenantTable: Sendable {
+struct TenantTable: ~Copyable, Sendable {
     struct Account: Sendable {
         let tenant: Tenant
         var usage = TenantUsage()

@@ -27,7 +27,8 @@ extension DataTree {
     @discardableResult
     package mutating func apply(_ header: TxnHeader, _ txn: Txn) -> TxnResult {
         var events = WatchEvents()
-        return apply(header, txn, firing: &events)
+ defer { if !unfreed.isEmpty { unfreed = [] } }
+ return apply(header, txn, firing: &events)
     }
 
     mutating func apply(
@@ -45,27 +46,19 @@ extension DataTree {
 
     /// The same from where it stands: no arrays are made of paths and data.
     ///
-    /// - Parameters:
-    ///   - parts: of a multi.
-    ///   - reader: after the header; for what is not a multi, then after the record.
+    /// - Parameter reader: after the header of what is not a multi; then after the record.
     mutating func apply(
-        _ header: TxnHeader, _ parts: TxnParts?, from reader: inout JuteReader,
-        firing events: inout WatchEvents
-    ) throws(WireError) -> TxnResult {
-        let result =
-            if let parts {
-                TxnResult.multi(try applyParts(header, parts, reader, firing: &events))
-            } else {
-                TxnResult.one(
-                    try applyRecord(header, header.type, from: &reader, firing: &events))
-            }
+        _ header: TxnHeader, from reader: inout JuteReader, _ prepared: inout PreparedWrites, firing events: inout WatchEvents
+    ) throws(WireError) -> OperationResult {
+        let result = try applyRecord(header, header.type, from: &reader, &prepared, firing: &events)
         if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
         return result
     }
 
-    private mutating func applyParts(
-        _ header: TxnHeader, _ parts: TxnParts, _ reader: borrowing JuteReader,
-        firing events: inout WatchEvents
+    /// The same for a multi.
+    mutating func apply(
+        _ header: TxnHeader, _ parts: TxnParts, _ reader: borrowing JuteReader, _ prepared: inout PreparedWrites,
+ firing events: inout WatchEvents
     ) throws(WireError) -> [OperationResult] {
         for part in parts.list {
             var inner = JuteReader(reader.span(part.record))
@@ -79,10 +72,11 @@ extension DataTree {
                 results.append(.failed(part.type == .error ? try inner.readInt() : 0))
             } else {
                 results.append(
-                    try applyRecord(header, part.type, from: &inner, firing: &events))
-            }
-        }
-        return results
+                    try applyRecord(header, part.type, from: &inner, &prepared, firing: &events))
+ }
+ }
+ if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
+ return results
     }
 
     /// So that a multi is not applied in part: throws whatever `applyRecord` would throw.
@@ -104,15 +98,16 @@ extension DataTree {
     }
 
     private mutating func applyRecord(
-        _ header: TxnHeader, _ type: OpCode, from reader: inout JuteReader,
-        firing events: inout WatchEvents
+        _ header: TxnHeader, _ type: OpCode, from reader: inout JuteReader, _ prepared: inout PreparedWrites,
+ firing events: inout WatchEvents
     ) throws(WireError) -> OperationResult {
         switch type {
         case .create, .create2, .createContainer, .createTTL:
             let record = try CreateRecord(type, from: &reader)
-            return applyCreate(header, type, record, firing: &events)
+            return applyCreate(header, type, record, prepared.take(of: header.zxid), firing: &events)
         case .setData:
-            return applySetData(header, try SetDataRecord(from: &reader), firing: &events)
+            let record = try SetDataRecord(from: &reader)
+ return applySetData(header, record, prepared.take(of: header.zxid), firing: &events)
         case .delete, .deleteContainer:
             let path = try reader.readPresentRange()
             return applyDelete(reader.span(path), header.zxid, firing: &events)
@@ -165,16 +160,21 @@ extension DataTree {
 
     // MARK: Operations
 
+    @inline(__always)
+    private func find(_ path: RawSpan, _ prepared: PreparedWrites.Write?) -> NodeID? {
+        if let id = prepared?.node, id != .none { id } else { find(path) }
+    }
+
     private mutating func applyCreate(
-        _ header: TxnHeader, _ type: OpCode, _ create: borrowing CreateRecord,
+        _ header: TxnHeader, _ type: OpCode, _ create: borrowing CreateRecord, _ prepared: PreparedWrites.Write? = nil,
         firing events: inout WatchEvents
     ) -> OperationResult {
         let path = create.path
         guard let parentLength = path.parentLength,
-            let parent = find(path.extracting(first: parentLength))
+            let parent = find(path.extracting(first: parentLength), prepared)
         else { return .noNode }
         let hash = hasher.hash(path)
-        let existing = find(path, hash: hash)
+        let existing = prepared == nil ? find(path, hash: hash) : nil
         let (hasExisted, parentCVersion) = (existing != nil, create.parentCVersion)
         var isNewlyBusy = false
         updateStat(of: parent) { stat in
@@ -192,7 +192,7 @@ extension DataTree {
             createdBy: header.zxid, at: header.time,
             owner: create.owner(type, session: header.session))
         insertNode(
-            path: path, hash: hash, parent: parent, data: create.data, acl: create.acl, stat: stat)
+            path: path, hash: hash, parent: parent, data: create.data, acl: create.acl, stat: stat, content: prepared?.content)
         let dataLength = create.data?.byteCount ?? 0
         countQuota(ofCreated: path, bytes: dataLength)
         writes.add(path, bytes: dataLength)
@@ -211,35 +211,38 @@ extension DataTree {
         guard let parentLength = path.parentLength,
             let parent = find(path.extracting(first: parentLength))
         else { return .noNode }
-        let id = find(path)
-        updateStat(of: parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
+        let hash = hasher.hash(path)
+ let id = find(path, hash: hash)
+ updateStat(of: parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
         guard let id, id != .root else { return .noNode }
         removeDescendants(of: id)
-        deleteLeaf(id, at: path, parentLength: parentLength, firing: &events)
+        deleteLeaf(id, at: path, hash: hash, parentLength: parentLength, firing: &events)
         return .done
     }
 
-    private mutating func deleteLeaf(
-        _ id: NodeID, at path: RawSpan, parentLength: Int, firing events: inout WatchEvents
-    ) {
+    @discardableResult
+ private mutating func deleteLeaf(
+_ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int, firing events: inout WatchEvents
+) -> Znode.Remains {
         let (parent, dataLength) = nodes.read(id) { ($0.parent, $0.dataLength) }
         events.add(.nodeDeleted, at: path, acl: acl(of: id))
         events.add(
             .nodeChildrenChanged, atParentOf: path, parentLength: parentLength,
             acl: acl(of: parent))
-        removeNode(id, path: path)
-        countQuota(ofDeleted: path, bytes: dataLength)
-        writes.add(path, bytes: 0)
+        let remains = removeNode(id, path: path, hash: hash)
+ countQuota(ofDeleted: path, bytes: dataLength)
+ writes.add(path, bytes: 0)
+ return remains
     }
 
     private mutating func applySetData(
-        _ header: TxnHeader, _ record: borrowing SetDataRecord, firing events: inout WatchEvents
+        _ header: TxnHeader, _ record: borrowing SetDataRecord, _ prepared: PreparedWrites.Write? = nil, firing events: inout WatchEvents
     ) -> OperationResult {
         let path = record.path
-        guard let id = find(path) else { return .noNode }
-        let content = NodeDigest.content(path: id == .root ? RawSpan() : path, data: record.data)
+        guard let id = find(path, prepared) else { return .noNode }
+ let content = prepared?.content ?? NodeDigest.content(path: id == .root ? RawSpan() : path, data: record.data)
         let change = nodes[id].setData(
-            record.data, content: content, version: record.version, by: header.zxid,
+            record.data, content: content, digestBefore: prepared?.digestBefore, version: record.version, by: header.zxid,
             at: header.time, extendedTypes: extendedTypes)
         digest &+= change.digest
         approximateDataSize += change.growth
@@ -273,7 +276,7 @@ extension DataTree {
         of session: SessionID, _ zxid: Zxid, firing events: inout WatchEvents
     ) {
         while let id = ephemerals[session]?.first(where: {
-            descendantCount(of: $0) > 0 && isIndexed($0, at: path(of: $0).bytes.raw)
+            descendantCount(of: $0) > 0 && isIndexed($0, hash: hasher.hash(path(of: $0).bytes.raw))
         }) {
             removeDescendants(of: id)
         }
@@ -281,13 +284,15 @@ extension DataTree {
         ephemerals.giveBackRoom()
         var cursor = PathCursor()
         var kept: [NodeID] = []
+ let defersFreeing = owned.count > Self.nodesFreedAtOnce
         for id in owned {
             if cursor.move(to: id, in: self) {
                 updateStat(of: cursor.parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
             }
-            let path = cursor.bytes
-            if isIndexed(id, at: path.raw) {
-                deleteLeaf(id, at: path.raw, parentLength: cursor.parentLength, firing: &events)
+            let hash = hasher.hash(cursor.path)
+ if isIndexed(id, hash: hash) {
+ let remains = deleteLeaf(id, at: cursor.path, hash: hash, parentLength: cursor.parentLength, firing: &events)
+ if defersFreeing { unfreed.append(consume remains) }
             } else {
                 kept.append(id)
             }
@@ -297,9 +302,18 @@ extension DataTree {
         }
     }
 
+    /// About half a millisecond's work.
+    private static let nodesFreedAtOnce = 4096
+
+    /// Frees a slice of what a large session has left.
+    mutating func freeDeletedNodes() {
+        unfreed.removeLast(min(unfreed.count, Self.nodesFreedAtOnce))
+        if unfreed.isEmpty { unfreed = [] }
+    }
+
     /// False for the root, and for a node with a malformed path. A corrupt snapshot can make either ephemeral.
-    private func isIndexed(_ id: NodeID, at path: RawSpan) -> Bool {
-        index.find(hash: hasher.hash(path)) { $0 == id.rawValue } != nil
+    private func isIndexed(_ id: NodeID, hash: UInt32) -> Bool {
+ index.find(hash: hash) { $0 == id.rawValue } != nil
     }
 
     // MARK: Nodes
@@ -307,11 +321,11 @@ extension DataTree {
     /// - Parameter hash: of the path.
     mutating func insertNode(
         path: RawSpan, hash: UInt32, parent: NodeID, data: RawSpan?, acl: [ACL],
-        stat: StatPersisted
-    ) {
+ stat: StatPersisted, content known: CRC32? = nil
+ ) {
         let nameStart = (path.parentLength ?? -1) + 1
         let isCounted = Self.isCounted(path)
-        let content = NodeDigest.content(path: path, data: data)
+        let content = known ?? NodeDigest.content(path: path, data: data)
         let id = nodes.insert(
             Znode(
                 name: path.extracting(droppingFirst: nameStart), data: data, stat: stat,
@@ -335,17 +349,17 @@ extension DataTree {
 
     /// Whether the tree's digest covers a path: not what is below `/zookeeper`.
     static func isCounted(_ path: RawSpan) -> Bool {
+ guard ReservedPath.mayCover(path) else { return true }
         let prefix = ReservedPath.prefix
         return path.byteCount <= prefix.count
             || !path.extracting(first: prefix.count).isEqual(to: prefix.raw)
     }
 
-    private mutating func removeNode(_ id: NodeID, path: RawSpan) {
-        let (firstChild, value, dataLength, owner, acl) = nodes.read(id) {
-            ($0.firstChild, $0.digestValue, $0.dataLength, $0.owner, $0.acl)
-        }
+    @discardableResult
+ private mutating func removeNode(_ id: NodeID, path: RawSpan, hash: UInt32) -> Znode.Remains {
+        let (firstChild, dataLength, owner, acl) = nodes.read(id) { ($0.firstChild, $0.dataLength, $0.owner, $0.acl) }
         precondition(firstChild == .none, "only a node without children is deleted")
-        digest &-= value
+        digest &-= digestValue(of: id)
         approximateDataSize -= path.byteCount + dataLength
         if let session = owner.session(extendedTypes: extendedTypes) {
             unlist(id, of: session)
@@ -356,10 +370,10 @@ extension DataTree {
         }
         if !busyParents.isEmpty { busyParents.remove(id) }
         acls.release(acl)
-        index.remove(hash: hasher.hash(path), id.rawValue)
+        index.remove(hash: hash, id.rawValue)
         unlink(id)
-        nodes.remove(id)
-    }
+        return nodes.remove(id)
+ }
 
     /// The last node of the session's list takes this one's place. A session that is ending has no list.
     private mutating func unlist(_ id: NodeID, of session: SessionID) {
@@ -381,7 +395,8 @@ extension DataTree {
         while descendantCount(of: id) > 0 {
             var leaf = nodes[id].firstChild
             while nodes[leaf].firstChild != .none { leaf = nodes[leaf].firstChild }
-            removeNode(leaf, path: path(of: leaf).bytes.raw)
+            let path = path(of: leaf).bytes
+ removeNode(leaf, path: path.raw, hash: hasher.hash(path.raw))
         }
     }
 
@@ -389,8 +404,7 @@ extension DataTree {
         let first = nodes.read(parent) { $0.firstChild }
         nodes[id].nextSibling = first
         if first != .none { nodes[first].previousSibling = id }
-        nodes[parent].changeChildren(by: 1, first: id)
-        changeDescendants(from: parent, by: 1)
+        changeDescendants(from: nodes[parent].changeChildren(by: 1, first: id), by: 1)
     }
 
     private mutating func unlink(_ id: NodeID) {
@@ -400,8 +414,7 @@ extension DataTree {
         if previous != .none { nodes[previous].nextSibling = next }
         if next != .none { nodes[next].previousSibling = previous }
         let first = previous == .none ? next : nodes.read(parent) { $0.firstChild }
-        nodes[parent].changeChildren(by: -1, first: first)
-        changeDescendants(from: parent, by: -1)
+        changeDescendants(from: nodes[parent].changeChildren(by: -1, first: first), by: -1)
     }
 
     private mutating func changeDescendants(from parent: NodeID, by change: Int32) {
@@ -419,7 +432,11 @@ extension DataTree {
         digest &+= nodes[id].changeStat(change)
     }
 
-    func digestValue(of id: NodeID) -> UInt64 { nodes.read(id) { $0.digestValue } }
+    /// The checksum is computed outside the read, for which the compiler would otherwise copy the node.
+    func digestValue(of id: NodeID) -> UInt64 {
+        let (content, isCounted) = nodes.read(id) { ($0.content, $0.isCounted) }
+        return isCounted ? NodeDigest.value(content: content, stat: nodes.read(id) { $0.stat }) : 0
+    }
 }
 
 extension CreateRecord {

@@ -97,13 +97,17 @@ struct NodeTable: Sendable {
         return (chunks.count - 1) * Self.chunkSize + last.count
     }
 
-    mutating func remove(_ id: NodeID) {
-        self[id] = .vacant
-        used[Int(id.rawValue) / Self.chunkSize] -= 1
+    mutating func remove(_ id: NodeID) -> Znode.Remains {
+ let remains = self[id].vacate()
+        let chunk = Int(id.rawValue) / Self.chunkSize
+        used[chunk] -= 1
         count -= 1
-        // One is kept, or a node that comes and goes would take a new chunk each time.
-        used.cutEnd(keeping: 1) { $0 == 0 }
-        chunks.cut(to: used.count)
+        if used[chunk] == 0 {
+            // One is kept, or a node that comes and goes would take a new chunk each time.
+            used.cutEnd(keeping: 1) { $0 == 0 }
+            chunks.cut(to: used.count)
+        }
         vacancies.add(id.rawValue, below: end)
+ return remains
     }
 }

@@ -2,10 +2,14 @@ import AviaryWire
 
 /// The paths of many nodes, one after the other. A sibling of the last node costs no allocation and no walk to the root.
 struct PathCursor {
-    private(set) var bytes: [UInt8] = []
+    private var buffer = PathBuffer()
     private(set) var parent = NodeID.none
     /// 0 for the root.
     private(set) var parentLength = 0
+
+    var path: RawSpan {
+        @_lifetime(borrow self) get { unsafe _overrideLifetime(buffer.path, borrowing: self) }
+    }
 
     /// - Returns: whether the node has another parent than the last. The root has none, and its path is "/".
     @discardableResult
@@ -14,12 +18,14 @@ struct PathCursor {
         let isNewParent = next != parent
         if isNewParent {
             parent = next
-            bytes = next == .root || next == .none ? [] : tree.path(of: next).bytes
-            parentLength = bytes.count
-        } else {
-            bytes.removeLast(bytes.count - parentLength)
+            let above = next == .root || next == .none ? [] : tree.path(of: next).bytes
+            let prefix = above + [UInt8(ascii: "/")]
+            parentLength = above.count
+            buffer.replace(from: 0, with: prefix.raw)
         }
-        tree.nodes.appendName(of: id, to: &bytes)
+        // A longer read would copy the whole node.
+ let bytes = tree.nodes.read(id) { $0.bytes }
+ buffer.replace(from: parentLength + 1, with: bytes.name)
         return isNewParent && next != .none
     }
 }

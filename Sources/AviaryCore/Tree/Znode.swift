@@ -18,7 +18,7 @@ package struct NodeID: Hashable, Comparable, Sendable {
 /// is nobody's does not need is in a second piece. The children form a list that runs through them.
 struct Znode: Sendable {
     /// What most nodes do not have.
-    private struct Extras {
+    fileprivate struct Extras {
         var pzxid: Zxid
         var owner = NodeOwner.none
         var cversion: Int32 = 0
@@ -33,7 +33,7 @@ struct Znode: Sendable {
     private var mzxid: Zxid
     private var ctime: Int64
     private var mtime: Int64
-    private var bytes: NodeBytes
+    private(set) var bytes: NodeBytes
     /// One or none. Without it `pzxid` is `czxid`.
     private var extras: [Extras] = []
     private var version: Int32
@@ -48,15 +48,7 @@ struct Znode: Sendable {
         name: RawSpan, data: RawSpan?, stat: StatPersisted, acl: ACLTable.ID, parent: NodeID,
         isCounted: Bool, content: CRC32
     ) {
-        self.init(
-            NodeBytes(name: name, data: data, isCounted: isCounted), stat, acl, parent, content)
-    }
-
-    private init(
-        _ bytes: NodeBytes, _ stat: StatPersisted, _ acl: ACLTable.ID, _ parent: NodeID,
-        _ content: CRC32
-    ) {
-        self.bytes = bytes
+        bytes = NodeBytes(name: name, data: data, isCounted: isCounted)
         self.acl = acl
         self.parent = parent
         self.content = content
@@ -68,8 +60,20 @@ struct Znode: Sendable {
         setExtras(of: stat)
     }
 
-    /// A place that holds no node.
-    static let vacant = Znode(.none, StatPersisted(), .openToAll, .none, CRC32())
+    /// The memory of a deleted node, which is freed with this value.
+    struct Remains: Sendable {
+        fileprivate let bytes: NodeBytes
+        fileprivate let extras: [Extras]
+    }
+
+    /// Its place holds no node afterwards.
+    mutating func vacate() -> Remains {
+        var (formerBytes, formerExtras) = (NodeBytes.none, [Extras]())
+        swap(&formerBytes, &bytes)
+        swap(&formerExtras, &extras)
+        parent = .none
+        return Remains(bytes: formerBytes, extras: formerExtras)
+    }
 
     var nameLength: Int { bytes.nameLength }
     var dataIsNull: Bool { bytes.dataIsNull }
@@ -108,10 +112,10 @@ struct Znode: Sendable {
     /// released.
     @discardableResult
     mutating func setData(
-        _ data: RawSpan?, content: CRC32, version: Int32, by zxid: Zxid, at time: Int64,
+        _ data: RawSpan?, content: CRC32, digestBefore: UInt64? = nil, version: Int32, by zxid: Zxid, at time: Int64,
         extendedTypes: Bool
     ) -> DataChange {
-        let before = (dataLength, digestValue)
+        let before = (dataLength, digestBefore ?? digestValue)
         bytes.setData(data)
         self.content = content
         self.version = version
@@ -190,10 +194,14 @@ struct Znode: Sendable {
     }
 
     /// A child has come or gone, and `first` is the first one now.
-    mutating func changeChildren(by change: Int32, first: NodeID) {
+    ///
+    /// - Returns: the parent, whose count of descendants changes too.
+    mutating func changeChildren(by change: Int32, first: NodeID) -> NodeID {
         changeExtras {
             $0.numChildren += change
+            $0.descendantCount += change
             $0.firstChild = first
         }
+        return parent
     }
 }

@@ -98,31 +98,32 @@ final class DiskThreads: Sendable {
 
     /// Writes all that has gathered with one sync, tells the core, and looks for more.
     private func carryOutOrders(of host: Host) {
-        while let (orders, waitingSince) = host.takeDiskOrders() {
+        while let (lists, waitingSince) = host.takeDiskOrders() {
             var batch = Batch(waitingSince: waitingSince, takenAt: Clock.now.monotonicMilliseconds)
-            var next = 0
-            while true {
-                append(orders, &next, &batch)
-                if next == orders.count { break }
-                let order = orders[next]
-                next += 1
-                switch order {
-                case .append(let first):
-                    guard flush(&batch, host), enterEpoch(with: first, &batch, host) else {
-                        return
-                    }
-                case .rollLog: persist(host) { log throws(StorageError) in try log.roll() }
-                case .writeSnapshot(let snapshot):
-                    // The tree may be ahead of a lagging log, but a snapshot must not be.
-                    guard flush(&batch, host) else { return }
-                    write(snapshot, host)
-                case .noteCommitted(let zxid): note(committed: zxid)
-                case .quarantine, .saveEpochs, .savePast, .saveMembership, .truncate,
-                    .installSnapshot:
-                    guard flush(&batch, host), carryOut(order, host) else { return }
-                }
+            guard lists.allSatisfy({ carryOut($0, in: &batch, host) }), flush(&batch, host) else { return }
+        }
+    }
+
+    /// - Returns: false if the server stops, or can never go on.
+    private func carryOut(_ orders: [StepEffects.Disk], in batch: inout Batch, _ host: Host) -> Bool {
+        var next = 0
+        while true {
+            append(orders, &next, &batch)
+            if next == orders.count { return true }
+            let order = orders[next]
+            next += 1
+            switch order {
+            case .append(let first):
+                guard flush(&batch, host), enterEpoch(with: first, &batch, host) else { return false }
+            case .rollLog: persist(host) { log throws(StorageError) in try log.roll() }
+            case .writeSnapshot(let snapshot):
+                // The tree may be ahead of a lagging log, but a snapshot must not be.
+                guard flush(&batch, host) else { return false }
+                write(snapshot, host)
+            case .noteCommitted(let zxid): note(committed: zxid)
+            case .quarantine, .saveEpochs, .savePast, .saveMembership, .truncate, .installSnapshot:
+                guard flush(&batch, host), carryOut(order, host) else { return false }
             }
-            guard flush(&batch, host) else { return }
         }
     }
 

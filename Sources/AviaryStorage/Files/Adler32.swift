@@ -35,13 +35,6 @@ package struct Adler32: Hashable, Sendable {
     }
 
     private mutating func add(_ bytes: RawSpan) {
-        var offset = unsafe bytes.withUnsafeBytes {
-            unsafe aviary_adler32_add(&low, &high, $0.baseAddress, $0.count)
-        }
-        while offset < bytes.byteCount {
-            low &+= UInt64(unsafe bytes.unsafeLoad(fromByteOffset: offset, as: UInt8.self))
-            high &+= low
-            offset += 1
-        }
+        unsafe bytes.withUnsafeBytes { unsafe aviary_adler32_add(&low, &high, $0.baseAddress, $0.count) }
     }
 }

@@ -10,9 +10,10 @@ package struct RequestHeader: WireRecord, Hashable {
         self.type = type
     }
 
+    @inline(__always)
     package init(from reader: inout JuteReader) throws(WireError) {
-        xid = try reader.readInt()
-        type = try reader.readInt()
+xid = try reader.readInt()
+type = try reader.readInt()
     }
 
     package func write(to buffer: inout ByteBuffer) {
@@ -41,6 +42,7 @@ package struct ReplyHeader: WireRecord, Hashable {
 
     package static let byteCount = 16
 
+    @inline(__always)
     func write(to fields: inout JuteFields) {
         fields.write(xid)
         fields.write(zxid.rawValue)

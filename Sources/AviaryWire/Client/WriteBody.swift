@@ -60,19 +60,19 @@ package struct WriteBody: ~Escapable {
     /// How many operations a multi has.
     package let operationCount: Int
     /// Which of them are a create2: their transaction does not tell them from a create, and their
-    /// client is answered in another form.
-    package let create2s: Set<Int>
+    /// client is answered in another form. Nil if none is, which is cheaper to pass on than an empty set.
+    package let create2s: Set<Int>?
 
     @_lifetime(copy reader)
     package init(_ code: OpCode, _ reader: consuming JuteReader) throws(WireError) {
         var probe = copy reader
         var count = 0
-        var create2s: Set<Int> = []
+        var create2s: Set<Int>?
         switch code {
         case .multi:
             var multi = MultiBody(probe)
             while let operation = try multi.next() {
-                if operation == .create2 { create2s.insert(count) }
+                if operation == .create2 { create2s = (create2s.take() ?? []).union([count]) }
                 count += 1
                 try Self.readOver(operation, &multi.reader)
             }

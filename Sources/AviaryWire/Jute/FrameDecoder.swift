@@ -11,6 +11,7 @@ package struct FrameDecoder: Sendable {
     ///
     /// - Throws: `lengthOutOfBounds` as soon as a length that cannot be accepted is seen, before
     ///   the frame itself is there.
+    @inline(__always)
     package func nextFrame(in bytes: RawSpan, from offset: Int) throws(WireError) -> Range<Int>? {
         let available = bytes.byteCount - offset
         guard available >= 4 else { return nil }

@@ -85,22 +85,25 @@ let frameLengthByteCount = 4
     @inlinable package mutating func write(_ value: Bool) { write(value ? 1 : 0 as UInt8) }
 
     /// A buffer or string.
-    @inlinable package mutating func write(_ source: RawSpan) {
+    @inlinable @inline(__always) package mutating func write(_ source: RawSpan) {
         write(Int32(source.byteCount))
         writeBytes(source)
     }
 
     /// As they are, without a length.
-    @inlinable package mutating func writeBytes(_ source: RawSpan) {
+    @inlinable @inline(__always) package mutating func writeBytes(_ source: RawSpan) {
         let end = count + source.byteCount
         unsafe precondition(end <= bytes.count, "the record is no longer than it was said to be")
-        let place = unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[count..<end])
-        unsafe source.withUnsafeBytes { unsafe place.copyMemory(from: $0) }
+        let place = unsafe bytes.baseAddress?.advanced(by: count)
+        unsafe source.withUnsafeBytes { source in
+            guard let start = source.baseAddress else { return }
+            unsafe place?.copyMemory(from: start, byteCount: source.count)
+        }
         count = end
     }
 
     /// The same; nil is written as null.
-    @inlinable package mutating func write(_ source: RawSpan?) {
+    @inlinable @inline(__always) package mutating func write(_ source: RawSpan?) {
         if let source { write(source) } else { write(Int32(-1)) }
     }
 
@@ -113,13 +116,16 @@ extension ByteBuffer {
     /// - Precondition: `write` fills exactly so many bytes.
     @inlinable @inline(__always)
     package mutating func writeFields(byteCount: Int, _ write: (inout JuteFields) -> Void) {
-        _ = unsafe writeWithUnsafeMutableBytes(minimumWritableBytes: byteCount) { room in
-            let place = unsafe UnsafeMutableRawBufferPointer(rebasing: room[..<byteCount])
+        // The steps of `writeWithUnsafeMutableBytes`, of which NIO inlines none.
+        if writableBytes < byteCount { reserveCapacity(minimumWritableBytes: byteCount) }
+        let start = writerIndex
+        unsafe withVeryUnsafeMutableBytes { all in
+            let place = unsafe UnsafeMutableRawBufferPointer(start: all.baseAddress?.advanced(by: start), count: byteCount)
             var fields = unsafe JuteFields(place)
             write(&fields)
             precondition(fields.isFull, "the record is as long as it was said to be")
-            return byteCount
-        }
+ }
+ moveWriterIndex(to: start + byteCount)
     }
 
     /// For what ends when there is no more room: `write` fills some of so many bytes or more.

@@ -5,7 +5,7 @@ package import NIOCore
 /// Source: Leader, LearnerHandler and Learner.syncWithLeader, ZooKeeper 3.9.5.
 package enum LeaderMessage: Hashable, Sendable {
     /// The zxid is the new epoch with a counter of zero.
-    case leaderInfo(Zxid, protocolVersion: Int32, past: Past? = nil)
+    indirect case leaderInfo(Zxid, protocolVersion: Int32, past: Past? = nil)
     /// The learner's log is a beginning of the leader's.
     case diff(Zxid)
     /// The learner is to forget what it has beyond a zxid.

@@ -5,8 +5,8 @@ package import NIOCore
 /// Source: Learner, SendAckRequestProcessor and LearnerHandler, ZooKeeper 3.9.5.
 package enum LearnerMessage: Hashable, Sendable {
     /// The first packet of a follower; the zxid is its accepted epoch with a counter of zero.
-    case followerInfo(LearnerInfo?, accepted: Zxid)
-    case observerInfo(LearnerInfo?, accepted: Zxid)
+    indirect case followerInfo(LearnerInfo?, accepted: Zxid)
+    indirect case observerInfo(LearnerInfo?, accepted: Zxid)
     /// The last zxid of the learner's log. A current epoch of -1 means that the epoch had been
     /// accepted before, and is not accepted once more.
     case ackEpoch(lastZxid: Zxid, currentEpoch: Int32)

@@ -7,11 +7,14 @@ package struct LogEntryWriter: ~Copyable {
     private var partCount: Int32 = 0
     private var lastStart = 0
 
-    /// - Parameter bodyByteCount: of the request, which takes about as many as its record.
-    package init(_ header: TxnHeader, bodyByteCount: Int) {
+    /// - Parameters:
+    ///   - bodyByteCount: of the request, which takes about as many as its record.
+    ///   - buffer: an empty one to write into.
+    package init(_ header: TxnHeader, bodyByteCount: Int, reusing buffer: consuming ByteBuffer) {
         self.header = header
+        bytes = consume buffer
         let room = LogEntry.frameByteCount + bodyByteCount + Self.spareByteCount
-        bytes = ByteBufferAllocator().buffer(capacity: room)
+        if bytes.capacity < room { bytes = ByteBufferAllocator().buffer(capacity: room) }
         if header.type == .multi {
             bytes.writeFields(byteCount: TxnHeader.byteCount + Self.countByteCount) { fields in
                 header.write(to: &fields)
@@ -28,8 +31,9 @@ package struct LogEntryWriter: ~Copyable {
     package var byteCount: Int { bytes.writerIndex + TxnDigest.byteCount }
 
     /// The record, or that of the next part.
+    @inline(__always)
     package mutating func write(
-        _ type: OpCode, byteCount: Int, _ write: (inout JuteFields) -> Void
+_ type: OpCode, byteCount: Int, _ write: (inout JuteFields) -> Void
     ) {
         if header.type != .multi {
             let header = header
@@ -67,6 +71,7 @@ package struct LogEntryWriter: ~Copyable {
         partCount -= 1
     }
 
+    @inline(__always)
     package consuming func finish(_ digest: TxnDigest) -> ByteBuffer {
         digest.write(to: &bytes)
         if header.type == .multi { bytes.setInteger(partCount, at: TxnHeader.byteCount) }

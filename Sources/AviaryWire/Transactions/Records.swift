@@ -13,7 +13,7 @@ package struct SetDataRecord: ~Escapable {
         self.version = version
     }
 
-    @_lifetime(copy reader)
+    @_lifetime(copy reader) @inline(__always)
     package init(from reader: inout JuteReader) throws(WireError) {
         let path = try reader.readPresentRange()
         let data = try reader.readRange()
@@ -25,10 +25,11 @@ package struct SetDataRecord: ~Escapable {
 
     package var byteCount: Int { 12 + path.byteCount + (data?.byteCount ?? 0) }
 
+    @inline(__always)
     package func write(to fields: inout JuteFields) {
-        fields.write(path)
-        fields.write(data)
-        fields.write(version)
+fields.write(path)
+fields.write(data)
+fields.write(version)
     }
 }
 

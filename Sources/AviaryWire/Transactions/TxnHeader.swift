@@ -17,6 +17,7 @@ package struct TxnHeader: WireRecord, Hashable {
         self.type = type
     }
 
+    @inline(__always)
     package init(from reader: inout JuteReader) throws(WireError) {
         session = SessionID(try reader.readLong())
         cxid = try reader.readInt()
@@ -35,6 +36,7 @@ package struct TxnHeader: WireRecord, Hashable {
     /// Where the type stands, for who needs nothing else.
     package static let typeOffset = 28
 
+    @inline(__always)
     func write(to fields: inout JuteFields) {
         fields.write(session.rawValue)
         fields.write(cxid)
@@ -57,6 +59,7 @@ package struct TxnDigest: WireRecord, Hashable {
         self.treeDigest = treeDigest
     }
 
+    @inline(__always)
     package init(from reader: inout JuteReader) throws(WireError) {
         version = try reader.readInt()
         treeDigest = UInt64(bitPattern: try reader.readLong())
@@ -68,6 +71,7 @@ package struct TxnDigest: WireRecord, Hashable {
 
     static let byteCount = 12
 
+    @inline(__always)
     func write(to fields: inout JuteFields) {
         fields.write(version)
         fields.write(treeDigest)

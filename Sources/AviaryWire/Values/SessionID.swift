@@ -21,6 +21,13 @@ public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible
         left.rawValue < right.rawValue
     }
 
+    /// What dictionaries call instead of `hash(into:)`. Every write looks its session up, and since servers choose the
+    /// ids, that needs no SipHash.
+    public func _rawHashValue(seed: Int) -> Int {
+        let product = UInt64(truncatingIfNeeded: rawValue ^ Int64(seed)).multipliedFullWidth(by: 0x9E37_79B9_7F4A_7C15)
+        return Int(truncatingIfNeeded: product.high ^ product.low)
+    }
+
     public var description: String { "0x" + String(UInt64(bitPattern: rawValue), radix: 16) }
 
     /// The 16 bytes that let a client reattach. They follow from the id, so that any server of an

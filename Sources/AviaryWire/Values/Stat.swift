@@ -37,6 +37,7 @@ public struct Stat: WireRecord, Hashable, Sendable {
         buffer.writeFields(byteCount: Self.byteCount) { write(to: &$0) }
     }
 
+    @inline(__always)
     package func write(to fields: inout JuteFields) {
         fields.write(czxid.rawValue)
         fields.write(mzxid.rawValue)

@@ -15,10 +15,8 @@ bool aviary_crc32_add(uint32_t *crc, const void *bytes, size_t count);
 bool aviary_crc32_add_60(uint32_t *crc, uint32_t a, uint64_t b, uint64_t c, uint64_t d, uint64_t e,
                          uint64_t f, uint64_t g, uint64_t h);
 
-/// Takes bytes into the two sums of an Adler-32, sixteen at a time, as many as there are, and takes no
-/// remainder: `low` grows by at most 255 for a byte, `high` by what `low` is after it.
-///
-/// Returns how many were taken.
-size_t aviary_adler32_add(uint64_t *low, uint64_t *high, const void *bytes, size_t count);
+/// Takes bytes into the two sums of an Adler-32, and takes no remainder: `low` grows by at most 255 for a byte, `high`
+/// by what `low` is after it.
+void aviary_adler32_add(uint64_t *low, uint64_t *high, const void *bytes, size_t count);
 
 #endif

@@ -67,8 +67,8 @@ struct SnapshotLinkTests {
                     guard case .tree(let box, _, _) = event else { return nil }
                     return box
                 }.last
-                try #require(box != nil)
-                guard let tree = box?.take() else { return }
+                let last = try #require(box)
+ guard let tree = last.take() else { return }
                 let (received, zxid) = (tree.nodeCount, tree.lastProcessedZxid)
                 #expect(received == snapshot.nodeCount)
                 #expect(zxid == snapshot.zxid)
