@@ -43,8 +43,8 @@ struct AllocationTests {
             harness.persist()
             let count = harness.allocations(receiving: pipeline, on: client)
             harness.persist()
-            // The proposal's buffer, and what tables grow by.
-            precondition(count <= 3200, "\(count) allocations for 1000 pipelined writes")
+            // Blocks of entries, and what tables grow by.
+            precondition(count <= 200, "\(count) allocations for 1000 pipelined writes")
         }
     }
 

@@ -158,4 +158,25 @@ struct TenantTests {
         #expect(usage(harness).ephemerals == 1)
         harness.core.checkInvariants()
     }
+
+    @Test(arguments: [byAddress, byPath])
+    func `a delete in flight makes room for an ephemeral node, unless it fails`(scope: Tenant.Scope) {
+        let harness = server(scope) { $0.ephemerals = 1 }
+        let client = harness.client(host: "10.0.0.1")
+        #expect(client.create("/app/e", flags: 1)?.error == 0)
+        harness.persistsAtOnce = false
+        for (version, path) in [(7, "/app/f"), (-1, "/app/e")] as [(Int32, String)] {
+            client.send(.delete) {
+                $0.writeJute(Array("/app/e".utf8))
+                $0.writeInteger(version)
+            }
+            client.send(.create) { $0.writeCreate(path, flags: 1) }
+        }
+        client.send(.create) { $0.writeCreate("/app/g", flags: 1) }
+        harness.persistsAtOnce = true
+        harness.persist()
+        let badVersion = ZooKeeperError.badVersion.rawValue
+        #expect(client.replies().map(\.error) == [badVersion, Self.refused, 0, 0, Self.refused])
+        #expect(usage(harness).ephemerals == 1)
+    }
 }

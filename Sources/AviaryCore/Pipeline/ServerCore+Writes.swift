@@ -90,17 +90,18 @@ extension ServerCore {
             type: code)
         var entry = entries.draft(header, bodyByteCount: body.reader.remaining)
         do throws(ZooKeeperError) {
-            if !tenants.isEmpty { try checkEphemeralLimit(body, for: origin) }
+            var change = tenants.isEmpty ? nil : try checkEphemeralLimit(body, for: origin)
             var reader = body.reader
             if code == .multi {
-                preparer.prepareMulti(body, for: asker, in: tree, into: &entry)
+                if !preparer.prepareMulti(body, for: asker, in: tree, into: &entry) { change = nil }
             } else if code == .reconfig {
                 let request = try decode(ReconfigRequest.self, from: &reader)
                 try prepareReconfiguration(request, for: asker, into: &entry)
             } else {
                 try preparer.prepare(code, &reader, for: asker, in: tree, into: &entry)
             }
-            var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
+            if let change { tenants.noteProposed(change, at: asker.zxid) }
+ var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
             if settings.audits, isMember { tag(&bytes, of: body, from: origin) }
             propose(entries.store(consume bytes), as: code, body.create2s, xid: origin.xid, for: origin.connection)
         } catch {

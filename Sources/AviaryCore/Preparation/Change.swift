@@ -103,10 +103,12 @@ extension WritePreparer {
     /// All or nothing: after the first failure every operation becomes an error.
     ///
     /// Source: PrepRequestProcessor.pRequest, case multi, ZooKeeper 3.9.5.
-    mutating func prepareMulti(
-        _ request: borrowing WriteBody, for asker: Asker, in tree: borrowing DataTree,
-        into entry: inout LogEntryWriter
-    ) {
+ ///
+ /// - Returns: whether all succeed.
+ mutating func prepareMulti(
+_ request: borrowing WriteBody, for asker: Asker, in tree: borrowing DataTree,
+ into entry: inout LogEntryWriter
+) -> Bool {
         outstanding.begin()
         var operations = MultiBody(request.reader)
         for index in 0..<request.operationCount {
@@ -130,9 +132,10 @@ extension WritePreparer {
                 for _ in index + 1..<request.operationCount {
                     entry.writeError(ZooKeeperError.runtimeInconsistency.rawValue)
                 }
-                return
-            }
-        }
-        outstanding.keep()
+                return false
+ }
+ }
+ outstanding.keep()
+ return true
     }
 }

@@ -165,49 +165,63 @@ extension ServerCore {
         }
     }
 
-    /// On the leader, before the write is prepared. Creates that are still in flight count, even if they fail.
+    /// On the leader, before the write is prepared. Writes that are still in flight count.
+    ///
+    /// - Returns: how the write changes the tenants' counts, if it succeeds.
     mutating func checkEphemeralLimit(_ body: borrowing WriteBody, for origin: Origin)
-        throws(ZooKeeperError)
+        throws(ZooKeeperError) -> TenantTable.EphemeralChange?
     {
-        let paths = Self.ephemeralPaths(in: body)
-        if paths.isEmpty || origin.identities.contains(.superUser) { return }
-        let owner = tenants.tenant(of: origin.identities, preparer.access)
-        tree.assign(origin.session, to: owner)
-        tenants.forgetProposals(upTo: tree.lastProcessedZxid)
-        let wanted = paths.flatMap {
-            TenantPair(identity: owner, subtree: tenants.subtrees[$0.raw]).ids
+        let (created, deleted) = Self.paths(in: body)
+        var change = TenantTable.EphemeralChange()
+        if !created.isEmpty, !origin.identities.contains(.superUser) {
+            let owner = tenants.tenant(of: origin.identities, preparer.access)
+            tree.assign(origin.session, to: owner)
+            change.added = created.flatMap {
+                TenantPair(identity: owner, subtree: tenants.subtrees[$0.raw]).ids
+            }
         }
-        var added = TenantCounts()
-        added.add(1, to: wanted)
-        for id in wanted {
+        for path in deleted {
+            let owner = preparer.state(of: path.raw, in: tree)?.stat.owner
+            guard let session = owner?.session(extendedTypes: settings.extendedTypes) else { continue }
+            change.removed += tree.tenantEphemerals.tenants(at: path.raw, of: session).ids
+        }
+        if change.added.isEmpty, change.removed.isEmpty { return nil }
+        tenants.forgetProposals(upTo: tree.lastProcessedZxid)
+        var pending = tenants.proposedEphemerals
+        change.add(to: &pending, times: 1)
+        for id in change.added {
             let limit = tenants[id].tenant.ephemerals
-            let total =
-                tree.tenantEphemerals.counts[id] + tenants.proposedEphemerals[id] + added[id]
-            guard limit > 0, total > limit else { continue }
+            guard limit > 0, tree.tenantEphemerals.counts[id] + pending[id] > limit else { continue }
             tenants[id].usage.refusals += 1
             throw .quotaExceeded
         }
-        tenants.noteProposed(ephemeralsOf: wanted, at: lastProposed.next)
+        return change
     }
 
-    private static func ephemeralPaths(in body: borrowing WriteBody) -> [[UInt8]] {
+    /// Of the ephemeral nodes that a write creates, and of all nodes that it deletes.
+    private static func paths(in body: borrowing WriteBody) -> (created: [[UInt8]], deleted: Set<[UInt8]>) {
         func isEphemeral(_ code: OpCode, _ flags: Int32) -> Bool {
             (code == .create || code == .create2)
                 && CreateMode(rawValue: flags)?.isEphemeral == true
         }
         var reader = body.reader
+        var (created, deleted) = ([[UInt8]](), Set<[UInt8]>())
         if body.code == .multi {
-            return ((try? MultiRequest(from: &reader))?.operations ?? []).compactMap {
-                guard case .create(let code, let create) = $0, isEphemeral(code, create.flags)
-                else { return nil }
-                return create.path.bytes
+            for operation in (try? MultiRequest(from: &reader))?.operations ?? [] {
+                if case .create(let code, let create) = operation, isEphemeral(code, create.flags) {
+                    created.append(create.path.bytes)
+                } else if case .delete(let request) = operation {
+                    deleted.insert(request.path.bytes)
+                }
             }
+        } else if body.code == .delete, let request = try? VersionRecord(from: &reader) {
+            deleted.insert([UInt8](copying: request.path))
+        } else if body.code == .create || body.code == .create2,
+            let create = try? CreateBody(body.code, from: &reader), isEphemeral(body.code, create.flags)
+        {
+            created.append([UInt8](copying: create.path))
         }
-        guard body.code == .create || body.code == .create2,
-            let create = try? CreateBody(body.code, from: &reader),
-            isEphemeral(body.code, create.flags)
-        else { return [] }
-        return [[UInt8](copying: create.path)]
+        return (created, deleted)
     }
 }
 

@@ -23,6 +23,17 @@ struct TenantTable: ~Copyable, Sendable {
         var heartbeatAt = Int64.min
     }
 
+    /// What a write does to the counts of ephemeral nodes: each tenant once for each of its nodes.
+    struct EphemeralChange: Sendable {
+        var added: [Tenant.ID] = []
+        var removed: [Tenant.ID] = []
+
+        func add(to counts: inout TenantCounts, times factor: Int) {
+            counts.add(factor, to: added)
+            counts.add(-factor, to: removed)
+        }
+    }
+
     struct Delay: Comparable, Sendable {
         let resumeAt: Int64
         let connection: ConnectionID
@@ -36,8 +47,8 @@ struct TenantTable: ~Copyable, Sendable {
     /// Users before addresses, and those before `world:anyone`.
     private let identities: [(identity: Identity, tenant: Tenant.ID)]
     var delays = Heap<Delay>()
-    /// Ephemeral nodes that are proposed and not applied.
-    private var proposals = Backlog<(zxid: Zxid, tenants: [Tenant.ID])>()
+    /// Proposed and not applied.
+    private var proposals = Backlog<(zxid: Zxid, change: EphemeralChange)>()
     private(set) var proposedEphemerals = TenantCounts()
 
     init(_ tenants: [Tenant]) {
@@ -78,15 +89,14 @@ struct TenantTable: ~Copyable, Sendable {
         if membership.isCounted, let id = membership.tenant { self[id].usage.connections -= 1 }
     }
 
-    /// - Parameter tenants: each once for each of its nodes.
-    mutating func noteProposed(ephemeralsOf tenants: [Tenant.ID], at zxid: Zxid) {
-        proposals.append((zxid: zxid, tenants: tenants))
-        proposedEphemerals.add(1, to: tenants)
+    mutating func noteProposed(_ change: EphemeralChange, at zxid: Zxid) {
+ proposals.append((zxid: zxid, change: change))
+ change.add(to: &proposedEphemerals, times: 1)
     }
 
     mutating func forgetProposals(upTo zxid: Zxid) {
         while let done = proposals.popFirst(if: { $0.zxid <= zxid }) {
-            proposedEphemerals.add(-1, to: done.tenants)
+            done.change.add(to: &proposedEphemerals, times: -1)
         }
     }
 }
