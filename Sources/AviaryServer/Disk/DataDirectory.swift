@@ -53,9 +53,11 @@ struct DataDirectory: ~Copyable {
             tree = try start.recover(snapshots: &dataFiles, logs: &logFiles, notes: &notes)
             (memberStart, recovery) = (start, start.recovery)
         } else {
-            try StoredMembership.load(from: dataFiles)?.checkStandaloneStart(
-                configuration, notes: &notes)
+            try StoredMembership.load(from: dataFiles)?.checkStandaloneStart(configuration)
             tree = try recovery.recover(snapshots: &dataFiles, logs: &logFiles)
+ if try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &dataFiles) {
+ notes.append("running standalone on the data of an ensemble's member; after any write it can rejoin only without its data")
+ }
         }
         try logMark?.update(in: &dataFiles, logDirectory: logFiles.directory, notes: &notes)
         try SelfContainedMark.remove(in: &dataFiles)

@@ -30,7 +30,7 @@ package enum EpochFiles {
     /// The epoch of the log, where that is later than the current one.
     private static let announced = "currentEpoch.tmp"
     /// Tells a member's directory, whose epochs must not be missing, from a standalone server's.
-    static let member = "member"
+    package static let member = "member"
     /// The current epoch, which is raised after the accepted one, first.
     package static let names = [current, accepted]
 

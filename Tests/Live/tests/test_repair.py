@@ -118,6 +118,44 @@ class Repair(DeploymentCase):
         self.start(new)
         self.assertEqual(written, new.nodes())
 
+    def test_writes_of_a_standalone_interlude_do_not_replace_the_ensembles(self):
+        leader, strayed, other = self.deploy()
+        strayed.kill()
+        written = leader.write()
+        leader.kill()
+        other.kill()
+
+        def write_more_than_the_ensemble(host):
+            client = host.client()
+            for number in range(3 * len(written)):
+                client.create(f"/solo-{number}")
+
+        self.run_standalone(strayed, write_more_than_the_ensemble)
+        strayed.spawn()
+        strayed.wait_for_log("no longer its former ensemble's history")
+        self.start(leader, other)
+        self.assertEqual(written, leader.nodes())
+        self.assertIsNone(strayed.mode())
+
+    def test_a_member_that_ran_standalone_without_a_write_rejoins(self):
+        leader, strayed, _ = self.deploy()
+        strayed.kill()
+        self.run_standalone(strayed, lambda host: None)
+        written = leader.write()
+        self.start(strayed)
+        self.assertEqual(written, strayed.nodes())
+
+    def test_a_survivor_that_ran_standalone_leads_empty_members(self):
+        survivor, *lost = self.deploy()
+        for host in self.hosts:
+            host.kill()
+        for host in lost:
+            self.aviary("data", "set-aside", host.data, "--log-dir", host.logs)
+        self.run_standalone(survivor, lambda host: host.client().create("/solo"))
+        self.start(*self.hosts)
+        self.assertEqual(survivor.nodes(), lost[0].nodes())
+        self.assertIn("solo", lost[0].nodes())
+
     def test_members_with_three_trees_end_up_with_one(self):
         for host in self.hosts:
             self.run_standalone(host, lambda host: host.client().create(f"/from-{host.number}"))

@@ -1,0 +1,44 @@
+import AviaryStorage
+import AviarySystem
+import AviaryWire
+
+/// A member's data that a standalone server has used. That server counts on in the member's epoch, so its zxids are
+/// those of other transactions in the ensemble. The file `standalone` holds the last zxid before it began.
+enum StandaloneInterlude {
+    private static let name = "standalone"
+    private static let maximumByteCount = 32
+
+    /// To be called before a standalone server writes.
+    ///
+    /// - Returns: whether the data is a member's.
+    static func begin(after last: Zxid, in files: inout PosixFiles) throws(StorageError) -> Bool {
+        let names = try files.list().map(\.name)
+        guard names.contains(EpochFiles.member) else { return false }
+        if !names.contains(name) { try files.replace(name, with: last.hexadecimal) }
+        return true
+    }
+
+    /// To be called at a member's start. If something was written meanwhile, its epoch gets another mark: empty members
+    /// still take this history, and the former ensemble no longer mistakes it for its own.
+    ///
+    /// - Returns: whether the lineage has changed.
+    static func end(at last: Zxid, in files: inout PosixFiles) throws(StorageError) -> Bool {
+        guard try files.list().contains(where: { $0.name == name }) else { return false }
+        let before = String(decoding: try files.read(name, at: 0, count: maximumByteCount), as: UTF8.self)
+        var hasChanged = false
+        if before != last.hexadecimal, var past = try LineageFile.load(last: last, in: files) {
+            let epochs = past.lineage.epochs.filter { $0.number >= max(1, Int64(last.epoch)) }
+            past.lineage.removeAll(from: Int64(last.epoch))
+            for epoch in epochs {
+                let mark = Lineage.Epoch.mark(.random(in: 1 ... .max), inDoubt: true)
+                let base = epoch.number > Int64(last.epoch) ? last : epoch.base
+                past.lineage.append(Lineage.Epoch(number: epoch.number, mark: mark, base: base))
+            }
+            try LineageFile.save(past, in: &files)
+            hasChanged = true
+        }
+        try files.remove(name)
+        try files.syncDirectory()
+        return hasChanged
+    }
+}
