@@ -224,18 +224,18 @@ extension Simulator {
 
     /// Voters who are enough to serve, and of whom none takes another for a stranger.
     private var quorumOfOne: [ServerID]? {
-        // A voter that has lost its lineage reports no conflict with another ensemble's members.
-        let agree = { (one: Int, other: Int) in
-            self.areAtOne(one, other) && self.checker.goTogether(one, other)
-        }
-        let groups = checker.voters.map { voter in checker.voters.filter { agree(voter, $0) } }
-            .filter { group in group.allSatisfy { one in group.allSatisfy { agree(one, $0) } } }
+        let groups = checker.voters.map { voter in checker.voters.filter { areAtOne(voter, $0) } }
+            .filter { group in group.allSatisfy { one in group.allSatisfy { areAtOne(one, $0) } } }
         for var group in groups {
             // Voters without data side with the largest group, whatever its weight.
             if groups.contains(where: { $0.count > group.count }) {
                 group.removeAll { checker.replicas[$0].log == .start }
             }
-            if checker.isQuorum(group) { return group.map { Knobs.id(of: $0) } }
+            // A voter that has lost its lineage reports no conflict with another ensemble's members.
+            let isMixed = group.contains { one in
+                members[one].wasDamaged && group.contains { !checker.goTogether(one, $0) }
+            }
+            if checker.isQuorum(group), !isMixed { return group.map { Knobs.id(of: $0) } }
         }
         return nil
     }

@@ -11,8 +11,8 @@ package import AviaryWire
 /// ```
 ///
 /// An epoch's line has its number, its mark, and the last transaction before it. The first line is
-/// written over in place now and then, and not synced: it is there twice, and the lesser number holds
-/// wherever such a write may have stopped, unless the two differ in their epoch. The checksum covers the epochs; earlier releases wrote none.
+/// written over in place now and then, and not synced: it is there twice, and if the two differ, only an epoch
+/// that they share holds. The checksum covers the epochs; earlier releases wrote none.
 package enum LineageFile {
     package static let name = "lineage"
     /// Far more than `Lineage.maximumCount` lines need.
@@ -32,8 +32,9 @@ package enum LineageFile {
         guard let first = lines.first, first.count == 3, first[0] == "committed",
             let one = number(first[1]), let other = number(first[2])
         else { return nil }
-        // A write that is torn between two epochs can leave a zxid that never existed.
-        let committed = one >> 32 == other >> 32 ? min(one, other) : 0
+        // Torn writes can leave a zxid that never existed, in both places.
+        let sharedEpoch = one >> 32 == other >> 32 ? one >> 32 : 0
+        let committed = one == other ? one : sharedEpoch << 32
         var past = Past(last: last, committed: Zxid(Int64(bitPattern: committed)))
         let stored = lines.dropFirst().first.flatMap { $0.first == "checksum" ? $0.last : nil }
         for line in lines.dropFirst(stored == nil ? 1 : 2) {
