@@ -20,7 +20,10 @@ let hot: [SwiftSetting] =
 
 /// Swift inlines no `package` function across modules by default.
 let inlined: [SwiftSetting] =
-    hot + [.unsafeFlags(["-enable-cmo-everything"], .when(platforms: [.linux], configuration: .release))]
+    hot + [
+        .unsafeFlags(
+            ["-enable-cmo-everything"], .when(platforms: [.linux], configuration: .release))
+    ]
 
 /// For tests, which may use the library's experiments as freely but need no import discipline.
 let relaxed: [SwiftSetting] = [
@@ -129,13 +132,13 @@ let package = Package(
         .target(
             name: "AviaryCore",
             dependencies: ["AviaryWire", "Zab", "CChecksums", nioCore, deque, heap],
- swiftSettings: hot),
+            swiftSettings: hot),
         .target(
             name: "AviaryStorage",
             dependencies: [
                 "AviaryCore", "AviaryText", "AviaryWire", "CChecksums", "CZlib", nioCore,
- ],
- swiftSettings: hot),
+            ],
+            swiftSettings: hot),
         .target(name: "AviaryText", dependencies: ["AviaryWire"], swiftSettings: strict),
         .target(
             name: "AviarySystem",

@@ -100,8 +100,12 @@ extension StoredMembership {
                     : "discardMembership=\(discarded) names no stored version, and has no effect")
         }
         guard isLater, !isDiscarded else {
-            if !isCopy, !isDiscarded, listed.committed.voters.count == 1, found.committed.voters.count > 1 {
-                notes.append("zoo.cfg makes this the only voter, but its data is from an ensemble of \(found.committed.voters.count); if the others still run, there are two leaders")
+            if !isCopy, !isDiscarded, listed.committed.voters.count == 1,
+                found.committed.voters.count > 1
+            {
+                notes.append(
+                    "zoo.cfg makes this the only voter, but its data is from an ensemble of \(found.committed.voters.count); if the others still run, there are two leaders"
+                )
             }
             found.update(committed: listed.committed, proposed: listed.proposed)
             return found
@@ -122,8 +126,7 @@ extension StoredMembership {
     }
 
     /// A `zoo.cfg` with one voter means a standalone server, which would write beside the ensemble.
-    package func checkStandaloneStart(_ configuration: ServerConfiguration) throws(StorageError)
-    {
+    package func checkStandaloneStart(_ configuration: ServerConfiguration) throws(StorageError) {
         guard latest.voters.count > 1 else { return }
         let listed = configuration.listedEnsemble?.electionAddresses ?? []
         if latest.version.counter > 0, !listed.isDisjoint(with: addresses),
@@ -135,7 +138,6 @@ extension StoredMembership {
                     + "\(latest.version.hexadecimal) with \(latest.voters.count) voters; set standaloneEnabled=false"
             )
         }
-        
     }
 }
 

@@ -74,8 +74,8 @@ struct Connection: Sendable {
     private(set) var waiting: Deque<Waiting> = []
     /// The sum of what waits.
     private(set) var waitingCost = 0
- /// How many of them are not in flight themselves.
- private(set) var parkedCount = 0
+    /// How many of them are not in flight themselves.
+    private(set) var parkedCount = 0
     var input = Input.consumed
     /// The size of the next frame that was left with the driver; 0 if there is none.
     var leftFrameBytes = 0
@@ -119,17 +119,17 @@ struct Connection: Sendable {
 
     mutating func wait(_ next: Waiting) {
         if case .inFlight = next {} else { parkedCount += 1 }
- waiting.append(next)
+        waiting.append(next)
         waitingCost += next.cost
     }
 
     mutating func popWaiting() -> Waiting? {
         let first = waiting.popFirst()
         switch first {
- case .frame, .refusal: parkedCount -= 1
- case .inFlight, nil: break
- }
- waitingCost -= first?.cost ?? 0
+        case .frame, .refusal: parkedCount -= 1
+        case .inFlight, nil: break
+        }
+        waitingCost -= first?.cost ?? 0
         return first
     }
 }

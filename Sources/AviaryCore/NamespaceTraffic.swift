@@ -18,8 +18,8 @@ package struct NamespaceTraffic: Sendable {
     private var slots = [UInt8](repeating: 0, count: slotCount)
     /// The namespace that was used last is often the next.
     private var last = 0
- /// Its name, where reading it retains nothing.
- private var lastName: [UInt8] = []
+    /// Its name, where reading it retains nothing.
+    private var lastName: [UInt8] = []
 
     package init() {}
 
@@ -43,9 +43,11 @@ package struct NamespaceTraffic: Sendable {
     }
 
     @inline(__always)
- private func isInLast(_ path: RawSpan) -> Bool {
+    private func isInLast(_ path: RawSpan) -> Bool {
         let end = 1 + lastName.count
-        guard end > 1, path.byteCount == end || path.byteCount > end && path.byte(at: end) == UInt8(ascii: "/") else { return false }
+        guard end > 1,
+            path.byteCount == end || path.byteCount > end && path.byte(at: end) == UInt8(ascii: "/")
+        else { return false }
         return path.extracting(1..<end).isEqual(to: lastName.raw)
     }
 

@@ -67,7 +67,7 @@ package struct ServerCore: ~Copyable, Sendable {
     package var observedChanges: ObservedChanges?
     /// The tree's digest after every 128th transaction, the newest last.
     package var digests: [(zxid: Zxid, digest: UInt64)] { Array(recentDigests) }
- var recentDigests: Deque<(zxid: Zxid, digest: UInt64)> = []
+    var recentDigests: Deque<(zxid: Zxid, digest: UInt64)> = []
 
     /// What the requests of this socket read have cost; see `ServerSettings.maximumTurnWork`.
     package internal(set) var turnWork = 0
@@ -168,7 +168,7 @@ package struct ServerCore: ~Copyable, Sendable {
         case .deadlinePassed:
             closeSessionless()
             sweepAbandonedWatches()
- tree.freeDeletedNodes()
+            tree.freeDeletedNodes()
             resumeDelayed()
             if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
                 drive(.deadlinePassed)
@@ -187,7 +187,8 @@ package struct ServerCore: ~Copyable, Sendable {
     package var deadline: Int64 {
         let due = min(
             sessionless.first?.due ?? .max, peer.deadline?.milliseconds ?? .max,
-            readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline, tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
+            readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline,
+            tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
         if isLeading { return min(due, sessions.deadline ?? .max, reaper.deadline) }
         return makesLocalSessions ? min(due, sessions.deadline ?? .max) : due
     }

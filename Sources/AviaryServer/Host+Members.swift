@@ -52,9 +52,9 @@ extension Host {
     func carryOutPeerOrders() {
         var orders: [StepEffects.Peer] = []
         state.withLock { state in
- swap(&orders, &state.effects.peers)
- state.arePeersDue = false
- }
+            swap(&orders, &state.effects.peers)
+            state.arePeersDue = false
+        }
         links.value?.carryOut(orders)
     }
 

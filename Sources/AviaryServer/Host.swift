@@ -39,8 +39,8 @@ final class Host: Sendable {
     /// core; only loop 0 puts orders in, which keeps them in order.
     private struct DiskQueue: Sendable {
         /// In the lists in which they came, since joining those would copy each.
- var orders: [[StepEffects.Disk]] = []
- /// When the first of them came, in monotonic milliseconds.
+        var orders: [[StepEffects.Disk]] = []
+        /// When the first of them came, in monotonic milliseconds.
         var since: Int64 = 0
         var isThreadBusy = false
         var isStopped = false
@@ -231,7 +231,7 @@ final class Host: Sendable {
                 return nil
             }
             var orders: [[StepEffects.Disk]] = []
- swap(&orders, &queue.orders)
+            swap(&orders, &queue.orders)
             return (orders, queue.since)
         }
     }
@@ -388,9 +388,9 @@ final class Host: Sendable {
     private func showDiskOrders() {
         var orders: [StepEffects.Disk] = []
         state.withLock { state in
- swap(&orders, &state.effects.disk)
- state.isDiskDue = false
- }
+            swap(&orders, &state.effects.disk)
+            state.isDiskDue = false
+        }
         let now = Clock.now.monotonicMilliseconds
         let wasIdle = diskQueue.withLock { queue in
             if queue.orders.isEmpty { queue.since = now }
@@ -450,4 +450,3 @@ final class Host: Sendable {
         enter { core, effects, now in core.step(.deadlinePassed, at: now, into: &effects) }
     }
 }
-

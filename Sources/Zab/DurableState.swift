@@ -30,8 +30,8 @@ struct DurableState: Sendable {
     /// The disk is more than a heartbeat behind, so commits do not wait for it.
     private var isDiskLagging = false
     private let leaderTimeout: Int64
- /// False in a standalone server, which has no learners.
- var keepsHistory = true
+    /// False in a standalone server, which has no learners.
+    var keepsHistory = true
     private var saving: Epochs?
     /// The log is being cut, or replaced by a snapshot.
     private var isReplacing = false
@@ -127,9 +127,9 @@ struct DurableState: Sendable {
         }
         appended = proposal.zxid
         if keepsHistory { history.append(proposal) }
- }
+    }
 
- mutating func accept(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {
+    mutating func accept(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {
         precondition(epoch > acceptedEpoch, "an accepted epoch only rises")
         save(Epochs(accepted: epoch, current: currentEpoch), into: &effects)
     }

@@ -13,12 +13,16 @@ extension Leader {
         }
         if let next = proposal.configuration { durable.propose(next, into: &effects) }
         effects.append(.append(proposal))
-        if !links.isEmpty { effects.append(.sendToLearners(.proposal(proposal.zxid, proposal.bytes), links)) }
+        if !links.isEmpty {
+            effects.append(.sendToLearners(.proposal(proposal.zxid, proposal.bytes), links))
+        }
         return true
     }
 
     /// See `QuorumPeer.broadcast`.
-    mutating func broadcast(_ proposal: Proposal, at now: Instant, _ durable: inout DurableState) -> [LinkID]? {
+    mutating func broadcast(_ proposal: Proposal, at now: Instant, _ durable: inout DurableState)
+        -> [LinkID]?
+    {
         precondition(stage == .broadcasting, "only an established leader proposes")
         precondition(proposal.zxid > lastProposed, "proposals are made in the order of their zxids")
         // The last number of an epoch is not used, so that none ever overflows (ZOOKEEPER-1277).

@@ -65,11 +65,11 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// A standalone server.
     package init(alone server: ServerID, lastZxid: Zxid) {
         let settings = QuorumSettings(
- server: server, ensemble: EnsembleConfiguration(voters: [server]))
+            server: server, ensemble: EnsembleConfiguration(voters: [server]))
         self.settings = settings
         isAlone = true
         durable = DurableState(Recovered(lastZxid: lastZxid), settings)
- durable.keepsHistory = false
+        durable.keepsHistory = false
         election = FastLeaderElection(settings)
     }
 
@@ -369,7 +369,9 @@ extension QuorumPeer.Phase {
         leader?.acknowledgementTimes = AcknowledgementTimes()
     }
 
-    fileprivate mutating func broadcast(_ proposal: Proposal, at now: Instant, _ durable: inout DurableState) -> [LinkID]? {
+    fileprivate mutating func broadcast(
+        _ proposal: Proposal, at now: Instant, _ durable: inout DurableState
+    ) -> [LinkID]? {
         leader?.broadcast(proposal, at: now, &durable)
     }
 

@@ -28,8 +28,8 @@ struct TenantKeyTests {
         ("tenant.a.path=", "top-level path"), ("tenant.a.identity=app", "not an identity"),
         ("tenant.a.identity=ip:10.0.0.0/99", "not an identity"),
         ("tenant.a.path=/a\ntenant.a.connections=1", "cannot be combined"),
- ("tenant.a.path=/a\ntenant.a.identity=sasl:a", "keep one of the two"),
- ("tenant.a.identity=x509:CN=app, O=orders", "without spaces"),
+        ("tenant.a.path=/a\ntenant.a.identity=sasl:a", "keep one of the two"),
+        ("tenant.a.identity=x509:CN=app, O=orders", "without spaces"),
         ("tenant.a.path=/a\ntenant.b.path=/a", "already the tenant a"),
         ("tenant.a.path=/a\ntenant.a.watches=-1", "too low"),
         (

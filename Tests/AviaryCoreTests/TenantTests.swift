@@ -160,7 +160,8 @@ struct TenantTests {
     }
 
     @Test(arguments: [byAddress, byPath])
-    func `a delete in flight makes room for an ephemeral node, unless it fails`(scope: Tenant.Scope) {
+    func `a delete in flight makes room for an ephemeral node, unless it fails`(scope: Tenant.Scope)
+    {
         let harness = server(scope) { $0.ephemerals = 1 }
         let client = harness.client(host: "10.0.0.1")
         #expect(client.create("/app/e", flags: 1)?.error == 0)

@@ -27,9 +27,11 @@ struct WritesModelTests {
         harness.persist()
         #expect(harness.core.statistics.digestMismatches == 0)
         #expect(harness.core.tree.digest == harness.core.tree.recomputedDigest)
-        let (isEmpty, hasNoACL) = (harness.core.preparer.outstanding.isEmpty, harness.core.preparer.outstanding.hasNoACL)
- #expect(isEmpty)
- #expect(hasNoACL)
+        let (isEmpty, hasNoACL) = (
+            harness.core.preparer.outstanding.isEmpty, harness.core.preparer.outstanding.hasNoACL
+        )
+        #expect(isEmpty)
+        #expect(hasNoACL)
         for client in clients { #expect(!client.isClosed) }
     }
 

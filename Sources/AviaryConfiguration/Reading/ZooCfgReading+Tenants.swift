@@ -48,8 +48,9 @@ extension ZooCfgReading {
             throw missing("tenant.\(name).identity or tenant.\(name).path", in: fields)
         }
         if let path = fields["path"], let other = fields["identity"] ?? fields["connections"] {
-            let advice = fields["identity"] == nil ? "it needs a tenant by identity" : "keep one of the two"
- throw refusal(other, "cannot be combined with \(path.key); \(advice)")
+            let advice =
+                fields["identity"] == nil ? "it needs a tenant by identity" : "keep one of the two"
+            throw refusal(other, "cannot be combined with \(path.key); \(advice)")
         }
         let scope = fields["path"] == nil ? try identityScope(entry) : try subtreeScope(entry)
         if let twin = configuration.core.tenants.first(where: { $0.scope == scope }) {
@@ -93,7 +94,8 @@ extension ZooCfgReading {
         }
         let separators = entry.value.replacing("\\,", with: "")
         if parts[0] == "x509", separators.contains(", ") {
-            throw refusal(entry, "matches no certificate; write the name without spaces after its commas")
+            throw refusal(
+                entry, "matches no certificate; write the name without spaces after its commas")
         }
         return .identity(Identity(scheme: parts[0], id: parts[1]))
     }

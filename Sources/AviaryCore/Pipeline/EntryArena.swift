@@ -23,7 +23,8 @@ struct EntryArena: ~Copyable, Sendable {
         let (start, count) = (reserve(draft.readableBytes), draft.readableBytes)
         // `ByteBuffer` would copy the block, because earlier entries refer to it. None refers to this part.
         unsafe block.withVeryUnsafeBytes { block in
-            let place = unsafe UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(mutating: block)[start..<start + count])
+            let place = unsafe UnsafeMutableRawBufferPointer(
+                rebasing: UnsafeMutableRawBufferPointer(mutating: block)[start..<start + count])
             unsafe draft.withUnsafeReadableBytes { unsafe place.copyMemory(from: $0) }
         }
         draft.moveWriterIndex(to: 0)

@@ -47,7 +47,9 @@ extension ServerCore {
             digest = entry.digest
         } else if header.type == .multi {
             let parts = try TxnParts(from: &reader)
-            record.multi = (parts, try tree.apply(header, parts, reader, &preparer.prepared, firing: &events))
+            record.multi = (
+                parts, try tree.apply(header, parts, reader, &preparer.prepared, firing: &events)
+            )
             digest = try LogEntry.readDigest(from: &reader)
         } else {
             result = try tree.apply(header, from: &reader, &preparer.prepared, firing: &events)
@@ -80,7 +82,7 @@ extension ServerCore {
         }
         guard zxid.rawValue % Self.digestInterval == 0 else { return }
         if recentDigests.count >= Self.digestsKept { recentDigests.removeFirst() }
- recentDigests.append((zxid, tree.digest))
+        recentDigests.append((zxid, tree.digest))
     }
 
     private mutating func measure(_ header: TxnHeader, proposedAt: Int64) {

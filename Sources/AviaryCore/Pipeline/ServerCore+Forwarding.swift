@@ -73,7 +73,7 @@ extension ServerCore {
         case .sync:
             switch forwarded.syncs.popFirst() {
             case .client(let sync):
- if case .sync(let path, _) = sync.work { completeSync(of: path, for: sync.caller) }
+                if case .sync(let path, _) = sync.work { completeSync(of: path, for: sync.caller) }
             case .observer(let link): drive(.answer(.sync, link))
             case nil: break
             }

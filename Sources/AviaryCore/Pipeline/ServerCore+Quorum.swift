@@ -145,7 +145,8 @@ extension ServerCore {
     /// - Returns: whether a snapshot is due.
     mutating func log(_ proposal: Proposal) -> Bool {
         effects.disk.append(.append(proposal))
-        return snapshotPolicy.isDue(afterAppending: proposal.bytes.readableBytes, nodes: tree.nodeCount)
+        return snapshotPolicy.isDue(
+            afterAppending: proposal.bytes.readableBytes, nodes: tree.nodeCount)
     }
 
     /// What a leader has proposed to us waits for its commit, or for another leader's.

@@ -84,7 +84,7 @@ extension ServerCore {
     /// Lets `body` write the reply of a request whose turn it is, and then answers what waited
     /// behind it.
     @inline(__always)
- private mutating func complete(
+    private mutating func complete(
         _ caller: InFlight.Caller, body: (inout ServerCore, inout ByteBuffer, UInt32) -> Void
     ) {
         guard let id = caller.connection, connections.contains(id),
@@ -103,7 +103,7 @@ extension ServerCore {
                 preconditionFailure("a connection waits for each of its writes in order")
             }
             body(&self, &reply, slot)
- if connections[slot].parkedCount > 0 { answerWaiting(on: slot, reply: &reply) }
+            if connections[slot].parkedCount > 0 { answerWaiting(on: slot, reply: &reply) }
         }
         swap(&reply, &connections[slot].outbox)
         limitOutbox(of: slot)
@@ -139,12 +139,14 @@ extension ServerCore {
     }
 
     private mutating func writeResult(
-        _ caller: InFlight.Caller, _ zxid: Zxid, _ result: OperationResult, of record: borrowing Record,
+        _ caller: InFlight.Caller, _ zxid: Zxid, _ result: OperationResult,
+        of record: borrowing Record,
         to reply: inout ByteBuffer, _ slot: UInt32
     ) {
         switch result {
-        case .done where record.multi != nil: writeResults(caller, zxid, of: record, to: &reply, slot)
- case .done:
+        case .done where record.multi != nil:
+            writeResults(caller, zxid, of: record, to: &reply, slot)
+        case .done:
             writeReply(caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt)
         case .failed(let code):
             writeReply(
@@ -178,23 +180,24 @@ extension ServerCore {
     }
 
     private mutating func writeResults(
-        _ caller: InFlight.Caller, _ zxid: Zxid, of record: borrowing Record, to reply: inout ByteBuffer, _ slot: UInt32
+        _ caller: InFlight.Caller, _ zxid: Zxid, of record: borrowing Record,
+        to reply: inout ByteBuffer, _ slot: UInt32
     ) {
-            guard let multi = record.multi else { return }
-            let (parts, results) = (multi.parts.list, multi.results)
-            var byteCount = MultiHeader.byteCount
+        guard let multi = record.multi else { return }
+        let (parts, results) = (multi.parts.list, multi.results)
+        var byteCount = MultiHeader.byteCount
+        for index in parts.indices {
+            byteCount += Self.byteCount(of: results[index], parts[index], index, record)
+        }
+        writeReply(
+            caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
+            byteCount: byteCount
+        ) { fields in
             for index in parts.indices {
-                byteCount += Self.byteCount(of: results[index], parts[index], index, record)
+                Self.write(results[index], parts[index], index, record, to: &fields)
             }
-            writeReply(
-                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
-                byteCount: byteCount
-            ) { fields in
-                for index in parts.indices {
-                    Self.write(results[index], parts[index], index, record, to: &fields)
-                }
-                MultiHeader.end.write(to: &fields)
- }
+            MultiHeader.end.write(to: &fields)
+        }
     }
 
     private static func byteCount(

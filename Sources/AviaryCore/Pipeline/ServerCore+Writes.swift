@@ -101,18 +101,20 @@ extension ServerCore {
                 try preparer.prepare(code, &reader, for: asker, in: tree, into: &entry)
             }
             if let change { tenants.noteProposed(change, at: asker.zxid) }
- var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
+            var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
             if settings.audits, isMember { tag(&bytes, of: body, from: origin) }
-            propose(entries.store(consume bytes), as: code, body.create2s, xid: origin.xid, for: origin.connection)
+            propose(
+                entries.store(consume bytes), as: code, body.create2s, xid: origin.xid,
+                for: origin.connection)
         } catch {
             proposeError(error, code, for: origin)
         }
         if !preparer.notices.isEmpty || !preparer.overQuota.isEmpty { takeNotices() }
- }
+    }
 
     private mutating func takeNotices() {
         effects.notices += preparer.notices
- preparer.notices.removeAll()
+        preparer.notices.removeAll()
         while let name = preparer.overQuota.popLast() {
             guard name.bytes.count <= NamespaceTraffic.maximumNameBytes else { continue }
             statistics.quotaExceeded[name, default: 0] += 1
@@ -158,7 +160,10 @@ extension ServerCore {
         if isMember { statistics.proposals += 1 }
         statistics.proposalSizes.add(entry.readableBytes)
         let proposal = Proposal(zxid: zxid, bytes: entry)
-        guard code != .reconfig, let links = peer.broadcast(proposal, at: Instant(milliseconds: now.monotonicMilliseconds)) else {
+        guard code != .reconfig,
+            let links = peer.broadcast(
+                proposal, at: Instant(milliseconds: now.monotonicMilliseconds))
+        else {
             drive(.propose(proposal))
             if !isLeading { forgetUnproposed(zxid) }
             return

@@ -62,10 +62,13 @@ extension WritePreparer {
         node.stat.mtime = asker.time
         node.dataLength = length
         node.content = NodeDigest.content(path: path, data: request.data)
-        let digestBefore = outstanding.set(path, hash: hash, to: node, before: before, zxid: asker.zxid)
-        prepared.append(PreparedWrites.Write(zxid: asker.zxid, node: node.id, content: node.content, digestBefore: digestBefore))
+        let digestBefore = outstanding.set(
+            path, hash: hash, to: node, before: before, zxid: asker.zxid)
+        prepared.append(
+            PreparedWrites.Write(
+                zxid: asker.zxid, node: node.id, content: node.content, digestBefore: digestBefore))
         let record = SetDataRecord(
- path: request.path, data: request.data, version: node.stat.version)
+            path: request.path, data: request.data, version: node.stat.version)
         entry.write(.setData, byteCount: record.byteCount) { record.write(to: &$0) }
     }
 
@@ -103,12 +106,12 @@ extension WritePreparer {
     /// All or nothing: after the first failure every operation becomes an error.
     ///
     /// Source: PrepRequestProcessor.pRequest, case multi, ZooKeeper 3.9.5.
- ///
- /// - Returns: whether all succeed.
- mutating func prepareMulti(
-_ request: borrowing WriteBody, for asker: Asker, in tree: borrowing DataTree,
- into entry: inout LogEntryWriter
-) -> Bool {
+    ///
+    /// - Returns: whether all succeed.
+    mutating func prepareMulti(
+        _ request: borrowing WriteBody, for asker: Asker, in tree: borrowing DataTree,
+        into entry: inout LogEntryWriter
+    ) -> Bool {
         outstanding.begin()
         var operations = MultiBody(request.reader)
         for index in 0..<request.operationCount {
@@ -121,7 +124,7 @@ _ request: borrowing WriteBody, for asker: Asker, in tree: borrowing DataTree,
                 }
             } catch {
                 outstanding.takeBack(asker.zxid)
- prepared.takeBack(asker.zxid)
+                prepared.takeBack(asker.zxid)
                 let errors = (request.operationCount - index) * LogEntryWriter.errorByteCount
                 if entry.byteCount + errors > settings.maximumTransactionBytes {
                     // Nothing of it is applied, and no server could read it with the errors.
@@ -133,9 +136,9 @@ _ request: borrowing WriteBody, for asker: Asker, in tree: borrowing DataTree,
                     entry.writeError(ZooKeeperError.runtimeInconsistency.rawValue)
                 }
                 return false
- }
- }
- outstanding.keep()
- return true
+            }
+        }
+        outstanding.keep()
+        return true
     }
 }

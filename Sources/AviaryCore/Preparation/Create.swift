@@ -74,7 +74,8 @@ extension WritePreparer {
             dataLength: dataLength, isCounted: DataTree.isCounted(path))
         outstanding.set(
             path, hash: hash, to: node, record.acl, before: nil, zxid: asker.zxid)
-        prepared.append(PreparedWrites.Write(zxid: asker.zxid, node: parent.id, content: node.content))
+        prepared.append(
+            PreparedWrites.Write(zxid: asker.zxid, node: parent.id, content: node.content))
         entry.write(code, byteCount: record.byteCount(code)) { record.write(code, to: &$0) }
     }
 

@@ -125,8 +125,8 @@ struct OutstandingChanges: ~Copyable, Sendable {
         }
         if let slot = number(of: path, hash: hash) {
             let valueBefore = records[Int(slot)].digestValue
- digest &+= value &- valueBefore
- let old = (zxid: records[Int(slot)].zxid, state: records[Int(slot)].state)
+            digest &+= value &- valueBefore
+            let old = (zxid: records[Int(slot)].zxid, state: records[Int(slot)].state)
             if canTakeBack {
                 undo.append(Undo(slot: slot, before: old))
             } else {
@@ -135,31 +135,31 @@ struct OutstandingChanges: ~Copyable, Sendable {
             if old.zxid != zxid { touches.append(Touch(zxid: zxid, slot: slot)) }
             changeOwner(of: slot, to: state.stat.owner)
             records[Int(slot)].change(to: state, digestValue: value, by: zxid)
- return valueBefore
- }
- let valueBefore = before?.digestValue ?? 0
- digest &+= value &- valueBefore
- let slot: UInt32
+            return valueBefore
+        }
+        let valueBefore = before?.digestValue ?? 0
+        digest &+= value &- valueBefore
+        let slot: UInt32
         if let free = vacant.popLast() {
             slot = free
             records[Int(slot)].occupy(path, hash: hash)
- records[Int(slot)].change(to: state, digestValue: value, by: zxid)
+            records[Int(slot)].change(to: state, digestValue: value, by: zxid)
         } else {
             slot = UInt32(records.count)
             records.append(Record(hash: hash, zxid: zxid, state: state, digestValue: value))
- records[Int(slot)].occupy(path, hash: hash)
+            records[Int(slot)].occupy(path, hash: hash)
         }
         index.insert(hash: hash, slot)
         if state.stat.owner != .none { slotsByOwner[state.stat.owner, default: []].insert(slot) }
         touches.append(Touch(zxid: zxid, slot: slot))
         if canTakeBack { undo.append(Undo(slot: slot, before: nil)) }
- return valueBefore
+        return valueBefore
     }
 
     /// A transaction was applied: what it and those before it changed is in the tree now.
     mutating func forget(upTo zxid: Zxid) {
         while !touches.isEmpty, touches[0].zxid <= zxid {
- let touch = touches.removeFirst()
+            let touch = touches.removeFirst()
             if records[Int(touch.slot)].zxid == touch.zxid { vacate(touch.slot) }
         }
         while let ending = endingsInOrder.popFirst(if: { $0.zxid <= zxid }) {
@@ -220,7 +220,8 @@ struct OutstandingChanges: ~Copyable, Sendable {
             if let before = change.before {
                 changeOwner(of: change.slot, to: before.state.stat.owner)
                 release(records[Int(change.slot)].state.acl)
-                records[Int(change.slot)].change(to: before.state, digestValue: before.state.digestValue, by: before.zxid)
+                records[Int(change.slot)].change(
+                    to: before.state, digestValue: before.state.digestValue, by: before.zxid)
             } else {
                 vacate(change.slot)
             }
@@ -241,7 +242,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
     private func number(of path: RawSpan, hash: UInt32) -> UInt32? {
         index.find(hash: hash) { slot in
             let known = records[Int(slot)].buffer
- return known.path.isEqual(to: path)
+            return known.path.isEqual(to: path)
         }
     }
 
@@ -276,7 +277,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         changeOwner(of: slot, to: .none)
         index.remove(hash: records[Int(slot)].hash, slot)
         release(records[Int(slot)].state.acl)
- records[Int(slot)].vacate()
+        records[Int(slot)].vacate()
         vacant.append(slot)
     }
 }

@@ -9,8 +9,8 @@ struct PreparedWrites: ~Copyable, Sendable {
         let node: NodeID
         /// See `NodeDigest.content`.
         let content: CRC32
- /// What the node of a setData adds to the digest until then. Its new share is computed again, as a check.
- var digestBefore: UInt64?
+        /// What the node of a setData adds to the digest until then. Its new share is computed again, as a check.
+        var digestBefore: UInt64?
     }
 
     private var writes = Backlog<Write>()

@@ -43,6 +43,8 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
 
     /// A deque never shrinks.
     private mutating func giveBackRoom() {
-        if elements.capacity * MemoryLayout<Element>.stride > Room.bytesKept { elements = UniqueDeque() }
+        if elements.capacity * MemoryLayout<Element>.stride > Room.bytesKept {
+            elements = UniqueDeque()
+        }
     }
 }

@@ -182,7 +182,9 @@ extension ServerCore {
         }
         for path in deleted {
             let owner = preparer.state(of: path.raw, in: tree)?.stat.owner
-            guard let session = owner?.session(extendedTypes: settings.extendedTypes) else { continue }
+            guard let session = owner?.session(extendedTypes: settings.extendedTypes) else {
+                continue
+            }
             change.removed += tree.tenantEphemerals.tenants(at: path.raw, of: session).ids
         }
         if change.added.isEmpty, change.removed.isEmpty { return nil }
@@ -191,7 +193,9 @@ extension ServerCore {
         change.add(to: &pending, times: 1)
         for id in change.added {
             let limit = tenants[id].tenant.ephemerals
-            guard limit > 0, tree.tenantEphemerals.counts[id] + pending[id] > limit else { continue }
+            guard limit > 0, tree.tenantEphemerals.counts[id] + pending[id] > limit else {
+                continue
+            }
             tenants[id].usage.refusals += 1
             throw .quotaExceeded
         }
@@ -199,7 +203,9 @@ extension ServerCore {
     }
 
     /// Of the ephemeral nodes that a write creates, and of all nodes that it deletes.
-    private static func paths(in body: borrowing WriteBody) -> (created: [[UInt8]], deleted: Set<[UInt8]>) {
+    private static func paths(in body: borrowing WriteBody) -> (
+        created: [[UInt8]], deleted: Set<[UInt8]>
+    ) {
         func isEphemeral(_ code: OpCode, _ flags: Int32) -> Bool {
             (code == .create || code == .create2)
                 && CreateMode(rawValue: flags)?.isEphemeral == true
@@ -217,7 +223,8 @@ extension ServerCore {
         } else if body.code == .delete, let request = try? VersionRecord(from: &reader) {
             deleted.insert([UInt8](copying: request.path))
         } else if body.code == .create || body.code == .create2,
-            let create = try? CreateBody(body.code, from: &reader), isEphemeral(body.code, create.flags)
+            let create = try? CreateBody(body.code, from: &reader),
+            isEphemeral(body.code, create.flags)
         {
             created.append([UInt8](copying: create.path))
         }

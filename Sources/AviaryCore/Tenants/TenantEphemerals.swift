@@ -11,11 +11,11 @@ struct TenantEphemerals: Sendable {
     mutating func count(_ change: Int, at path: RawSpan, of session: SessionID) {
         if subtrees.isEmpty && owners.isEmpty { return }
         counts.add(change, to: tenants(at: path, of: session))
- }
+    }
 
- func tenants(at path: RawSpan, of session: SessionID) -> TenantPair {
- TenantPair(identity: owners[session], subtree: subtrees[path])
- }
+    func tenants(at path: RawSpan, of session: SessionID) -> TenantPair {
+        TenantPair(identity: owners[session], subtree: subtrees[path])
+    }
 
     /// To be called once the session's nodes are gone.
     mutating func forget(_ session: SessionID) {

@@ -90,8 +90,8 @@ struct TenantTable: ~Copyable, Sendable {
     }
 
     mutating func noteProposed(_ change: EphemeralChange, at zxid: Zxid) {
- proposals.append((zxid: zxid, change: change))
- change.add(to: &proposedEphemerals, times: 1)
+        proposals.append((zxid: zxid, change: change))
+        change.add(to: &proposedEphemerals, times: 1)
     }
 
     mutating func forgetProposals(upTo zxid: Zxid) {

@@ -40,8 +40,8 @@ struct CRC32: Hashable, Sendable {
     }
 
     /// The 60 bytes of a node's stat, in the order of the digest.
- @inline(__always)
- mutating func update(_ stat: StatPersisted) {
+    @inline(__always)
+    mutating func update(_ stat: StatPersisted) {
         let words = Self.words(of: stat)
         let isDone = unsafe aviary_crc32_add_60(
             &register, UInt32(words[0]), words[1], words[2], words[3], words[4], words[5],
@@ -51,7 +51,7 @@ struct CRC32: Hashable, Sendable {
 
     /// The same, as numbers whose most significant byte comes first; of the first, the lower half.
     @inline(__always)
- static func words(of stat: StatPersisted) -> InlineArray<8, UInt64> {
+    static func words(of stat: StatPersisted) -> InlineArray<8, UInt64> {
         /// The lower half of a number and the upper one of that behind it.
         func joined(_ first: UInt64, _ second: UInt64) -> UInt64 { first << 32 | second >> 32 }
         let czxid = UInt64(bitPattern: stat.czxid.rawValue)
@@ -70,7 +70,7 @@ struct CRC32: Hashable, Sendable {
     }
 
     @inline(never)
- mutating func updateByTables(_ words: InlineArray<8, UInt64>) {
+    mutating func updateByTables(_ words: InlineArray<8, UInt64>) {
         var words = words
         for index in words.indices { words[index] = words[index].bigEndian }
         // Integers have no bytes between them.

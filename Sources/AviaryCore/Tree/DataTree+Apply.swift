@@ -27,8 +27,8 @@ extension DataTree {
     @discardableResult
     package mutating func apply(_ header: TxnHeader, _ txn: Txn) -> TxnResult {
         var events = WatchEvents()
- defer { if !unfreed.isEmpty { unfreed = [] } }
- return apply(header, txn, firing: &events)
+        defer { if !unfreed.isEmpty { unfreed = [] } }
+        return apply(header, txn, firing: &events)
     }
 
     mutating func apply(
@@ -48,7 +48,8 @@ extension DataTree {
     ///
     /// - Parameter reader: after the header of what is not a multi; then after the record.
     mutating func apply(
-        _ header: TxnHeader, from reader: inout JuteReader, _ prepared: inout PreparedWrites, firing events: inout WatchEvents
+        _ header: TxnHeader, from reader: inout JuteReader, _ prepared: inout PreparedWrites,
+        firing events: inout WatchEvents
     ) throws(WireError) -> OperationResult {
         let result = try applyRecord(header, header.type, from: &reader, &prepared, firing: &events)
         if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
@@ -57,8 +58,9 @@ extension DataTree {
 
     /// The same for a multi.
     mutating func apply(
-        _ header: TxnHeader, _ parts: TxnParts, _ reader: borrowing JuteReader, _ prepared: inout PreparedWrites,
- firing events: inout WatchEvents
+        _ header: TxnHeader, _ parts: TxnParts, _ reader: borrowing JuteReader,
+        _ prepared: inout PreparedWrites,
+        firing events: inout WatchEvents
     ) throws(WireError) -> [OperationResult] {
         for part in parts.list {
             var inner = JuteReader(reader.span(part.record))
@@ -73,10 +75,10 @@ extension DataTree {
             } else {
                 results.append(
                     try applyRecord(header, part.type, from: &inner, &prepared, firing: &events))
- }
- }
- if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
- return results
+            }
+        }
+        if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
+        return results
     }
 
     /// So that a multi is not applied in part: throws whatever `applyRecord` would throw.
@@ -98,16 +100,18 @@ extension DataTree {
     }
 
     private mutating func applyRecord(
-        _ header: TxnHeader, _ type: OpCode, from reader: inout JuteReader, _ prepared: inout PreparedWrites,
- firing events: inout WatchEvents
+        _ header: TxnHeader, _ type: OpCode, from reader: inout JuteReader,
+        _ prepared: inout PreparedWrites,
+        firing events: inout WatchEvents
     ) throws(WireError) -> OperationResult {
         switch type {
         case .create, .create2, .createContainer, .createTTL:
             let record = try CreateRecord(type, from: &reader)
-            return applyCreate(header, type, record, prepared.take(of: header.zxid), firing: &events)
+            return applyCreate(
+                header, type, record, prepared.take(of: header.zxid), firing: &events)
         case .setData:
             let record = try SetDataRecord(from: &reader)
- return applySetData(header, record, prepared.take(of: header.zxid), firing: &events)
+            return applySetData(header, record, prepared.take(of: header.zxid), firing: &events)
         case .delete, .deleteContainer:
             let path = try reader.readPresentRange()
             return applyDelete(reader.span(path), header.zxid, firing: &events)
@@ -166,7 +170,8 @@ extension DataTree {
     }
 
     private mutating func applyCreate(
-        _ header: TxnHeader, _ type: OpCode, _ create: borrowing CreateRecord, _ prepared: PreparedWrites.Write? = nil,
+        _ header: TxnHeader, _ type: OpCode, _ create: borrowing CreateRecord,
+        _ prepared: PreparedWrites.Write? = nil,
         firing events: inout WatchEvents
     ) -> OperationResult {
         let path = create.path
@@ -192,7 +197,8 @@ extension DataTree {
             createdBy: header.zxid, at: header.time,
             owner: create.owner(type, session: header.session))
         insertNode(
-            path: path, hash: hash, parent: parent, data: create.data, acl: create.acl, stat: stat, content: prepared?.content)
+            path: path, hash: hash, parent: parent, data: create.data, acl: create.acl, stat: stat,
+            content: prepared?.content)
         let dataLength = create.data?.byteCount ?? 0
         countQuota(ofCreated: path, bytes: dataLength)
         writes.add(path, bytes: dataLength)
@@ -212,8 +218,8 @@ extension DataTree {
             let parent = find(path.extracting(first: parentLength))
         else { return .noNode }
         let hash = hasher.hash(path)
- let id = find(path, hash: hash)
- updateStat(of: parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
+        let id = find(path, hash: hash)
+        updateStat(of: parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
         guard let id, id != .root else { return .noNode }
         removeDescendants(of: id)
         deleteLeaf(id, at: path, hash: hash, parentLength: parentLength, firing: &events)
@@ -221,28 +227,33 @@ extension DataTree {
     }
 
     @discardableResult
- private mutating func deleteLeaf(
-_ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int, firing events: inout WatchEvents
-) -> Znode.Remains {
+    private mutating func deleteLeaf(
+        _ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int,
+        firing events: inout WatchEvents
+    ) -> Znode.Remains {
         let (parent, dataLength) = nodes.read(id) { ($0.parent, $0.dataLength) }
         events.add(.nodeDeleted, at: path, acl: acl(of: id))
         events.add(
             .nodeChildrenChanged, atParentOf: path, parentLength: parentLength,
             acl: acl(of: parent))
         let remains = removeNode(id, path: path, hash: hash)
- countQuota(ofDeleted: path, bytes: dataLength)
- writes.add(path, bytes: 0)
- return remains
+        countQuota(ofDeleted: path, bytes: dataLength)
+        writes.add(path, bytes: 0)
+        return remains
     }
 
     private mutating func applySetData(
-        _ header: TxnHeader, _ record: borrowing SetDataRecord, _ prepared: PreparedWrites.Write? = nil, firing events: inout WatchEvents
+        _ header: TxnHeader, _ record: borrowing SetDataRecord,
+        _ prepared: PreparedWrites.Write? = nil, firing events: inout WatchEvents
     ) -> OperationResult {
         let path = record.path
         guard let id = find(path, prepared) else { return .noNode }
- let content = prepared?.content ?? NodeDigest.content(path: id == .root ? RawSpan() : path, data: record.data)
+        let content =
+            prepared?.content
+            ?? NodeDigest.content(path: id == .root ? RawSpan() : path, data: record.data)
         let change = nodes[id].setData(
-            record.data, content: content, digestBefore: prepared?.digestBefore, version: record.version, by: header.zxid,
+            record.data, content: content, digestBefore: prepared?.digestBefore,
+            version: record.version, by: header.zxid,
             at: header.time, extendedTypes: extendedTypes)
         digest &+= change.digest
         approximateDataSize += change.growth
@@ -284,15 +295,17 @@ _ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int, firing events: 
         ephemerals.giveBackRoom()
         var cursor = PathCursor()
         var kept: [NodeID] = []
- let defersFreeing = owned.count > Self.nodesFreedAtOnce
+        let defersFreeing = owned.count > Self.nodesFreedAtOnce
         for id in owned {
             if cursor.move(to: id, in: self) {
                 updateStat(of: cursor.parent) { if zxid > $0.pzxid { $0.pzxid = zxid } }
             }
             let hash = hasher.hash(cursor.path)
- if isIndexed(id, hash: hash) {
- let remains = deleteLeaf(id, at: cursor.path, hash: hash, parentLength: cursor.parentLength, firing: &events)
- if defersFreeing { unfreed.append(consume remains) }
+            if isIndexed(id, hash: hash) {
+                let remains = deleteLeaf(
+                    id, at: cursor.path, hash: hash, parentLength: cursor.parentLength,
+                    firing: &events)
+                if defersFreeing { unfreed.append(consume remains) }
             } else {
                 kept.append(id)
             }
@@ -313,7 +326,7 @@ _ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int, firing events: 
 
     /// False for the root, and for a node with a malformed path. A corrupt snapshot can make either ephemeral.
     private func isIndexed(_ id: NodeID, hash: UInt32) -> Bool {
- index.find(hash: hash) { $0 == id.rawValue } != nil
+        index.find(hash: hash) { $0 == id.rawValue } != nil
     }
 
     // MARK: Nodes
@@ -321,8 +334,8 @@ _ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int, firing events: 
     /// - Parameter hash: of the path.
     mutating func insertNode(
         path: RawSpan, hash: UInt32, parent: NodeID, data: RawSpan?, acl: [ACL],
- stat: StatPersisted, content known: CRC32? = nil
- ) {
+        stat: StatPersisted, content known: CRC32? = nil
+    ) {
         let nameStart = (path.parentLength ?? -1) + 1
         let isCounted = Self.isCounted(path)
         let content = known ?? NodeDigest.content(path: path, data: data)
@@ -349,15 +362,17 @@ _ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int, firing events: 
 
     /// Whether the tree's digest covers a path: not what is below `/zookeeper`.
     static func isCounted(_ path: RawSpan) -> Bool {
- guard ReservedPath.mayCover(path) else { return true }
+        guard ReservedPath.mayCover(path) else { return true }
         let prefix = ReservedPath.prefix
         return path.byteCount <= prefix.count
             || !path.extracting(first: prefix.count).isEqual(to: prefix.raw)
     }
 
     @discardableResult
- private mutating func removeNode(_ id: NodeID, path: RawSpan, hash: UInt32) -> Znode.Remains {
-        let (firstChild, dataLength, owner, acl) = nodes.read(id) { ($0.firstChild, $0.dataLength, $0.owner, $0.acl) }
+    private mutating func removeNode(_ id: NodeID, path: RawSpan, hash: UInt32) -> Znode.Remains {
+        let (firstChild, dataLength, owner, acl) = nodes.read(id) {
+            ($0.firstChild, $0.dataLength, $0.owner, $0.acl)
+        }
         precondition(firstChild == .none, "only a node without children is deleted")
         digest &-= digestValue(of: id)
         approximateDataSize -= path.byteCount + dataLength
@@ -373,7 +388,7 @@ _ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int, firing events: 
         index.remove(hash: hash, id.rawValue)
         unlink(id)
         return nodes.remove(id)
- }
+    }
 
     /// The last node of the session's list takes this one's place. A session that is ending has no list.
     private mutating func unlist(_ id: NodeID, of session: SessionID) {
@@ -396,7 +411,7 @@ _ id: NodeID, at path: RawSpan, hash: UInt32, parentLength: Int, firing events: 
             var leaf = nodes[id].firstChild
             while nodes[leaf].firstChild != .none { leaf = nodes[leaf].firstChild }
             let path = path(of: leaf).bytes
- removeNode(leaf, path: path.raw, hash: hasher.hash(path.raw))
+            removeNode(leaf, path: path.raw, hash: hasher.hash(path.raw))
         }
     }
 

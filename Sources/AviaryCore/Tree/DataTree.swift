@@ -12,8 +12,8 @@ package struct DataTree: ~Copyable, Sendable {
     var ephemerals: [SessionID: [NodeID]] = [:]
     package internal(set) var ephemeralCount = 0
     var tenantEphemerals = TenantEphemerals()
- /// The deleted nodes of large sessions, until `freeDeletedNodes` has come to them.
- var unfreed: [Znode.Remains] = []
+    /// The deleted nodes of large sessions, until `freeDeletedNodes` has come to them.
+    var unfreed: [Znode.Remains] = []
     /// Containers and nodes with a time to live.
     var reapable: Set<NodeID> = []
     /// Parents that have used many of their sequence numbers.
@@ -33,7 +33,7 @@ package struct DataTree: ~Copyable, Sendable {
     /// See the same in `ServerCore`.
     private let isHandedOnByAddress: any Sendable = true
 
- /// A tree with no node at all, for a snapshot to be loaded into.
+    /// A tree with no node at all, for a snapshot to be loaded into.
     ///
     /// - Parameter hashSeed: random, so that paths cannot be chosen to collide.
     package init(emptyWithHashSeed hashSeed: UInt64, extendedTypes: Bool) {
@@ -247,7 +247,9 @@ package enum ReservedPath {
 
     /// False for nearly all other paths, at less than it costs to reach a static array.
     @inline(__always)
-    static func mayCover(_ path: RawSpan) -> Bool { path.byteCount > 1 && path.byte(at: 1) == UInt8(ascii: "z") }
+    static func mayCover(_ path: RawSpan) -> Bool {
+        path.byteCount > 1 && path.byte(at: 1) == UInt8(ascii: "z")
+    }
 
     static let prefix = zookeeper.bytes + [UInt8(ascii: "/")]
 

@@ -98,7 +98,7 @@ struct NodeTable: Sendable {
     }
 
     mutating func remove(_ id: NodeID) -> Znode.Remains {
- let remains = self[id].vacate()
+        let remains = self[id].vacate()
         let chunk = Int(id.rawValue) / Self.chunkSize
         used[chunk] -= 1
         count -= 1
@@ -108,6 +108,6 @@ struct NodeTable: Sendable {
             chunks.cut(to: used.count)
         }
         vacancies.add(id.rawValue, below: end)
- return remains
+        return remains
     }
 }

@@ -9,7 +9,9 @@ struct PathBuffer: Sendable {
     var capacity: Int { storage.count }
 
     var path: RawSpan {
-        @_lifetime(borrow self) get { unsafe _overrideLifetime(storage.raw.extracting(first: count), borrowing: self) }
+        @_lifetime(borrow self) get {
+            unsafe _overrideLifetime(storage.raw.extracting(first: count), borrowing: self)
+        }
     }
 
     /// Replaces what follows the first `start` bytes.

@@ -24,8 +24,8 @@ struct PathCursor {
             buffer.replace(from: 0, with: prefix.raw)
         }
         // A longer read would copy the whole node.
- let bytes = tree.nodes.read(id) { $0.bytes }
- buffer.replace(from: parentLength + 1, with: bytes.name)
+        let bytes = tree.nodes.read(id) { $0.bytes }
+        buffer.replace(from: parentLength + 1, with: bytes.name)
         return isNewParent && next != .none
     }
 }

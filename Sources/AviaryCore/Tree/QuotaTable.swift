@@ -68,8 +68,8 @@ extension DataTree {
 
     /// Whether a path is below `/zookeeper/quota`.
     private static func isQuotaNode(_ path: RawSpan) -> Bool {
- guard ReservedPath.mayCover(path) else { return false }
- let prefix = ReservedPath.quota.bytes
+        guard ReservedPath.mayCover(path) else { return false }
+        let prefix = ReservedPath.quota.bytes
         return path.byteCount > prefix.count
             && path.extracting(first: prefix.count).isEqual(to: prefix.raw)
     }

@@ -112,7 +112,8 @@ struct Znode: Sendable {
     /// released.
     @discardableResult
     mutating func setData(
-        _ data: RawSpan?, content: CRC32, digestBefore: UInt64? = nil, version: Int32, by zxid: Zxid, at time: Int64,
+        _ data: RawSpan?, content: CRC32, digestBefore: UInt64? = nil, version: Int32,
+        by zxid: Zxid, at time: Int64,
         extendedTypes: Bool
     ) -> DataChange {
         let before = (dataLength, digestBefore ?? digestValue)

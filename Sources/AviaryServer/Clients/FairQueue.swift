@@ -6,13 +6,13 @@ struct FairQueue<Client> {
     /// What one client has used.
     struct Account {
         fileprivate var finishTime = 0
- fileprivate var expectedWork = 0
+        fileprivate var expectedWork = 0
     }
 
     private struct Entry: Comparable {
         let startTime: Int
- let finishTime: Int
- let arrival: Int
+        let finishTime: Int
+        let arrival: Int
         let client: Client
 
         static func < (left: Self, right: Self) -> Bool {
@@ -26,8 +26,8 @@ struct FairQueue<Client> {
     private var arrivals = 0
     /// The start time of the latest turn, in units of work.
     private var virtualTime = 0
- /// Of the client that was dequeued last, until it is charged.
- private var dequeuedStartTime: Int?
+    /// Of the client that was dequeued last, until it is charged.
+    private var dequeuedStartTime: Int?
     /// The most that one turn is charged, so that a client is not silenced for long after a huge request.
     private let maximumCharge: Int
 
@@ -38,21 +38,24 @@ struct FairQueue<Client> {
     mutating func enqueue(_ client: Client, _ account: Account) {
         arrivals += 1
         let startTime = max(virtualTime, account.finishTime)
-        waiting.insert(Entry(startTime: startTime, finishTime: startTime + account.expectedWork, arrival: arrivals, client: client))
+        waiting.insert(
+            Entry(
+                startTime: startTime, finishTime: startTime + account.expectedWork,
+                arrival: arrivals, client: client))
     }
 
     mutating func dequeue() -> Client? {
- let next = waiting.popMin()
- dequeuedStartTime = next?.startTime
- return next?.client
- }
+        let next = waiting.popMin()
+        dequeuedStartTime = next?.startTime
+        return next?.client
+    }
 
     /// Records a turn of the client that was dequeued last, or that found the queue empty.
     mutating func charge(_ work: Int, to account: inout Account) {
         let startTime = max(dequeuedStartTime.take() ?? virtualTime, account.finishTime)
- virtualTime = max(virtualTime, startTime)
- account.finishTime = startTime + min(work, maximumCharge)
- // One huge request says little about the next.
- account.expectedWork = min(work, maximumCharge / 10)
+        virtualTime = max(virtualTime, startTime)
+        account.finishTime = startTime + min(work, maximumCharge)
+        // One huge request says little about the next.
+        account.expectedWork = min(work, maximumCharge / 10)
     }
 }

@@ -55,9 +55,7 @@ struct DataDirectory: ~Copyable {
         } else {
             try StoredMembership.load(from: dataFiles)?.checkStandaloneStart(configuration)
             tree = try recovery.recover(snapshots: &dataFiles, logs: &logFiles)
- if try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &dataFiles) {
- notes.append("running standalone on the data of an ensemble's member; after any write it can rejoin only without its data")
- }
+            try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &dataFiles, &notes)
         }
         try logMark?.update(in: &dataFiles, logDirectory: logFiles.directory, notes: &notes)
         try SelfContainedMark.remove(in: &dataFiles)

@@ -100,12 +100,15 @@ final class DiskThreads: Sendable {
     private func carryOutOrders(of host: Host) {
         while let (lists, waitingSince) = host.takeDiskOrders() {
             var batch = Batch(waitingSince: waitingSince, takenAt: Clock.now.monotonicMilliseconds)
-            guard lists.allSatisfy({ carryOut($0, in: &batch, host) }), flush(&batch, host) else { return }
+            guard lists.allSatisfy({ carryOut($0, in: &batch, host) }), flush(&batch, host) else {
+                return
+            }
         }
     }
 
     /// - Returns: false if the server stops, or can never go on.
-    private func carryOut(_ orders: [StepEffects.Disk], in batch: inout Batch, _ host: Host) -> Bool {
+    private func carryOut(_ orders: [StepEffects.Disk], in batch: inout Batch, _ host: Host) -> Bool
+    {
         var next = 0
         while true {
             append(orders, &next, &batch)
@@ -114,7 +117,9 @@ final class DiskThreads: Sendable {
             next += 1
             switch order {
             case .append(let first):
-                guard flush(&batch, host), enterEpoch(with: first, &batch, host) else { return false }
+                guard flush(&batch, host), enterEpoch(with: first, &batch, host) else {
+                    return false
+                }
             case .rollLog: persist(host) { log throws(StorageError) in try log.roll() }
             case .writeSnapshot(let snapshot):
                 // The tree may be ahead of a lagging log, but a snapshot must not be.

@@ -12,7 +12,7 @@ struct MemberStart {
     private let stored: StoredMembership?
     private let hasPeers: Bool
     private var result: MemberRecovery
- private var past: Past?
+    private var past: Past?
 
     /// Nil for a standalone server.
     init?(
@@ -35,10 +35,12 @@ struct MemberStart {
         snapshots files: inout PosixFiles, logs logFiles: inout PosixFiles, notes: inout [String]
     ) throws(StorageError) -> DataTree {
         let tree = try result.recover(snapshots: &files, logs: &logFiles)
- past = result.past
+        past = result.past
         if repair == nil, try StandaloneInterlude.end(at: tree.lastProcessedZxid, in: &files) {
             past = try LineageFile.load(last: tree.lastProcessedZxid, in: files)
-            notes.append("a standalone server has written to this data, so it is no longer its former ensemble's history")
+            notes.append(
+                "a standalone server has written to this data, so it is no longer its former ensemble's history"
+            )
         }
         if let repair {
             notes.append(
@@ -52,7 +54,7 @@ struct MemberStart {
             "a standalone server has left sessions here, but no nodes; joining as a new member")
         try ReplacedFiles.replaceAll(&files, logs: &logFiles)
         defer { past = result.past }
- return try result.recover(snapshots: &files, logs: &logFiles)
+        return try result.recover(snapshots: &files, logs: &logFiles)
     }
 
     func recovered(_ tree: borrowing DataTree, isMeantToBeEmpty: Bool) -> QuorumPeer.Recovered {

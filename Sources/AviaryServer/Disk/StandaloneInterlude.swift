@@ -9,13 +9,15 @@ enum StandaloneInterlude {
     private static let maximumByteCount = 32
 
     /// To be called before a standalone server writes.
-    ///
-    /// - Returns: whether the data is a member's.
-    static func begin(after last: Zxid, in files: inout PosixFiles) throws(StorageError) -> Bool {
+    static func begin(after last: Zxid, in files: inout PosixFiles, _ notes: inout [String])
+        throws(StorageError)
+    {
         let names = try files.list().map(\.name)
-        guard names.contains(EpochFiles.member) else { return false }
+        guard names.contains(EpochFiles.member) else { return }
         if !names.contains(name) { try files.replace(name, with: last.hexadecimal) }
-        return true
+        notes.append(
+            "running standalone on the data of an ensemble's member; after any write it can rejoin only without its data"
+        )
     }
 
     /// To be called at a member's start. If something was written meanwhile, its epoch gets another mark: empty members
@@ -24,7 +26,8 @@ enum StandaloneInterlude {
     /// - Returns: whether the lineage has changed.
     static func end(at last: Zxid, in files: inout PosixFiles) throws(StorageError) -> Bool {
         guard try files.list().contains(where: { $0.name == name }) else { return false }
-        let before = String(decoding: try files.read(name, at: 0, count: maximumByteCount), as: UTF8.self)
+        let before = String(
+            decoding: try files.read(name, at: 0, count: maximumByteCount), as: UTF8.self)
         var hasChanged = false
         if before != last.hexadecimal, var past = try LineageFile.load(last: last, in: files) {
             let epochs = past.lineage.epochs.filter { $0.number >= max(1, Int64(last.epoch)) }

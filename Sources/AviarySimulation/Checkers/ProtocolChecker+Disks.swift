@@ -75,7 +75,9 @@ extension ProtocolChecker {
     /// - Parameters:
     ///   - committed: what the disk says to be.
     ///   - hasEpoch: whether the disk has been in an epoch. Without transactions it is then an old copy, not a blank one.
-    mutating func recovered(_ last: Zxid, committed: Zxid = .zero, hasEpoch: Bool = false, by member: Int) {
+    mutating func recovered(
+        _ last: Zxid, committed: Zxid = .zero, hasEpoch: Bool = false, by member: Int
+    ) {
         let replica = replicas[member]
         let hasReplaced = replica.isReplacing && replica.received.zxid == last
         let log = hasReplaced ? replica.received.place : replica.log

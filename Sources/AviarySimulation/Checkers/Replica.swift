@@ -20,7 +20,7 @@ struct Replica {
     /// Its disk is another than when it ran last, so that nobody can know what is on it.
     var isUnseen = false
     /// When it has started without data; nil if it had some.
- var emptySince: Int64?
+    var emptySince: Int64?
     /// The epoch of the restore that its history begins with; 0 if there was none. A restore begins another
     /// history, even with the same transactions.
     var restoredAt: Int64 = 0

@@ -187,7 +187,9 @@ extension Simulator {
         send(bytes, from: .initiator, on: wire)
         if case .ping(let zxid, _) = message, zxid.round == nil {
             // A local session is not reported, so its touch must not count once the session has been upgraded.
-            let sessions = server.touched.filter { !knobs.localSessions || server.core.tree.sessions[$0] != nil }
+            let sessions = server.touched.filter {
+                !knobs.localSessions || server.core.tree.sessions[$0] != nil
+            }
             wire.touches.append((behind: wire.sentToAcceptor, sessions: sessions))
             server.touched = []
         }

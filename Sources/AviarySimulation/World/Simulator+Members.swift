@@ -21,7 +21,9 @@ extension Simulator {
             let durable = checker.zxid(checker.replicas[index].durable)
             note("\(member.id) starts with \(server.last), has to have \(durable)")
             judgeDamage(of: server)
-            checker.recovered(server.last, committed: server.past?.committed ?? .zero, hasEpoch: server.past?.lineage.epochs.isEmpty == false, by: index)
+            checker.recovered(
+                server.last, committed: server.past?.committed ?? .zero,
+                hasEpoch: server.past?.lineage.epochs.isEmpty == false, by: index)
             step(server) { core, now, effects in core.step(.started, at: now, into: &effects) }
         } catch {
             guard member.disk.operationsLeft != nil, error.code == .failed else {

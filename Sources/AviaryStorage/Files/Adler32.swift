@@ -35,6 +35,8 @@ package struct Adler32: Hashable, Sendable {
     }
 
     private mutating func add(_ bytes: RawSpan) {
-        unsafe bytes.withUnsafeBytes { unsafe aviary_adler32_add(&low, &high, $0.baseAddress, $0.count) }
+        unsafe bytes.withUnsafeBytes {
+            unsafe aviary_adler32_add(&low, &high, $0.baseAddress, $0.count)
+        }
     }
 }

@@ -12,8 +12,8 @@ package struct RequestHeader: WireRecord, Hashable {
 
     @inline(__always)
     package init(from reader: inout JuteReader) throws(WireError) {
-xid = try reader.readInt()
-type = try reader.readInt()
+        xid = try reader.readInt()
+        type = try reader.readInt()
     }
 
     package func write(to buffer: inout ByteBuffer) {

@@ -120,12 +120,13 @@ extension ByteBuffer {
         if writableBytes < byteCount { reserveCapacity(minimumWritableBytes: byteCount) }
         let start = writerIndex
         unsafe withVeryUnsafeMutableBytes { all in
-            let place = unsafe UnsafeMutableRawBufferPointer(start: all.baseAddress?.advanced(by: start), count: byteCount)
+            let place = unsafe UnsafeMutableRawBufferPointer(
+                start: all.baseAddress?.advanced(by: start), count: byteCount)
             var fields = unsafe JuteFields(place)
             write(&fields)
             precondition(fields.isFull, "the record is as long as it was said to be")
- }
- moveWriterIndex(to: start + byteCount)
+        }
+        moveWriterIndex(to: start + byteCount)
     }
 
     /// For what ends when there is no more room: `write` fills some of so many bytes or more.

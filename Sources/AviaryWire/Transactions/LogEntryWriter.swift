@@ -33,7 +33,7 @@ package struct LogEntryWriter: ~Copyable {
     /// The record, or that of the next part.
     @inline(__always)
     package mutating func write(
-_ type: OpCode, byteCount: Int, _ write: (inout JuteFields) -> Void
+        _ type: OpCode, byteCount: Int, _ write: (inout JuteFields) -> Void
     ) {
         if header.type != .multi {
             let header = header

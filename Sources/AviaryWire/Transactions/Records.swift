@@ -27,9 +27,9 @@ package struct SetDataRecord: ~Escapable {
 
     @inline(__always)
     package func write(to fields: inout JuteFields) {
-fields.write(path)
-fields.write(data)
-fields.write(version)
+        fields.write(path)
+        fields.write(data)
+        fields.write(version)
     }
 }
 

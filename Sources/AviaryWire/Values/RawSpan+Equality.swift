@@ -5,11 +5,14 @@ extension RawSpan {
         let count = byteCount
         guard count == other.byteCount else { return false }
         if count < 4 {
-            return count == 0 || agrees(with: other, at: 0, as: UInt8.self)
-                && agrees(with: other, at: count / 2, as: UInt8.self) && agrees(with: other, at: count - 1, as: UInt8.self)
+            return count == 0
+                || agrees(with: other, at: 0, as: UInt8.self)
+                    && agrees(with: other, at: count / 2, as: UInt8.self)
+                    && agrees(with: other, at: count - 1, as: UInt8.self)
         }
         if count < 8 {
-            return agrees(with: other, at: 0, as: UInt32.self) && agrees(with: other, at: count - 4, as: UInt32.self)
+            return agrees(with: other, at: 0, as: UInt32.self)
+                && agrees(with: other, at: count - 4, as: UInt32.self)
         }
         var offset = 0
         while offset < count - 8 {
@@ -21,7 +24,10 @@ extension RawSpan {
 
     /// - Precondition: both have a whole word at the offset.
     @inlinable @inline(__always)
-    func agrees<Word: BitwiseCopyable & Equatable>(with other: RawSpan, at offset: Int, as type: Word.Type) -> Bool {
-        unsafe unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: type) == other.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: type)
+    func agrees<Word: BitwiseCopyable & Equatable>(
+        with other: RawSpan, at offset: Int, as type: Word.Type
+    ) -> Bool {
+        unsafe unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: type)
+            == other.unsafeLoadUnaligned(fromUncheckedByteOffset: offset, as: type)
     }
 }

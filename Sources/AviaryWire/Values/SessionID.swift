@@ -24,7 +24,8 @@ public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible
     /// What dictionaries call instead of `hash(into:)`. Every write looks its session up, and since servers choose the
     /// ids, that needs no SipHash.
     public func _rawHashValue(seed: Int) -> Int {
-        let product = UInt64(truncatingIfNeeded: rawValue ^ Int64(seed)).multipliedFullWidth(by: 0x9E37_79B9_7F4A_7C15)
+        let product = UInt64(truncatingIfNeeded: rawValue ^ Int64(seed)).multipliedFullWidth(
+            by: 0x9E37_79B9_7F4A_7C15)
         return Int(truncatingIfNeeded: product.high ^ product.low)
     }
 

@@ -68,7 +68,7 @@ struct SnapshotLinkTests {
                     return box
                 }.last
                 let last = try #require(box)
- guard let tree = last.take() else { return }
+                guard let tree = last.take() else { return }
                 let (received, zxid) = (tree.nodeCount, tree.lastProcessedZxid)
                 #expect(received == snapshot.nodeCount)
                 #expect(zxid == snapshot.zxid)
