@@ -226,9 +226,10 @@ extension Simulator {
     private var quorumOfOne: [ServerID]? {
         let groups = checker.voters.map { voter in checker.voters.filter { areAtOne(voter, $0) } }
             .filter { group in group.allSatisfy { one in group.allSatisfy { areAtOne(one, $0) } } }
+        let size = { (group: [Int]) in group.count { self.checker.replicas[$0].log != .start } }
         for var group in groups {
             // Voters without data side with the largest group, whatever its weight.
-            if groups.contains(where: { $0.count > group.count }) {
+            if groups.contains(where: { size($0) > size(group) }) {
                 group.removeAll { checker.replicas[$0].log == .start }
             }
             // A voter that has lost its lineage reports no conflict with another ensemble's members.
