@@ -168,6 +168,8 @@ class Faults(Doctored):
             self.diverge(leader, member)
             member.terminate()
             member.configuration.write_text(text)
+            # Apache's server leaves no such trace.
+            (member.data / 'version-2/standalone').unlink(missing_ok=True)
             member.spawn()
             self.ensemble.wait_until_in_step()
             self.assert_finds(self.ensemble.hosts, 'trees-differ',
