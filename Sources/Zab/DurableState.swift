@@ -27,6 +27,8 @@ struct DurableState: Sendable {
     /// Who the members are. What an election and a tally go by is read here.
     private(set) var membership: Membership
     var condition: DataCondition
+    /// The last epoch in which this process has served.
+    private(set) var servedEpoch: Int64?
     /// The disk is more than a heartbeat behind, so commits do not wait for it.
     private var isDiskLagging = false
     private let leaderTimeout: Int64
@@ -162,6 +164,7 @@ struct DurableState: Sendable {
     /// A quorum has entered this epoch. All that the tree holds is committed too, even if it came from a
     /// snapshot or from the log at a start, and so without a commit.
     mutating func hasEstablished(_ epoch: Int64) {
+        servedEpoch = epoch
         committed = max(committed, Zxid(epoch: epoch), applied)
     }
 

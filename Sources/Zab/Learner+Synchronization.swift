@@ -162,9 +162,16 @@ extension Learner {
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
         let known = durable.condition.lostHistory ?? durable.past
         if lineage != nil || end >= known.lastCommitted ?? .zero { return true }
-        resign(.committedMissing(disagreement(durable, theirs: end)))
+        // An Apache leader sends a commit before it applies it, and goes by its tree for a learner that is back at once.
+        let mayLag =
+            durable.servedEpoch == epoch && Int64(end.epoch) == epoch
+            && failures < Self.attemptsAtLaggingLeader
+        resign(mayLag ? .leaderLost : .committedMissing(disagreement(durable, theirs: end)))
         return false
     }
+
+    /// With their backoff, these take about a second.
+    private static let attemptsAtLaggingLeader = 6
 
     /// Has the disk know whose history comes, before any of it does.
     private func join(_ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]) {

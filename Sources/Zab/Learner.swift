@@ -81,6 +81,8 @@ struct Learner: Sendable {
     /// loses its quorum, so it must not be replaced any sooner.
     var leaderTimeout: Int64?
     private let startupLimit: Int64
+    /// Roles in a row that ended before they served.
+    let failures: Int
     /// When connecting would time out without the backoff.
     private let promptDeadline: Instant
     var catchUp: CatchUp
@@ -115,6 +117,7 @@ struct Learner: Sendable {
         let ticks = settings.connectToLearnerMasterLimit
         connectDeadline = now.adding(
             milliseconds: ticks > 0 ? ticks * settings.tickTime : settings.initTime)
+        self.failures = failures
         vote = election.vote
         catchUp = CatchUp(since: now)
         startupLimit = settings.startupLimit(afterFailures: failures)
