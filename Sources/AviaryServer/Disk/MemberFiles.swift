@@ -32,7 +32,9 @@ struct MemberFiles: ~Copyable, Sendable {
 
     mutating func saveEpochs(accepted: Int64, current: Int64) throws(StorageError) {
         try EpochFiles.save(accepted: accepted, current: current, in: &epochFiles)
-        if current > 0 { try repair.take()?.finish(in: &epochFiles) }
+        guard current > 0, let repair = repair.take() else { return }
+        try StandaloneInterlude.forget(in: &epochFiles)
+        try repair.finish(in: &epochFiles)
     }
 
     mutating func quarantine(in store: inout SnapshotStore<PosixFiles>) throws(StorageError)

@@ -40,8 +40,14 @@ enum StandaloneInterlude {
             try LineageFile.save(past, in: &files)
             hasChanged = true
         }
+        try forget(in: &files)
+        return hasChanged
+    }
+
+    /// To be called when a repair has replaced the data.
+    static func forget(in files: inout PosixFiles) throws(StorageError) {
+        guard try files.list().contains(where: { $0.name == name }) else { return }
         try files.remove(name)
         try files.syncDirectory()
-        return hasChanged
     }
 }

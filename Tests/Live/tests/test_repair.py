@@ -145,6 +145,19 @@ class Repair(DeploymentCase):
         self.start(strayed)
         self.assertEqual(written, strayed.nodes())
 
+    def test_a_repair_ends_a_standalone_interlude(self):
+        leader, strayed, _ = self.deploy()
+        written = leader.write()
+        strayed.kill()
+        self.run_standalone(strayed, lambda host: None)
+        (strayed.data / "version-2/currentEpoch").write_text("")
+        self.start(strayed)
+        written |= leader.write()
+        wait(lambda: strayed.nodes() == written, "that the repaired member is up to date")
+        strayed.kill()
+        self.start(strayed)
+        self.assertEqual(written, strayed.nodes())
+
     def test_a_survivor_that_ran_standalone_leads_empty_members(self):
         survivor, *lost = self.deploy()
         for host in self.hosts:
