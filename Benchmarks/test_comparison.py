@@ -7,7 +7,7 @@ import types
 import unittest
 import xml.dom.minidom
 
-from comparison import pages, results
+from comparison import pages, results, steal
 from comparison.load import checked, complaint, median
 from comparison.options import DOCS, parse
 from comparison.pages import overview
@@ -179,6 +179,28 @@ class Numbers(unittest.TestCase):
         empty = lines.Panel('p', lines.Axis('x'), lines.Axis('y'), {'aviary': []})
         self.assertIsNone(lines.plot('t', [empty]))
         self.assertIsNone(rows.plot('t', 'x', {'a': {'aviary': []}}, {}))
+
+
+class Steal(unittest.TestCase):
+    def share(self, before, after):
+        with tempfile.NamedTemporaryFile('w') as stat:
+            stat.write(before)
+            stat.flush()
+            meter = steal.StealMeter(stat.name)
+            stat.seek(0)
+            stat.write(after)
+            stat.flush()
+            return meter.share()
+
+    def test_it_is_a_share_of_the_busy_time(self):
+        self.assertEqual(0.25, self.share('cpu 5 0 5 9 0 0 0 7 0 0', 'cpu 55 0 30 900 40 0 0 32 0 0'))
+
+    def test_unknown_is_not_shown_as_none_stolen(self):
+        self.assertEqual('', steal.note(self.share('', '')))
+
+    def test_a_noisy_run_is_marked(self):
+        self.assertEqual('CPU steal 2 %.', steal.note(0.02))
+        self.assertIn('unreliable', steal.note(0.2))
 
 
 class Neighbours(unittest.TestCase):

@@ -12,6 +12,7 @@ from .bench import Bench
 from .progress import Progress, duration
 from .sections import UNITS, workloads
 from .servers import Failed, Ports, raise_limits
+from .steal import StealMeter
 
 
 def main():
@@ -71,11 +72,12 @@ def measure(unit, chosen, bench):
     bench.progress.title(unit)
     began = bench.progress.elapsed()
     bench.versions.clear()
+    steal = StealMeter()
     found = measure_unit(bench, topology)
     seconds = bench.progress.elapsed() - began
     document = {'unit': unit, 'quick': chosen.quick, 'rounds': chosen.rounds, 'seconds': chosen.seconds,
                 'took_seconds': round(seconds), 'date': datetime.date.today().isoformat(),
-                'versions': dict(bench.versions),
+                'versions': dict(bench.versions), 'steal': steal.share(),
                 'machine': machine.describe(bench.directory), 'results': found}
     results.save(chosen.out, unit, document)
     page = pages.write(chosen.out, options.DOCS)

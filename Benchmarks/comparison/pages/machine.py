@@ -1,4 +1,5 @@
 """What was measured, and where."""
+from .. import steal
 from .tables import NOT_MEASURED, release
 
 
@@ -17,7 +18,7 @@ def provenance(document):
     """Units can be measured singly, so each states its own versions. Older results have no date."""
     releases = ' and '.join(release(document, server) for server in sorted(document['versions'], key='aviary'.__ne__))
     date = f', {document["date"]}' if 'date' in document else ''
-    return f'{releases}{date}.'
+    return f'{releases}{date}. {steal.note(document.get("steal"))}'.strip()
 
 
 def describe(document):

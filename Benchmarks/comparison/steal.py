@@ -1,0 +1,35 @@
+"""CPU steal: the time during which a hypervisor ran other guests although this one was runnable."""
+
+from .machine import read
+
+# Above this share of the busy time, tail latencies say more about the host than about the servers.
+NOISY_SHARE = 0.05
+
+
+class StealMeter:
+    """Measures from its creation."""
+
+    def __init__(self, path: str = "/proc/stat") -> None:
+        self.path = path
+        self.initial = self.ticks()
+
+    def ticks(self) -> tuple[int, int]:
+        """Stolen and busy ticks, where the busy ones include the stolen; zeros if the system does not tell."""
+        fields = read(self.path).split()[1:9]
+        if len(fields) < 8:
+            return 0, 0
+        user, nice, system, _idle, _iowait, irq, softirq, steal = map(int, fields)
+        return steal, user + nice + system + irq + softirq + steal
+
+    def share(self) -> float | None:
+        """Of the busy time so far; None if it is unknown."""
+        stolen, busy = (now - then for now, then in zip(self.ticks(), self.initial, strict=True))
+        return round(stolen / busy, 3) if busy else None
+
+
+def note(share: float | None) -> str:
+    """A sentence for the caption of a table."""
+    if share is None:
+        return ""
+    text = f"CPU steal {share:.0%}".replace("%", " %")
+    return f"**{text}: latencies and throughput are unreliable.**" if share > NOISY_SHARE else f"{text}."
