@@ -59,6 +59,44 @@ struct ApacheHabitsTests {
             ])
     }
 
+    /// The leader sends a commit before it applies it, and compares a returning learner with its tree.
+    @Test func `a truncation of what the same leader committed is refused, and retried six times`()
+    {
+        var bench = accepted()
+        _ = bench.fromLeader(.diff(zxid(1, 2)))
+        _ = bench.fromLeader(.newLeader(zxid(2, 0), configuration: PeerBench.configuration))
+        bench.step(.epochsSaved)
+        _ = bench.fromLeader(.upToDate)
+        for counter in 1...2 as ClosedRange<Int64> {
+            _ = bench.fromLeader(.proposal(proposal(zxid(2, counter))))
+            bench.step(.persisted(zxid(2, counter)))
+            _ = bench.fromLeader(.commit(zxid(2, counter)))
+        }
+        #expect(bench.peer.role == .following)
+        bench.step(.leaderLost(link))
+        for attempt in 1...7 as ClosedRange<UInt64> {
+            for (voter, state) in [(2, Notification.State.following), (3, .leading)] {
+                let vote = Notification(
+                    state: state, leader: ServerID(3), zxid: zxid(1, 2), electionEpoch: 1,
+                    peerEpoch: 2, configuration: nil)
+                bench.step(.vote(vote, from: ServerID(Int64(voter))))
+            }
+            _ = bench.pass(250)
+            let next = attempt + 1
+            bench.step(.leaderConnected(LinkID(next)))
+            _ = bench.fromLeader(.leaderInfo(zxid(2, 0), protocolVersion: 0x1_0000), link: next)
+            #expect(
+                bench.fromLeader(.trunc(zxid(2, 1)), link: next) == [
+                    .disconnectLeader(LinkID(next))
+                ])
+            let refusal = QuorumPeer.Disagreement(
+                other: ServerID(3), committed: zxid(2, 2), theirs: zxid(2, 1))
+            #expect(
+                bench.peer.lastResignation
+                    == (attempt < 7 ? .leaderLost : .committedMissing(refusal)))
+        }
+    }
+
     /// 3.8.0 to 3.8.4, 3.9.0 and 3.9.1 do it before they serve, 3.8.5 and 3.9.2 after it.
     @Test func `a learner may acknowledge each transaction of its history`() {
         var recovered = QuorumPeer.Recovered(lastZxid: zxid(1, 2))
