@@ -43,7 +43,7 @@ extension ServerCore {
         if header.type == .closeSession {
             // Its record may be missing.
             let entry = try LogEntry(header, restFrom: &reader)
-            _ = tree.apply(header, entry.txn, firing: &events)
+            tree.apply(header, entry.txn, firing: &events)
             digest = entry.digest
         } else if header.type == .multi {
             let parts = try TxnParts(from: &reader)

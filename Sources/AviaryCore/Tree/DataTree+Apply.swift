@@ -12,36 +12,27 @@ package enum OperationResult: Hashable, Sendable {
     static let noNode = OperationResult.failed(ZooKeeperError.noNode.rawValue)
 }
 
-/// What applying a transaction gave.
-package enum TxnResult: Hashable, Sendable {
-    case one(OperationResult)
-    case multi([OperationResult])
-}
-
 extension DataTree {
     /// Applies a committed transaction: of this server's log, or decided just now.
     ///
     /// A transaction may already be in the tree (Apache writes snapshots while it applies), so
     /// nothing here fails: what does not fit is left alone.
     /// Source: DataTree.processTxn, ZooKeeper 3.9.5.
-    @discardableResult
-    package mutating func apply(_ header: TxnHeader, _ txn: Txn) -> TxnResult {
+    package mutating func apply(_ header: TxnHeader, _ txn: Txn) {
         var events = WatchEvents()
         defer { if !unfreed.isEmpty { unfreed = [] } }
-        return apply(header, txn, firing: &events)
+        apply(header, txn, firing: &events)
     }
 
-    mutating func apply(
-        _ header: TxnHeader, _ txn: Txn, firing events: inout WatchEvents
-    ) -> TxnResult {
-        let result =
-            if case .multi(let parts) = txn {
-                TxnResult.multi(applyParts(header, parts, firing: &events))
-            } else {
-                TxnResult.one(applyPart(header, header.type, txn, firing: &events))
+    mutating func apply(_ header: TxnHeader, _ txn: Txn, firing events: inout WatchEvents) {
+        if case .multi(let parts) = txn {
+            if !parts.contains(where: { $0.type == .error }) {
+                for part in parts { _ = applyPart(header, part.type, part.txn, firing: &events) }
             }
+        } else {
+            _ = applyPart(header, header.type, txn, firing: &events)
+        }
         if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
-        return result
     }
 
     /// The same from where it stands: no arrays are made of paths and data.
@@ -146,19 +137,6 @@ extension DataTree {
             return .done
         case .error(let code): return .failed(code)
         case .multi: preconditionFailure("no multi is part of another")
-        }
-    }
-
-    private mutating func applyParts(
-        _ header: TxnHeader, _ parts: [Txn.Part], firing events: inout WatchEvents
-    ) -> [OperationResult] {
-        let hasFailed = parts.contains { $0.type == .error }
-        return parts.map { part in
-            if hasFailed {
-                if case .error(let code) = part.txn { return .failed(code) }
-                return .failed(0)
-            }
-            return applyPart(header, part.type, part.txn, firing: &events)
         }
     }
 
