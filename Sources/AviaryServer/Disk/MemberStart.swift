@@ -12,7 +12,6 @@ struct MemberStart {
     private let stored: StoredMembership?
     private let hasPeers: Bool
     private var result: MemberRecovery
-    private var past: Past?
 
     /// Nil for a standalone server.
     init?(
@@ -35,9 +34,8 @@ struct MemberStart {
         snapshots files: inout PosixFiles, logs logFiles: inout PosixFiles, notes: inout [String]
     ) throws(StorageError) -> DataTree {
         let tree = try result.recover(snapshots: &files, logs: &logFiles)
-        past = result.past
         if repair == nil, try StandaloneInterlude.end(at: tree.lastProcessedZxid, in: &files) {
-            past = try LineageFile.load(last: tree.lastProcessedZxid, in: files)
+            try result.reloadPast(last: tree.lastProcessedZxid, in: files)
             notes.append(
                 "a standalone server has written to this data, so it is no longer its former ensemble's history"
             )
@@ -53,7 +51,6 @@ struct MemberStart {
         notes.append(
             "a standalone server has left sessions here, but no nodes; joining as a new member")
         try ReplacedFiles.replaceAll(&files, logs: &logFiles)
-        defer { past = result.past }
         return try result.recover(snapshots: &files, logs: &logFiles)
     }
 
@@ -63,7 +60,7 @@ struct MemberStart {
         recovered.acceptedEpoch = result.epochs.accepted
         recovered.currentEpoch = result.epochs.current
         recovered.floor = recovery.floor
-        recovered.past = past
+        recovered.past = result.past
         recovered.mayHaveLostData =
             repair != nil || last <= .zero && result.epochs.current == 0 && !isMeantToBeEmpty
         recovered.history = recovery.history.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }

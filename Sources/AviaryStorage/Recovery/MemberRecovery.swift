@@ -49,6 +49,13 @@ package struct MemberRecovery: Sendable {
         }
     }
 
+    /// To be called when the lineage has been rewritten since the recovery.
+    package mutating func reloadPast<Files: FileSystem & ~Copyable>(
+        last: Zxid, in files: borrowing Files
+    ) throws(StorageError) {
+        past = try LineageFile.load(last: last, in: files)
+    }
+
     private func checkEpochs(against past: Past?, in directory: String) throws(StorageError) {
         guard let served = past?.committed.epoch, past?.committed.counter == 0,
             epochs.current < served
