@@ -13,7 +13,7 @@ struct DurableState: Sendable {
     private(set) var applied: Zxid
     /// The highest epoch that this member has agreed to follow.
     private(set) var acceptedEpoch: Int64
-    /// The epoch whose history the log holds.
+    /// The last epoch that was saved as entered; see `historyEpoch`.
     private(set) var currentEpoch: Int64
     private(set) var history: ProposalHistory
     /// The zxid of the snapshot that the log begins with: nothing before it can be gone back to.
@@ -75,6 +75,10 @@ struct DurableState: Sendable {
         for proposal in recovered.history { history.append(proposal) }
         precondition(history.last == recovered.lastZxid, "the history ends where the log does")
     }
+
+    /// The epoch whose history the log holds, by which members are ranked. It is ahead of `currentEpoch` if the
+    /// leader was lost in the middle of a synchronization, and is what a restart would find.
+    var historyEpoch: Int64 { max(currentEpoch, Self.epoch(of: persisted)) }
 
     /// What this member can tell others of its history.
     var past: Past {

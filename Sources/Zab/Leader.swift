@@ -106,7 +106,7 @@ struct Leader: LearnerMaster, Sendable {
         epoch = max(durable.acceptedEpoch, accepted) + 1
         initialZxid = durable.persisted
         initialCommitted = durable.committed
-        initialEpoch = durable.currentEpoch
+        initialEpoch = durable.historyEpoch
         lastProposed = durable.persisted
         lastCommitted = durable.persisted
         stageDeadline = now.adding(milliseconds: settings.initTime)

@@ -99,7 +99,7 @@ extension Learner {
         stage = .accepted
         acknowledgedAt = now
         // The leader cannot see that a learner without a position is ahead of it, so that one must not count.
-        if wantsSnapshot, (durable.currentEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid) {
+        if wantsSnapshot, (durable.historyEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid) {
             needsSnapshot = true
         }
         let lastZxid = needsSnapshot ? Zxid.none : wantsSnapshot ? .beforeAll : durable.persisted
@@ -115,7 +115,7 @@ extension Learner {
     ) {
         switch stage {
         case .savingAccepted:
-            acknowledgeEpoch(durable.currentEpoch, at: now, durable, into: &effects)
+            acknowledgeEpoch(durable.historyEpoch, at: now, durable, into: &effects)
         case .savingCurrent:
             acknowledgeHistory(at: now, into: &effects)
             heard(at: now)

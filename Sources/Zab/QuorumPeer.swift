@@ -189,7 +189,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         election.hasFailedToFollow = failures > 0
         election.yields = lastResignation == .diskStalled || lastResignation == .handOverRequested
         election.start(
-            lastZxid: durable.persisted, currentEpoch: durable.currentEpoch, past: durable.past,
+            lastZxid: durable.persisted, currentEpoch: durable.historyEpoch, past: durable.past,
             condition: durable.condition, at: now, into: &electionEffects)
         carryOut(at: now, into: &effects)
     }
@@ -293,7 +293,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         beginLooking(at: now)
         election.update(durable.membership)
         election.appoint(
-            leader, lastZxid: durable.persisted, currentEpoch: durable.currentEpoch,
+            leader, lastZxid: durable.persisted, currentEpoch: durable.historyEpoch,
             past: durable.past, into: &electionEffects)
         carryOut(at: now, into: &effects)
     }
