@@ -58,6 +58,8 @@ extension Learner {
             if past.lineage.contradicts(durable.lineage, upTo: durable.appended.epoch) {
                 needsSnapshot = true
             }
+            // With a part of a diff, a member that has lost its disk would pass for one that has forgotten nothing.
+            if durable.past.isBlank, past.last > .zero { wantsSnapshot = true }
             // A tree named after an epoch that the leader does not know may be anything.
             let last = durable.appended
             if last > .zero, last.beginsEpoch, !past.lineage.contains(last.epoch) {

@@ -153,6 +153,23 @@ struct HistoryTests {
                     .init(other: ServerID(2), committed: zxid(5, 7), theirs: zxid(6, 4))))
     }
 
+    @Test(arguments: [true, false])
+    func `a learner that may have lost its disk catches up in one step`(mayHaveLostData: Bool) {
+        var bench = mayHaveLostData ? empty(1) : PeerBench(1)
+        bench.step(.started)
+        let last = zxid(5, 7)
+        let past = Past(lineage: lineage(5, 99), last: last, committed: last)
+        bench.step(.vote(vote(2, last, epoch: 5, state: .following, past: past), from: ServerID(3)))
+        bench.step(.vote(vote(2, last, epoch: 5, state: .leading, past: past), from: ServerID(2)))
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.fromLeader(.leaderInfo(zxid(5, 0), protocolVersion: 0x1_0000, past: past))
+        let position: Zxid = mayHaveLostData ? .beforeAll : .zero
+        #expect(
+            bench.step(.epochsSaved) == [
+                .sendToLeader(.ackEpoch(lastZxid: position, currentEpoch: 0), LinkID(1))
+            ])
+    }
+
     /// Its snapshot is from an epoch that may never have been established, but that zxid is in the leader's
     /// history too.
     @Test func `a learner whose epoch had another leader asks for a snapshot`() {
