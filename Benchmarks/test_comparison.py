@@ -198,6 +198,17 @@ class Steal(unittest.TestCase):
     def test_unknown_is_not_shown_as_none_stolen(self):
         self.assertEqual('', steal.note(self.share('', '')))
 
+    def quietest(self, shares, row):
+        meters = iter([types.SimpleNamespace(share=lambda share=share: share) for share in shares])
+        return steal.quietest(lambda: row, lambda: next(meters))
+
+    def test_a_noisy_round_is_repeated(self):
+        self.assertEqual(0.04, self.quietest([0.3, 0.04, 0.0], {})['steal'])
+        self.assertEqual(0.1, self.quietest([0.3, 0.2, 0.1, 0.4, 0.2, 0.3, 0.0], {})['steal'])
+
+    def test_a_failure_is_not_repeated(self):
+        self.assertEqual({'failed': 'lost', 'steal': 0.3}, self.quietest([0.3, 0.0], {'failed': 'lost'}))
+
     def test_a_noisy_run_is_marked(self):
         self.assertEqual('CPU steal 2 %.', steal.note(0.02))
         self.assertIn('unreliable', steal.note(0.2))

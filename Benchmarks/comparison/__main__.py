@@ -77,7 +77,7 @@ def measure(unit, chosen, bench):
     seconds = bench.progress.elapsed() - began
     document = {'unit': unit, 'quick': chosen.quick, 'rounds': chosen.rounds, 'seconds': chosen.seconds,
                 'took_seconds': round(seconds), 'date': datetime.date.today().isoformat(),
-                'versions': dict(bench.versions), 'steal': steal.share(),
+                'versions': dict(bench.versions), 'steal': found.pop('steal', steal.share()),
                 'machine': machine.describe(bench.directory), 'results': found}
     results.save(chosen.out, unit, document)
     page = pages.write(chosen.out, options.DOCS)

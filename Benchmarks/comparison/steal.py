@@ -1,9 +1,13 @@
 """CPU steal: the time during which a hypervisor ran other guests although this one was runnable."""
 
+from collections.abc import Callable
+from typing import Any
+
 from .machine import read
 
 # Above this share of the busy time, tail latencies say more about the host than about the servers.
 NOISY_SHARE = 0.05
+MAXIMUM_ATTEMPTS = 6
 
 
 class StealMeter:
@@ -25,6 +29,18 @@ class StealMeter:
         """Of the busy time so far; None if it is unknown."""
         stolen, busy = (now - then for now, then in zip(self.ticks(), self.initial, strict=True))
         return round(stolen / busy, 3) if busy else None
+
+
+def quietest(measure: Callable[[], dict[str, Any]], meter: Callable[[], StealMeter] = StealMeter) -> dict[str, Any]:
+    """Repeats a noisy round, and keeps the row with the least steal, which it records. A failure is never repeated."""
+    rows = []
+    for _ in range(MAXIMUM_ATTEMPTS):
+        steal = meter()
+        row = measure() | {"steal": steal.share()}
+        if "failed" in row or (row["steal"] or 0) <= NOISY_SHARE:
+            return row
+        rows.append(row)
+    return min(rows, key=lambda row: row["steal"])
 
 
 def note(share: float | None) -> str:

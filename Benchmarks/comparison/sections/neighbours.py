@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import itertools
+import statistics
 import struct
 import subprocess
 import time
@@ -13,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 import harness
 from harness import rawclient
 
+from .. import steal
 from ..load import SIZES, complaint, in_turn
 from ..servers import Ensemble, Failed
 from .failover import Writer
@@ -35,6 +38,8 @@ QUERIES = {"wide-list": (GET_CHILDREN, rawclient.watch_record("/wide")),
            "count-subtree": (GET_ALL_CHILDREN_NUMBER, rawclient.text("/wide"))}
 # The close of ephemeral nodes comes last: in an ensemble, Apache's follower disconnects its clients on it.
 NEIGHBOURS = ("none", *FLOODS, *QUERIES, "close-watches", "close-ephemerals")
+# These are read by their p99, which CPU steal distorts most.
+TIMED = ("none", *FLOODS)
 NODES, LARGE_CLOSE_NODES = 200_000, 2_000_000
 QUERY_BATCHES, QUERY_DEPTH = 5, 4
 PIPELINE_DEPTH = 2_000
@@ -169,7 +174,8 @@ def compare(bench: Bench, sites: list[Site], neighbour: str) -> dict[str, list[R
     for number in range(1, bench.rounds + 1):
         for site in in_turn(sites, number):
             if not any("failed" in row for row in rows[site.name]):
-                rows[site.name].append(site.measure(neighbour, bench.seconds))
+                once = functools.partial(site.measure, neighbour, bench.seconds)
+                rows[site.name].append(steal.quietest(once) if neighbour in TIMED else once())
     bench.say(f"neighbours: {neighbour} done")
     return rows
 
@@ -225,7 +231,10 @@ def measure(bench: Bench, topology: str) -> Row:
         ensembles = [stack.enter_context(bench.ensemble(name, command, SIZES[topology], folder, heap=HEAP))
                      for name, command in bench.servers.items()]
         sites = [Site(bench, ensemble, nodes) for ensemble in ensembles]
-        found = {"nodes": nodes, "neighbours": {each: compare(bench, sites, each) for each in NEIGHBOURS}}
+        rows = {each: compare(bench, sites, each) for each in NEIGHBOURS}
+    shares = [row["steal"] for each in TIMED for rounds in rows[each].values() for row in rounds
+              if row["steal"] is not None]
+    found = {"nodes": nodes, "neighbours": rows, "steal": round(statistics.mean(shares), 3) if shares else None}
     if topology == "ensemble":
         found["large_close"] = measure_large_close(bench)
     return found
