@@ -85,7 +85,7 @@ struct ApacheHabitsTests {
             bench.step(.persisted(zxid(2, counter)))
             _ = bench.fromLeader(.commit(zxid(2, counter)))
         }
-        #expect(bench.peer.role == .following)
+        #expect(bench.peer.role == .following(ServerID(3)))
         bench.step(.leaderLost(link))
         for attempt in 1...7 as ClosedRange<UInt64> {
             for (voter, state) in [(2, Notification.State.following), (3, .leading)] {
