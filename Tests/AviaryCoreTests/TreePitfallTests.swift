@@ -106,6 +106,6 @@ struct TreePitfallTests {
 
 extension DataTree {
     fileprivate mutating func take(_ header: TxnHeader, _ txn: Txn) {
-        _ = apply(header, txn)
+        apply(header, txn)
     }
 }
