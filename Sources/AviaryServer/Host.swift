@@ -421,7 +421,8 @@ final class Host: Sendable {
     // MARK: The timer
 
     private func scheduleTimer(_ due: Int64) {
-        let delay = max(0, due - Clock.now.monotonicMilliseconds)
+        // NIO runs all tasks that are due before it polls, so overdue slices of work would starve the sockets.
+        let delay = max(1, due - Clock.now.monotonicMilliseconds)
         loops[0].scheduleTask(in: .milliseconds(delay)) { self.timerFired() }
     }
 
