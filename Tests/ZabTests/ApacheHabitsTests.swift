@@ -44,19 +44,6 @@ struct ApacheHabitsTests {
                 == [.disconnectLeader(link), .connect(to: ServerID(3), LinkID(2))])
     }
 
-    @Test func `a learner that loses its leader halfway votes with the epoch of its log`() {
-        var bench = accepted()
-        _ = bench.fromLeader(.diff(zxid(2, 1)))
-        _ = bench.fromLeader(.proposal(proposal(zxid(2, 1))))
-        bench.step(.persisted(zxid(2, 1)))
-        bench.step(.leaderLost(link))
-        let votes = bench.effects.compactMap {
-            if case .vote(let vote, _) = $0 { vote } else { nil }
-        }
-        #expect(votes.map(\.zxid) == [zxid(2, 1), zxid(2, 1)])
-        #expect(votes.map(\.peerEpoch) == [2, 2])
-    }
-
     /// The leader ends a link over which none of them is acknowledged.
     @Test func `what comes behind the history is acknowledged, committed or not`() {
         var bench = accepted()

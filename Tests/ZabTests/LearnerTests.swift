@@ -259,7 +259,7 @@ struct LearnerTests {
             bench.effects == [.vote(vote, to: ServerID(2)), .vote(vote, to: ServerID(3))])
     }
 
-    /// Else two servers with the same log could take each other for strangers.
+    /// Else two servers with the same log could take each other for strangers, and one with a shorter log would win.
     @Test func `who has transactions of an epoch tells of it, though it has not entered it`() {
         var bench = accepted()
         _ = bench.fromLeader(.diff(zxid(2, 1)))
@@ -269,7 +269,7 @@ struct LearnerTests {
         bench.step(.leaderLost(link))
         var told: [[Int64]] = []
         for case .vote(let vote, _) in bench.ordered {
-            #expect(vote.peerEpoch == 1 && vote.zxid == first.zxid)
+            #expect(vote.peerEpoch == 2 && vote.zxid == first.zxid)
             told.append(vote.past?.lineage.epochs.map(\.number) ?? [])
         }
         #expect(told == [[1, 2], [1, 2]])
