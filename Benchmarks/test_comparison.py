@@ -210,7 +210,7 @@ class Steal(unittest.TestCase):
         self.assertEqual({'failed': 'lost', 'steal': 0.3}, self.quietest([0.3, 0.0], {'failed': 'lost'}))
 
     def test_a_noisy_run_is_marked(self):
-        self.assertEqual('CPU steal 2 %.', steal.note(0.02))
+        self.assertEqual('CPU steal 2.0 %.', steal.note(0.02))
         self.assertIn('unreliable', steal.note(0.2))
 
 

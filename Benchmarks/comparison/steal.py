@@ -33,7 +33,7 @@ class StealMeter:
 
 def quietest(measure: Callable[[], dict[str, Any]], meter: Callable[[], StealMeter] = StealMeter) -> dict[str, Any]:
     """Repeats a noisy round, and keeps the row with the least steal, which it records. A failure is never repeated."""
-    rows = []
+    rows: list[dict[str, Any]] = []
     for _ in range(MAXIMUM_ATTEMPTS):
         steal = meter()
         row = measure() | {"steal": steal.share()}
@@ -47,5 +47,5 @@ def note(share: float | None) -> str:
     """A sentence for the caption of a table."""
     if share is None:
         return ""
-    text = f"CPU steal {share:.0%}".replace("%", " %")
+    text = f"CPU steal {100 * share:.1f} %"
     return f"**{text}: latencies and throughput are unreliable.**" if share > NOISY_SHARE else f"{text}."
