@@ -47,17 +47,17 @@ struct TreePitfallTests {
     func `H.18: a session's end may be applied to what it has partly changed`(listed: Bool) throws {
         let end = Txn.closeSession(ephemerals: ["/p/e"])
         var whole = tree()
-        whole.take(header(4, .closeSession), end)
+        whole.apply(header(4, .closeSession), end)
         let expected = whole.digest
-        whole.take(header(4, .closeSession), end)
+        whole.apply(header(4, .closeSession), end)
         #expect(whole.digest == expected)
         var partly = tree()
         if listed {
-            partly.take(header(3, .delete), .delete("/p/e"))
+            partly.apply(header(3, .delete), .delete("/p/e"))
         } else {
-            partly.take(header(4, .closeSession), .closeSession(ephemerals: []))
+            partly.apply(header(4, .closeSession), .closeSession(ephemerals: []))
         }
-        partly.take(header(4, .closeSession), end)
+        partly.apply(header(4, .closeSession), end)
         #expect(partly.digest == expected)
         #expect(partly.sessions.isEmpty && partly.ephemeralPaths(of: session).isEmpty)
         let found = partly.find("/p")
@@ -101,11 +101,5 @@ struct TreePitfallTests {
             let id = tracker.makeID().rawValue
             #expect(id != 0 && id != .min)
         }
-    }
-}
-
-extension DataTree {
-    fileprivate mutating func take(_ header: TxnHeader, _ txn: Txn) {
-        apply(header, txn)
     }
 }
