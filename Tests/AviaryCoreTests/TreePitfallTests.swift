@@ -22,9 +22,9 @@ struct TreePitfallTests {
     /// A tree with `/p` and the session's ephemeral `/p/e`.
     private func tree() -> DataTree {
         var tree = DataTree(hashSeed: 3, extendedTypes: false)
-        tree.take(header(1, .createSession), .createSession(timeoutMilliseconds: 9))
-        tree.take(header(2, .create), create("/p", cversion: 1))
-        tree.take(header(3, .create), create("/p/e", cversion: 1, isEphemeral: true))
+        tree.apply(header(1, .createSession), .createSession(timeoutMilliseconds: 9))
+        tree.apply(header(2, .create), create("/p", cversion: 1))
+        tree.apply(header(3, .create), create("/p/e", cversion: 1, isEphemeral: true))
         return tree
     }
 
@@ -35,7 +35,7 @@ struct TreePitfallTests {
         let parts = ["/p/a", "/p/b"].map { (path: Path) in
             Txn.Part(type: .create, txn: create(path, cversion: path == "/p/a" ? 2 : 3))
         }
-        tree.take(header(4, .multi), .multi(parts))
+        tree.apply(header(4, .multi), .multi(parts))
         let after = tree.snapshot
         #expect(before.zxid == zxid(1, 3) && after.zxid == zxid(1, 4))
         #expect(after.nodeCount == before.nodeCount + 2)
@@ -76,14 +76,14 @@ struct TreePitfallTests {
     /// ZOOKEEPER-3249.
     @Test func `H.19: what is applied again takes no version back`() throws {
         var tree = tree()
-        tree.take(header(4, .create), create("/p/a", cversion: 2))
-        tree.take(header(5, .delete), .delete("/p/a"))
+        tree.apply(header(4, .create), create("/p/a", cversion: 2))
+        tree.apply(header(5, .delete), .delete("/p/a"))
         let found = tree.find("/p")
         let parent = try #require(found)
         let stat = tree.persistedStat(of: parent)
         #expect(stat.pzxid == zxid(1, 5))
-        tree.take(header(3, .create), create("/p/e", cversion: 1, isEphemeral: true))
-        tree.take(header(4, .delete), .delete("/p/b"))
+        tree.apply(header(3, .create), create("/p/e", cversion: 1, isEphemeral: true))
+        tree.apply(header(4, .delete), .delete("/p/b"))
         #expect(tree.persistedStat(of: parent) == stat)
     }
 
