@@ -1,4 +1,5 @@
 import AviaryWire
+import NIOCore
 import Testing
 
 @testable import AviaryCore
@@ -171,7 +172,7 @@ struct DataTreeTests {
         #expect(tree.find("//caf\u{e9}") == nil)
     }
 
-    @Test func `a transaction that is in the tree already changes nothing that counts`() {
+    @Test func `a transaction that is in the tree already changes nothing that counts`() throws {
         var tree = DataTree(hashSeed: 3, extendedTypes: false)
         let create = Txn.create(
             CreateTxn(
@@ -180,6 +181,14 @@ struct DataTreeTests {
             session: SessionID(1), cxid: 1, zxid: Zxid(1), time: 1, type: .create)
         tree.apply(header, create)
         let digest = tree.digest
+        let bytes = Array(
+            LogEntry(header: header, txn: create, digest: nil).encoded.readableBytesView)
+        var reader = JuteReader(bytes.raw)
+        var prepared = PreparedWrites()
+        var events = WatchEvents()
+        _ = try TxnHeader(from: &reader)
+        let result = try tree.apply(header, from: &reader, &prepared, firing: &events)
+        #expect(result == .failed(-110))
         tree.apply(header, create)
         #expect(tree.digest == digest)
         #expect(tree.nodeCount == 5)
