@@ -1,7 +1,7 @@
 """Installs and locates the programs that tests and linters need besides Swift.
 
 Downloads go to a cache outside the checkout: $AVIARY_TEST_CACHE, or else ~/.cache/aviary-tests. Debian packages
-are installed system-wide, which needs root or sudo without a password.
+are installed system-wide, which needs root or sudo without a password. Only `install` does that.
 """
 
 import fcntl
@@ -99,14 +99,19 @@ def python_folder(requirements: Sequence[str]) -> pathlib.Path:
     return CACHE / f"{requirements[0].replace('==', '-')}-{sys.implementation.cache_tag}-{digest}"
 
 
+def has_pip() -> bool:
+    try:
+        run(*PIP, "--version")
+    except InstallError:
+        return False
+    return True
+
+
 def install_python(*requirements: str) -> pathlib.Path:
     """Returns the folder with the packages; their programs are in its `bin`."""
     folder = python_folder(requirements)
-    if not folder.exists():
-        try:
-            run(*PIP, "--version")
-        except InstallError:
-            install_debian({"python3-pip": "/usr/lib/python3/dist-packages/pip"})
+    if not folder.exists() and not has_pip():
+        raise InstallError("Python has no pip; on Debian: apt-get install python3-pip")
     populate(folder, lambda staged: run(*PIP, "install", "--target", staged, *requirements))
     return folder
 
@@ -169,8 +174,9 @@ def activate() -> None:
 
 def install() -> None:
     """Installs whatever the tests lack, and reports each failure as a skip."""
+    pip = {} if has_pip() else {"python3-pip": "/usr/lib/python3/dist-packages/pip"}
     parts: dict[str, Callable[[], object]] = {
-        "Debian packages": lambda: install_debian(DEBIAN_PACKAGES),
+        "Debian packages": lambda: install_debian(pip | DEBIAN_PACKAGES),
         "kazoo": lambda: install_python(*CLIENTS),
         "pykerberos": lambda: install_python(*KERBEROS),
         "Apache ZooKeeper 3.9.5 and Curator": lambda: populate(JARS, extract_jars),

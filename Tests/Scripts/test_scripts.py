@@ -1,13 +1,17 @@
 """The parts of Scripts/test and Scripts/check that decide whether a run is green."""
 
+import contextlib
 import importlib
+import io
 import pathlib
 import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Scripts/support"))
+dependencies = importlib.import_module("dependencies")
 lint = importlib.import_module("lint")
 summary = importlib.import_module("summary")
 
@@ -61,3 +65,27 @@ class Exemptions(unittest.TestCase):
             (root / "moved.py").write_text("rewritten = True\n")
             (root / "old.py").write_text("new = True\n")
             self.assertEqual([lint.EXEMPT, "old.py"], lint.new_files(root))
+
+
+class WithoutPip(unittest.TestCase):
+    def setUp(self):
+        cache = tempfile.TemporaryDirectory()
+        self.addCleanup(cache.cleanup)
+        self.install_debian = mock.Mock()
+        patch = mock.patch.multiple(
+            dependencies, CACHE=pathlib.Path(cache.name), PIP=("false",), install_debian=self.install_debian,
+            populate=mock.Mock(),
+        )
+        patch.start()
+        self.addCleanup(patch.stop)
+
+    def test_a_linter_names_the_package_and_does_not_install_it(self):
+        for linter in (lint.ruff, lint.mypy, lint.shellcheck, lint.deno):
+            with self.assertRaisesRegex(dependencies.InstallError, "apt-get install python3-pip"):
+                linter(["file"])
+        self.install_debian.assert_not_called()
+
+    def test_installing_the_test_dependencies_includes_it(self):
+        with contextlib.redirect_stdout(io.StringIO()):
+            dependencies.install()
+        self.assertIn("python3-pip", self.install_debian.call_args.args[0])
