@@ -1,27 +1,44 @@
-"""An ensemble starts on the directories that an earlier release left behind."""
+"""Servers start on the directories that an earlier release left behind.
+
+Tests/Fixtures/releases/README.md describes each of them.
+"""
 
 import base64
+import contextlib
 import json
+import pathlib
+import re
 import shutil
+import ssl
+import tempfile
 import unittest
 
 import harness
-from harness import ensembles, rawclient
-from harness.marks import needs_kazoo
+from harness import control_plane, ensembles, rawclient, releases
+from harness.marks import only_aviary
+from harness.private_network import private_network
+from harness.releases import aviary, served_tree, start
 
-RELEASE = harness.FIXTURES / "releases/a2b7526"
+RELEASES = harness.FIXTURES / "releases"
+# How long a member that must stay out is watched; an election takes a fraction of that.
+WATCHED_SECONDS = 1.5
 
 
-@needs_kazoo
 class ReleasedEnsemble(unittest.TestCase):
-    def test_every_member_joins_and_serves_the_stored_tree(self):
+    def test_every_member_of_a2b7526_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree(RELEASES / "a2b7526")
+
+    def test_every_member_of_65efb45_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree(RELEASES / "65efb45")
+
+    def assert_serves_the_stored_tree(self, release):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
         self.addCleanup(ensemble.stop)
         for member, name in zip(ensemble.members, ("data", "member-2", "member-3"), strict=True):
-            shutil.copytree(RELEASE / name, member.data, dirs_exist_ok=True)
+            shutil.copytree(release / name, member.data, dirs_exist_ok=True)
             member.spawn()
         ensemble.wait_until_in_step()
-        nodes = map(json.loads, (RELEASE / "expected.jsonl").read_text().splitlines())
+        nodes = map(json.loads, (release / "expected.jsonl").read_text().splitlines())
         # The other kinds expire, and /zookeeper/config has this ensemble's ports.
         stored = [node for node in nodes if node["kind"] == "persistent" and not node["path"].startswith("/zookeeper")]
         self.assertGreater(len(stored), 100)
@@ -34,6 +51,168 @@ class ReleasedEnsemble(unittest.TestCase):
                 self.assertEqual(base64.b64decode(node["data"] or ""), reply.body.buffer() or b"", node["path"])
             client.close_session()
         self.assertEqual([], ensemble.digest_faults())
+
+
+@only_aviary
+class Recordings(unittest.TestCase):
+    """The recordings of Scripts/record-release, with their own configuration files. Subclass it for a later release."""
+
+    release = RELEASES / "65efb45"
+    maxDiff = None
+
+    def setUp(self):
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        stack.enter_context(private_network())
+        self.scratch = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="aviary-release-")))
+        stack.callback(harness.stop_all)
+
+    def copy(self, name):
+        self.folder = shutil.copytree(self.release / name, self.scratch / name)
+
+    def members(self, *numbers):
+        return [releases.Member(self.folder / f"member-{number}", 2180 + number) for number in numbers]
+
+    def tree(self, name="tree.json"):
+        return json.loads((self.folder / name).read_text())
+
+    def assert_serve(self, tree, *members):
+        """All have exactly this tree, with its stats, and take a write."""
+        for member in members:
+            self.assertEqual(tree, served_tree(member), member.identity)
+            client = member.client()
+            client.authenticate("digest", harness.SUPER_USER)
+            self.assertEqual(rawclient.OK, client.create("/probe", flags=rawclient.EPHEMERAL).error)
+            client.close_session()
+
+    def assert_reconfigured(self):
+        one, removed, three, four = self.members(1, 2, 3, 4)
+        # These two are a majority only of the new members.
+        start(one, four)
+        self.assert_serve(self.tree(), one, four)
+        start(three, removed)
+        self.assert_serve(self.tree(), three, removed)
+        status = json.loads(aviary("ensemble", "status", "--json", "--server", one.hosts))
+        self.assertEqual(dict.fromkeys((1, 3, 4), "participant"), {m["id"]: m["role"] for m in status["members"]})
+
+    def test_reconfigured_members_start_with_the_files_that_they_wrote(self):
+        self.copy("reconfigured")
+        for file in self.folder.glob("*/zoo.cfg"):
+            file.write_text(file.read_text().replace(releases.FOLDER, str(file.parent)))
+        self.assert_reconfigured()
+
+    def test_stored_members_overrule_the_original_configuration(self):
+        self.copy("reconfigured")
+        for home in self.folder.glob("member-*"):
+            (home / "zoo.cfg.bak").replace(home / "zoo.cfg")
+            for file in home.glob("zoo.cfg.dynamic*"):
+                file.unlink()
+        self.assert_reconfigured()
+
+    def test_an_interrupted_repair_is_finished(self):
+        self.copy("repairing")
+        repaired, *others = self.members(1, 2, 3)
+        start(repaired, *others)
+        self.assert_serve(self.tree(), repaired, *others)
+        # It counts as a voter with data again.
+        for member in (repaired, *others):
+            member.kill()
+        start(repaired, others[0])
+        self.assert_serve(self.tree(), repaired, others[0])
+
+    def test_a_member_that_served_standalone_still_has_its_writes(self):
+        self.copy("standalone")
+        (member,) = self.members(1)
+        member.configuration = member.directory / "standalone.cfg"
+        start(member)
+        self.assert_serve(self.tree("standalone-tree.json"), member)
+
+    def assert_joins_only_without_its_data(self, name):
+        self.copy("standalone")
+        strayed, others = releases.Member(self.folder / name, 2181), self.members(2, 3)
+        strayed.spawn()
+        harness.wait_until(lambda: strayed.try_words("ruok"), ensembles.LONGEST_WAIT_SECONDS)
+        start(*others)
+        with self.assertRaises(harness.TooLong):
+            harness.wait_until(strayed.mode, WATCHED_SECONDS)
+        self.assert_serve(self.tree(), *others)
+        strayed.kill()
+        aviary("data", "set-aside", strayed.data)
+        start(strayed)
+        self.assert_serve(self.tree(), strayed)
+
+    def test_a_member_that_served_standalone_joins_only_without_its_data(self):
+        self.assert_joins_only_without_its_data("member-1")
+
+    def test_a_member_that_served_standalone_and_returned_joins_only_without_its_data(self):
+        self.assert_joins_only_without_its_data("member-1-returned")
+
+    def test_members_with_a_separate_log_directory_serve_their_tree(self):
+        self.copy("log-directory")
+        members = self.members(1, 2, 3)
+        for member in members:
+            aviary("data", "verify", member.data, "--log-dir", member.directory / "log")
+        start(*members)
+        self.assert_serve(self.tree(), *members)
+        self.assertEqual([], list(self.folder.glob("*/data/version-2/*log.*")))
+
+    def test_a_network_backup_restores_an_ensemble(self):
+        self.copy("network-backup")
+        aviary("data", "verify", self.folder / "backup")
+        orders = shutil.copytree(self.release / "init/orders", self.scratch / "orders")
+        members, epoch = releases.init_members(orders), []
+        for member in members:
+            restored = json.loads(aviary("restore", self.folder / "backup", member.data, "--json", *epoch))
+            epoch = ["--epoch", restored["epoch"]]
+        start(*members)
+        for server in range(len(members)):
+            self.assertEqual(self.tree(), releases.read_tree(releases.tls_client(orders, "admin", server)))
+
+    def admitted(self, orders):
+        """The clients that can write below their own node, which must be the same at every server."""
+        def writes(name, server):
+            try:
+                client = releases.tls_client(orders, name, server)
+            except (ssl.SSLError, ConnectionError):
+                return False
+            self.assertEqual(rawclient.OK, client.create(f"/{name}/node-", flags=rawclient.SEQUENCE).error)
+            self.assertEqual(rawclient.NO_AUTH, client.create("/outside").error)
+            client.close_session()
+            return True
+
+        members = releases.start_init(orders)
+        first, *others = ([name for name in ("app", "jobs") if writes(name, n)] for n in range(len(members)))
+        self.assertEqual([first] * len(others), others)
+        return first
+
+    def test_a_revoked_client_stays_out(self):
+        self.copy("init")
+        self.assertEqual(["app"], self.admitted(self.folder / "orders"))
+
+    def test_only_the_revocation_list_keeps_it_out(self):
+        self.copy("init")
+        for file in self.folder.glob("orders/*/zoo.cfg"):
+            file.write_text(re.sub(r"(?m)^ssl\.crlFile=.*", "", file.read_text()))
+        self.assertEqual(["app", "jobs"], self.admitted(self.folder / "orders"))
+
+    def test_a_revoked_client_stays_out_after_renewals_and_another_revocation(self):
+        self.copy("init")
+        orders = self.folder / "orders"
+        aviary("certificates", "renew", orders, "--all")
+        aviary("certificates", "revoke", orders, "app", "--replaced")
+        self.assertEqual(["app"], self.admitted(orders))
+
+
+@only_aviary
+@control_plane.needs_kubernetes
+class ChartValues(unittest.TestCase):
+    def test_released_values_render_objects_that_an_upgrade_can_keep(self):
+        files = [*RELEASES.glob("*/chart/defaults.yaml"), *RELEASES.glob("*/chart/features.json")]
+        self.assertTrue(files)
+        for values in files:
+            with self.subTest(str(values.relative_to(RELEASES))):
+                promised = values.with_suffix(".txt").read_text().splitlines()
+                self.assertEqual([], sorted(set(promised) - set(releases.chart_facts(values))))
 
 
 if __name__ == "__main__":
