@@ -16,7 +16,7 @@ import subprocess
 import tempfile
 
 import harness
-from harness import admin, rawclient
+from harness import admin, rawclient, tls
 from harness.ensembles import AVIARY
 from harness.reconfig import Changing
 
@@ -35,7 +35,14 @@ FILE_COMMANDS = (
 SETUP_COMMANDS = (
     "init orders --servers localhost,localhost,localhost --json", "certificates check orders --json",
     "certificates renew orders --all --json", "certificates check missing", "simulate --seed 1 --json",
-    "doctor --list", "server missing", "no-such-command",
+    "doctor --list", "server missing", "no-such-command", "init orders --clients app --json",
+    "certificates revoke orders app --json", "certificates revoke orders nobody",
+    "certificates rotate-ca orders retire", "certificates rotate-ca orders add --json",
+    "certificates rotate-ca orders reissue --json", "certificates rotate-ca orders retire --json",
+)
+REPAIR_COMMANDS = (
+    "data repair zoo.cfg --json", "data repair damaged.cfg --dry-run --json", "data repair damaged.cfg --json",
+    "data repair missing",
 )
 SHELL_COMMANDS = (
     "create /shell text", "create /shell", "create -s /shell/item-", "get -s /shell", "get /missing", "ls -s /app",
@@ -140,6 +147,30 @@ def offline_commands():
     with tempfile.TemporaryDirectory(prefix="aviary-contracts-") as folder:
         for command in SETUP_COMMANDS:
             yield from run(command, folder)
+    with data_folder() as folder:
+        (folder / "damaged.cfg").write_text("dataDir=damaged\nclientPort=2181\n")
+        for command in REPAIR_COMMANDS:
+            yield from run(command, folder)
+
+
+def backup_commands():
+    server = tls.SecureServer(("X509AuthenticationProvider.superUser=CN=admin,O=Aviary Test",))
+    try:
+        server.start()
+        values = {"server": server.hosts, "secure": server.secure_hosts, "keys": shlex.quote(str(tls.KEYS))}
+        client = server.client()
+        client.create("/app", b"text")
+        client.close_session()
+        for command in (
+            "backup out --server {secure} --ca {keys}/ca.pem --cert {keys}/client-super.pem --json",
+            "backup refused --server {secure} --ca {keys}/ca.pem --cert {keys}/client.pem",
+            "data restore-subtree out /app --as /copy --server {server} --dry-run --json",
+            "data restore-subtree out /app --as /copy --server {server} --json",
+            "data restore-subtree out /missing --server {server}",
+        ):
+            yield from run(command, server.directory, **values)
+    finally:
+        server.stop()
 
 
 def online_commands(server, client):
@@ -175,6 +206,27 @@ def ensemble_commands():
         for follower in ensemble.followers():
             follower.kill()
         yield from run("doctor {servers} --json", ensemble.directory, **values)
+    finally:
+        ensemble.stop()
+
+
+def membership_commands():
+    ensemble = Changing([AVIARY] * 3, [AVIARY])
+    try:
+        ensemble.start().wait_until_in_step()
+        values = {"servers": ",".join(member.hosts for member in ensemble.first),
+                  "auth": f"digest:{harness.SUPER_USER}", "new": ensemble.line(4),
+                  "old": " ".join(ensemble.line(n) for n in (1, 2, 3)), "follower": ensemble.followers()[0].identity}
+        ensemble.join(4)
+        harness.wait_until(lambda: ensemble[4].try_words("ruok"))
+        for words in ("replace {follower} {new} --dry-run", "add {new}", "apply {old}"):
+            command = f"ensemble {words} --json --server {{servers}} --auth {{auth}}"
+            yield from run(command, ensemble.directory, **values)
+        ensemble.wait_until_in_step()
+        ensemble.kill_all()
+        for words in ("--dry-run", "--lost 2", "--lost 2,3"):
+            command = f"data recover-quorum {{cfg}} {words} --json"
+            yield from run(command, ensemble.directory, cfg=ensemble[1].configuration)
     finally:
         ensemble.stop()
 
@@ -246,5 +298,5 @@ def observe():
     finally:
         server.stop()
         ensemble.stop()
-    facts["output"] += [*offline_commands(), *ensemble_commands()]
+    facts["output"] += [*offline_commands(), *backup_commands(), *ensemble_commands(), *membership_commands()]
     return facts
