@@ -59,13 +59,16 @@ public struct DoubleBarrier: Sendable {
     // MARK: entering
 
     private func enter(_ own: Path, _ mayBlock: Bool) async throws {
+        var isMember = false
         do {
             try await removeOldReady()
             _ = try await zk.createOwn(own, parents: .container)
+            isMember = true
             guard try await untilReady(mayBlock) else { throw RecipeError.timedOut }
         } catch {
-            // Who gives up in the moment in which the others begin has entered as well.
-            if Task.isCancelled, try await zk.currentStat(of: ready) != nil { return }
+            // A member that gives up just as the others begin has entered too. Before it has its node,
+            // `ready` may be an old one, and the others would not wait for it to finish.
+            if isMember, Task.isCancelled, try await zk.currentStat(of: ready) != nil { return }
             try await zk.release(own, czxid: nil)
             throw error
         }

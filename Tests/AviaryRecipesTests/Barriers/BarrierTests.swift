@@ -2,6 +2,7 @@ import AviaryClient
 import AviaryRecipes
 import AviaryTesting
 import Synchronization
+import TestSupport
 import Testing
 
 struct BarrierTests {
@@ -73,6 +74,31 @@ struct BarrierTests {
             let barrier = DoubleBarrier(zk, at: "/double", count: 2)
             await #expect(throws: RecipeError.timedOut) {
                 try await barrier.run(timeout: .milliseconds(200)) { Issue.record("it began") }
+            }
+        }
+    }
+
+    /// A timeout cancels the same work, but at a moment that a test cannot choose.
+    @Test(arguments: 0..<7)
+    func `a member that gives up does not pass by an old ready node`(replyCount: Int) async throws {
+        try await LockBench.run { bench in
+            let tap = Wiretap()
+            try await bench.withSession(tap: tap) { zk in
+                try await zk.create("/double")
+                try await zk.create("/double/ready")
+                tap.allow(replyCount)
+                let hasBegun = Kept(false)
+                let member = Task {
+                    try await DoubleBarrier(zk, at: "/double", count: 2).run {
+                        hasBegun.withLock { $0 = true }
+                    }
+                }
+                try await eventually("a reply is kept") { tap.isKeeping }
+                member.cancel()
+                tap.letGo()
+                await #expect(throws: CancellationError.self) { try await member.value }
+                #expect(!hasBegun.value)
+                #expect(try await zk.getEphemerals().isEmpty)
             }
         }
     }
