@@ -47,8 +47,8 @@ struct MicroBenchmarks: ParsableCommand {
     private func measure(_ each: Case) -> Result {
         let body = each.prepare()
         let operations = Double(each.operations)
-        // The first run fills tables, and lists that are used again.
-        body()
+        // The first runs fill tables, and pools and lists that are used again.
+        for _ in 0..<3 { body() }
         let before = aviary_allocation_count()
         body()
         let count = aviary_allocation_count() - before

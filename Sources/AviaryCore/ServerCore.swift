@@ -28,7 +28,7 @@ package struct ServerCore: ~Copyable, Sendable {
 
     /// Proposed and not committed, in order.
     var inFlight = Backlog<InFlight>()
-    var entries = EntryArena()
+    var entries = EntryPool()
     var lastProposed: Zxid
     var throttle: RequestThrottle
     var connectionThrottle: ConnectionThrottle

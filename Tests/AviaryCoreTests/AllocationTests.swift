@@ -43,7 +43,7 @@ struct AllocationTests {
             harness.persist()
             let count = harness.allocations(receiving: pipeline, on: client)
             harness.persist()
-            // Blocks of entries, and what tables grow by.
+            // What the pool of entries and the tables grow by.
             precondition(count <= 200, "\(count) allocations for 1000 pipelined writes")
         }
     }

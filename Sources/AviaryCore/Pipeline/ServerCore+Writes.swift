@@ -103,9 +103,8 @@ extension ServerCore {
             if let change { tenants.noteProposed(change, at: asker.zxid) }
             var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
             if settings.audits, isMember { tag(&bytes, of: body, from: origin) }
-            propose(
-                entries.store(consume bytes), as: code, body.create2s, xid: origin.xid,
-                for: origin.connection)
+            entries.keep(bytes)
+            propose(bytes, as: code, body.create2s, xid: origin.xid, for: origin.connection)
         } catch {
             proposeError(error, code, for: origin)
         }
