@@ -57,12 +57,10 @@ let heap = Target.Dependency.product(name: "HeapModule", package: "swift-collect
 func optional(_ product: String, _ package: String, trait: String) -> Target.Dependency {
     .product(name: product, package: package, condition: .when(traits: [trait]))
 }
-let lifecycle = optional("ServiceLifecycle", "swift-service-lifecycle", trait: "CommandLine")
 let signals = optional("UnixSignals", "swift-service-lifecycle", trait: "CommandLine")
 let arguments = optional("ArgumentParser", "swift-argument-parser", trait: "CommandLine")
 let histogram = optional("Histogram", "hdrhistogram-swift", trait: "CommandLine")
-let optionalLifecycle = optional(
-    "ServiceLifecycle", "swift-service-lifecycle", trait: "ServiceLifecycle")
+let lifecycle = optional("ServiceLifecycle", "swift-service-lifecycle", trait: "ServiceLifecycle")
 let metrics = optional("Metrics", "swift-metrics", trait: "Metrics")
 let crypto = Target.Dependency.product(name: "Crypto", package: "swift-crypto")
 let cryptoExtras = Target.Dependency.product(name: "CryptoExtras", package: "swift-crypto")
@@ -179,7 +177,7 @@ let package = Package(
             dependencies: [
                 "AviaryWire", "AviaryDigests", "AviaryKerberos", "AviarySockets",
                 .target(name: "AviaryTLS", condition: .when(traits: ["TLS"])), nioCore, nioPosix,
-                deque, logging, optionalLifecycle, metrics, tracing,
+                deque, logging, lifecycle, metrics, tracing,
             ], swiftSettings: strict),
         .target(
             name: "AviaryRecipes", dependencies: ["AviaryClient", deque, logging],
@@ -199,7 +197,7 @@ let package = Package(
             name: "aviary",
             dependencies: [
                 "AviaryAdmin", "AviaryServer", "AviaryShell", "AviaryTools", "AviarySimulation",
-                lifecycle, signals,
+                signals,
                 // SwiftPM completes the module aliases of Tests/Traits only for a product's direct dependencies.
                 "AviaryDigests",
             ],

@@ -3,7 +3,6 @@ import AviaryConfiguration
 import AviaryServer
 import AviarySystem
 import Logging
-import ServiceLifecycle
 import Synchronization
 import UnixSignals
 
@@ -21,25 +20,9 @@ enum Launcher {
         let signals = await UnixSignalsSequence(trapping: .sigquit, .sighup, .sigusr1, .sigusr2)
         let listener = Task { await running.answer(signals, logger) }
         defer { listener.cancel() }
-        var quiet = logger
-        quiet.logLevel = max(logger.logLevel, .warning)
-        let group = ServiceGroup(
-            configuration: ServiceGroupConfiguration(
-                services: [
-                    ServiceGroupConfiguration.ServiceConfiguration(
-                        service: ServerService(
-                            configuration: configuration, logger: logger, running: running,
-                            started: started),
-                        successTerminationBehavior: .gracefullyShutdownGroup,
-                        failureTerminationBehavior: .cancelGroup)
-                ], gracefulShutdownSignals: [.sigterm, .sigint], logger: quiet))
-        do {
-            try await group.run()
-        } catch let error as LaunchError {
-            throw error
-        } catch {
-            throw LaunchError(message: "\(error)", exitCode: 1)
-        }
+        try await ServerService(
+            configuration: configuration, logger: logger, running: running, started: started
+        ).run(until: UnixSignalsSequence(trapping: .sigterm, .sigint))
     }
 }
 
@@ -64,26 +47,36 @@ private final class RunningServer: Sendable {
     }
 }
 
-private struct ServerService: Service {
+private struct ServerService {
     let configuration: ServerConfiguration
     let logger: Logger
     let running: RunningServer
     let started: @Sendable (String) -> Void
 
-    func run() async throws {
+    func run(until signals: UnixSignalsSequence) async throws(LaunchError) {
+        // A signal finishes the stream.
         let (failures, failed) = AsyncStream.makeStream(of: LaunchError.self)
-        let server: Server
-        do {
-            server = try await cancelWhenGracefulShutdown {
-                try await Server.start(configuration, admin: AdminServer.self, logger: logger) {
-                    failed.yield($0)
-                }
+        let start = Task { () -> Result<Server, LaunchError> in
+            do throws(LaunchError) {
+                return .success(
+                    try await Server.start(configuration, admin: AdminServer.self, logger: logger) {
+                        failed.yield($0)
+                    })
+            } catch {
+                return .failure(error)
             }
-        } catch {
-            // Whoever waits for a port or a name may be told to stop.
-            if Task.isShuttingDownGracefully { return }
-            throw error
         }
+        let listener = Task {
+            for await _ in signals {
+                start.cancel()
+                failed.finish()
+            }
+        }
+        defer { listener.cancel() }
+        let result = await start.value
+        // A server that waits for a port or a name may be told to stop.
+        if case .failure = result, start.isCancelled { return }
+        let server = try result.get()
         running.set(server)
         defer { running.set(nil) }
         started(
@@ -92,7 +85,7 @@ private struct ServerService: Service {
         server.announceAdminServer()
         // Not only with a quorum: the first member of an ensemble has to start without one.
         notify("READY=1")
-        for await failure in failures.cancelOnGracefulShutdown() {
+        for await failure in failures {
             await server.stop()
             throw failure
         }
