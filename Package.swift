@@ -10,7 +10,6 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ImmutableWeakCaptures"),
     .enableExperimentalFeature("Lifetimes"),
     .strictMemorySafety(),
-    .treatAllWarnings(as: .error),
 ]
 
 /// For the targets on the path of every request. Their state is in values, whose exclusive access the compiler checks,
@@ -30,7 +29,6 @@ let relaxed: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
     .enableExperimentalFeature("Lifetimes"),
-    .treatAllWarnings(as: .error),
 ]
 
 /// The release of `aviary` needs no Swift where it runs, and starts in half the time: the loader has
@@ -71,6 +69,11 @@ let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
 let x509 = Target.Dependency.product(name: "X509", package: "swift-certificates")
 let tracing = optional("Tracing", "swift-distributed-tracing", trait: "Tracing")
 
+/// CCertificates includes private headers of swift-nio-ssl, which change even in patch releases. So these are the
+/// versions that were tested; `Scripts/build --newest` tries later ones.
+let nioSSLVersions: Range<Version> =
+    "2.37.6"..<(Context.environment["AVIARY_NEWEST"] == nil ? "2.37.7" : "3.0.0")
+
 let package = Package(
     name: "aviary",
     platforms: [.macOS(.v15), .iOS(.v18), .tvOS(.v18), .watchOS(.v11), .visionOS(.v2)],
@@ -104,7 +107,7 @@ let package = Package(
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
-        .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.6"),
+        .package(url: "https://github.com/apple/swift-nio-ssl", nioSSLVersions),
         .package(url: "https://github.com/apple/swift-certificates", from: "1.21.1"),
         .package(url: "https://github.com/apple/swift-asn1", from: "1.7.4"),
         .package(url: "https://github.com/apple/swift-crypto", from: "4.5.2"),
@@ -373,4 +376,9 @@ if Context.environment["AVIARY_FUZZING"] != nil {
             path: "Tests/Fuzzing/aviary-fuzz",
             swiftSettings: relaxed),
     ]
+}
+
+// Set by .ci/run. A newer compiler or dependency may add a warning, which must not break a user's build.
+if Context.environment["AVIARY_STRICT"] != nil {
+    for target in package.targets { target.swiftSettings?.append(.treatAllWarnings(as: .error)) }
 }

@@ -4,7 +4,6 @@ import PackageDescription
 let settings: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-    .treatAllWarnings(as: .error),
     // For these targets only, so that the tests share a build of Aviary and its dependencies.
     .unsafeFlags(["-enable-testing"]),
 ]
@@ -33,7 +32,8 @@ func library(_ name: String, path: String) -> Target {
 func tests(_ name: String, of programs: [Target.Dependency]) -> Target {
     .testTarget(
         name: name, dependencies: ["Shared", client, recipes, testing] + programs,
-        path: "Tests/" + name, swiftSettings: settings + [.unsafeFlags(["-Onone"])])
+        path: "Tests/" + name,
+        swiftSettings: settings + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])])
 }
 
 let package = Package(
@@ -95,3 +95,8 @@ let package = Package(
         tests("IndexerTests", of: ["Indexer", "Daemons", "Programs"]),
     ]
 )
+
+// Set by Aviary's .ci/run: see the main package.
+if Context.environment["AVIARY_STRICT"] != nil {
+    for target in package.targets { target.swiftSettings?.append(.treatAllWarnings(as: .error)) }
+}

@@ -29,7 +29,12 @@ let package = Package(
             ], path: "TraitTests",
             swiftSettings: [
                 .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-                .treatAllWarnings(as: .error), .unsafeFlags(["-Onone"]),
+                .unsafeFlags(["-Onone"]),
             ])
     ]
 )
+
+// Set by Aviary's .ci/run: see the main package.
+if Context.environment["AVIARY_STRICT"] != nil {
+    for target in package.targets { target.swiftSettings?.append(.treatAllWarnings(as: .error)) }
+}
