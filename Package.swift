@@ -34,11 +34,14 @@ let relaxed: [SwiftSetting] = [
 /// The release of `aviary` needs no Swift where it runs, and starts in half the time: the loader has
 /// no libraries of Swift to find and to bind. Nobody loads what could look for its symbols, so that
 /// the linker may leave out what is not used. The last two are what FoundationEssentials stands on;
-/// lld, since gold warns of a function of FoundationEssentials that nothing here calls.
+/// lld, since gold warns of a function of FoundationEssentials that nothing here calls. The modules that
+/// Scripts/build does not optimize link SwiftOnoneSupport, which defines some of the same specializations of
+/// `Array` as AviaryWire.
 let standsAlone: [LinkerSetting] = [
     .unsafeFlags(
         [
             "-static-stdlib", "-use-ld=lld", "-Xlinker", "--no-export-dynamic",
+            "-Xlinker", "--allow-multiple-definition",
             "-l_FoundationCollections", "-l_FoundationCShims",
         ],
         .when(platforms: [.linux], configuration: .release))
