@@ -1,6 +1,9 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
+/// Set by Scripts/sanitize: `address` or `thread`.
+let sanitizer = Context.environment["AVIARY_SANITIZER"]
+
 let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),
@@ -15,7 +18,9 @@ let strict: [SwiftSetting] = [
 /// For the targets on the path of every request. Their state is in values, whose exclusive access the compiler checks,
 /// so the only checks at run time would be those in NIO's inlined buffer code.
 let hot: [SwiftSetting] =
-    strict + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
+    sanitizer != nil
+    ? strict
+    : strict + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
 
 /// Swift inlines no `package` function across modules by default.
 let inlined: [SwiftSetting] =
@@ -354,7 +359,10 @@ for target in package.targets where target.isTest {
     let countsAllocations = target.dependencies.contains {
         if case .byNameItem("CAllocationCounter", _) = $0 { true } else { false }
     }
-    if !countsAllocations { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
+    if !countsAllocations || sanitizer != nil {
+        // Without the second flag, the module would be parsed twice.
+        target.swiftSettings?.append(.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"]))
+    }
 }
 
 // The plugin is for those who make the documentation; nobody else has to fetch it.
@@ -379,6 +387,18 @@ if Context.environment["AVIARY_FUZZING"] != nil {
             path: "Tests/Fuzzing/aviary-fuzz",
             swiftSettings: relaxed),
     ]
+}
+
+// Only our own targets are instrumented, so the sanitizers share one build of the dependencies.
+if let sanitizer {
+    for target in package.targets where target.type != .system {
+        target.swiftSettings?.append(.unsafeFlags(["-sanitize=\(sanitizer)"]))
+        // In place of `standsAlone` too.
+        target.linkerSettings = [.unsafeFlags(["-sanitize=\(sanitizer)"])]
+        if target.swiftSettings == nil {
+            target.cSettings = [.unsafeFlags(["-fsanitize=\(sanitizer)"])]
+        }
+    }
 }
 
 // Set by .ci/run. A newer compiler or dependency may add a warning, which must not break a user's build.

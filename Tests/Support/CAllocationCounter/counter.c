@@ -12,9 +12,11 @@ extern void *__libc_memalign(size_t, size_t);
 
 static atomic_long count;
 
-static void note(void) { atomic_fetch_add_explicit(&count, 1, memory_order_relaxed); }
-
 long aviary_allocation_count(void) { return atomic_load_explicit(&count, memory_order_relaxed); }
+
+// A sanitizer brings its own allocator.
+#if !__has_feature(address_sanitizer) && !__has_feature(thread_sanitizer)
+static void note(void) { atomic_fetch_add_explicit(&count, 1, memory_order_relaxed); }
 
 void *malloc(size_t size) { note(); return __libc_malloc(size); }
 void *calloc(size_t number, size_t size) { note(); return __libc_calloc(number, size); }
@@ -27,3 +29,4 @@ int posix_memalign(void **result, size_t alignment, size_t size) {
   *result = memory;
   return 0;
 }
+#endif
