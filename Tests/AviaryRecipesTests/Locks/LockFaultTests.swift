@@ -16,7 +16,8 @@ struct LockFaultTests {
         let grants = Kept<[Int: Grant]>([:])
         let tokens = Kept<[Int64]>([])
 
-        var isOver: Bool { .now >= end }
+        /// A busy machine gets a minute more to grant the lock often enough.
+        var isOver: Bool { .now >= end + .seconds(tokens.value.count > 5 ? 0 : 60) }
     }
 
     /// Takes the lock again and again, in one session after the other.

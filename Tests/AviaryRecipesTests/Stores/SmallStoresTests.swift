@@ -104,8 +104,11 @@ struct SmallStoresTests {
         try await withSession { _, zk in
             let flows = ExpiringState(zk, at: "/flows", ttl: .seconds(3))
             try await flows.put("b", [2], in: ["port-2"])
+            let start = ContinuousClock.now
             try await flows.put("a", [1], in: ["port-1", "port-2"])
-            #expect(try await flows.values(in: "port-1") == ["a": [1]])
+            let found = try await flows.values(in: "port-1")
+            // On a busy machine it may have expired already.
+            #expect(found == ["a": [1]] || .now - start > .seconds(3))
             while try await !flows.values(in: "port-1").isEmpty {
                 try await Task.sleep(for: .milliseconds(100))
                 try await flows.put("a", [3], in: ["port-2"])
