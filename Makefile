@@ -1,5 +1,5 @@
 # Thin names for the scripts; each can be run by itself.
-.PHONY: build run check format test crash torture fuzz simulate bench
+.PHONY: build run check format test test-all crash torture fuzz simulate bench
 
 build:
 	Scripts/build
@@ -15,6 +15,9 @@ format:
 
 test:
 	Scripts/test
+
+test-all:
+	Scripts/test --all
 
 crash:
 	Scripts/crash-test
