@@ -36,6 +36,9 @@ let relaxed: [SwiftSetting] = [
     .enableExperimentalFeature("Lifetimes"),
 ]
 
+/// Without the second flag, the module would be parsed twice.
+let withoutOptimization = SwiftSetting.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])
+
 /// The release of `aviary` needs no Swift where it runs, and starts in half the time: the loader has
 /// no libraries of Swift to find and to bind. Nobody loads what could look for its symbols, so that
 /// the linker may leave out what is not used. The last two are what FoundationEssentials stands on;
@@ -359,10 +362,7 @@ for target in package.targets where target.isTest {
     let countsAllocations = target.dependencies.contains {
         if case .byNameItem("CAllocationCounter", _) = $0 { true } else { false }
     }
-    if !countsAllocations || sanitizer != nil {
-        // Without the second flag, the module would be parsed twice.
-        target.swiftSettings?.append(.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"]))
-    }
+    if !countsAllocations || sanitizer != nil { target.swiftSettings?.append(withoutOptimization) }
 }
 
 // The plugin is for those who make the documentation; nobody else has to fetch it.
@@ -391,7 +391,10 @@ if Context.environment["AVIARY_FUZZING"] != nil {
 
 // Only our own targets are instrumented, so the sanitizers share one build of the dependencies.
 if let sanitizer {
+    // Optimizing these would take longer than the run.
+    let unoptimized = ["AviaryAdmin", "AviaryRecipes", "AviaryTLS", "AviaryTools"]
     for target in package.targets where target.type != .system {
+        if unoptimized.contains(target.name) { target.swiftSettings?.append(withoutOptimization) }
         target.swiftSettings?.append(.unsafeFlags(["-sanitize=\(sanitizer)"]))
         // In place of `standsAlone` too.
         target.linkerSettings = [.unsafeFlags(["-sanitize=\(sanitizer)"])]
