@@ -14,7 +14,7 @@ package struct StepEffects: ~Copyable, Sendable {
         case saveEpochs(accepted: Int64, current: Int64)
         /// See `QuorumPeer.Effect`.
         case quarantine
-        indirect case savePast(Past)
+        indirect case saveSummary(LogSummary)
         case noteCommitted(Zxid)
         /// The members that are decided, and those that are proposed.
         indirect case saveMembership(Membership)

@@ -11,9 +11,9 @@ extension QuorumPeer {
         package var floor = Zxid.zero
         /// The last entries of the log without a gap, up to `lastZxid`; may be empty.
         package var history: [Proposal] = []
-        /// What was saved by `savePast` and `noteCommitted`; nil if there is none, as in a directory of
+        /// What was saved by `saveSummary` and `noteCommitted`; nil if there is none, as in a directory of
         /// Apache's.
-        package var past: Past?
+        package var summary: LogSummary?
         /// There was no data, and no word of an operator that there should be none: others may have it.
         package var mayHaveLostData = false
         package var condition = DataCondition.sound
@@ -118,7 +118,7 @@ extension QuorumPeer {
         case saveEpochs(accepted: Int64, current: Int64)
         /// Where the history that is logged from here on comes from. Not answered: durable before what
         /// is ordered after it.
-        indirect case savePast(Past)
+        indirect case saveSummary(LogSummary)
         /// Everything up to here is committed. It may be lost in a crash of the machine.
         case noteCommitted(Zxid)
         /// Drop what is in the log after a zxid, every snapshot of a later one, and the tree if it

@@ -89,7 +89,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .deadlinePassed: deadlinePassed(at: now, into: &effects)
         case .vote(let notification, let sender):
             adopt(notification.configuration, at: now, into: &effects)
-            election.update(durable.past)
+            election.update(durable.summary)
             elect(.received(notification, from: sender), at: now, into: &effects)
         case .propose(let proposal):
             // Unless the leader resigns, there is nothing to settle.
@@ -189,7 +189,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
         election.hasFailedToFollow = failures > 0
         election.yields = lastResignation == .diskStalled || lastResignation == .handOverRequested
         election.start(
-            lastZxid: durable.persisted, currentEpoch: durable.historyEpoch, past: durable.past,
+            lastZxid: durable.persisted, currentEpoch: durable.historyEpoch,
+            summary: durable.summary,
             condition: durable.condition, at: now, into: &electionEffects)
         carryOut(at: now, into: &effects)
     }
@@ -294,7 +295,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         election.update(durable.membership)
         election.appoint(
             leader, lastZxid: durable.persisted, currentEpoch: durable.historyEpoch,
-            past: durable.past, into: &electionEffects)
+            summary: durable.summary, into: &electionEffects)
         carryOut(at: now, into: &effects)
     }
 

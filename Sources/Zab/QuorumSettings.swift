@@ -51,7 +51,7 @@ package struct QuorumSettings: Hashable, Sendable {
     /// An epoch above all that elections can have counted to: see `Zxid.epochByClock`. 0: none.
     package var epochByClock: Int64 = 0
     /// Drawn when the server starts; what marks the epochs that it leads.
-    package var markSeed: UInt64 = 0
+    package var incarnation: UInt64 = 0
     /// The counter that no transaction of an epoch has. A simulation has one that it can reach.
     package var endOfEpoch = UInt32.max
 
@@ -66,10 +66,10 @@ package struct QuorumSettings: Hashable, Sendable {
     }
 
     /// Never 0, and no other leader's; see `Lineage`.
-    func mark(of epoch: Int64, inDoubt: Bool) -> UInt64 {
-        var mark = markSeed ^ UInt64(bitPattern: epoch &* 0x9e37_79b9)
-        mark ^= UInt64(bitPattern: server.rawValue) << 56
-        return Lineage.Epoch.mark(mark &* 0x2545_f491_4f6c_dd1d, inDoubt: inDoubt)
+    func nonce(of epoch: Int64, inDoubt: Bool) -> UInt64 {
+        var nonce = incarnation ^ UInt64(bitPattern: epoch &* 0x9e37_79b9)
+        nonce ^= UInt64(bitPattern: server.rawValue) << 56
+        return Lineage.Epoch.nonce(nonce &* 0x2545_f491_4f6c_dd1d, inDoubt: inDoubt)
     }
 }
 

@@ -8,16 +8,16 @@ import Testing
 struct HistoryTests {
     private func vote(
         _ leader: Int64, _ zxid: Zxid, epoch: Int64 = 0, state: Notification.State = .looking,
-        past: Past? = nil
+        summary: LogSummary? = nil
     ) -> Notification {
         Notification(
             state: state, leader: ServerID(leader), zxid: zxid, electionEpoch: 1, peerEpoch: epoch,
-            configuration: nil, past: past)
+            configuration: nil, summary: summary)
     }
 
-    private func lineage(_ epoch: Int64, _ mark: UInt64) -> Lineage {
+    private func lineage(_ epoch: Int64, _ nonce: UInt64) -> Lineage {
         var lineage = Lineage()
-        lineage.enter(epoch, mark: mark, after: .zero)
+        lineage.enter(epoch, nonce: nonce, after: .zero)
         return lineage
     }
 
@@ -34,7 +34,8 @@ struct HistoryTests {
         var recovered = QuorumPeer.Recovered(lastZxid: zxid(5, 7))
         recovered.acceptedEpoch = 5
         recovered.currentEpoch = 5
-        recovered.past = Past(lineage: lineage(5, 55), last: zxid(5, 7), committed: zxid(5, 7))
+        recovered.summary = LogSummary(
+            lineage: lineage(5, 55), last: zxid(5, 7), committed: zxid(5, 7))
         return PeerBench(3, recovered: recovered)
     }
 
@@ -98,11 +99,11 @@ struct HistoryTests {
     @Test func `neither votes for the other, however their epochs compare`() {
         for epoch in [1, 900] as [Int64] {
             let last = zxid(epoch, 4)
-            let other = Past(lineage: lineage(epoch, 99), last: last, committed: last)
+            let other = LogSummary(lineage: lineage(epoch, 99), last: last, committed: last)
             var bench = old()
             bench.step(.started)
-            bench.step(.vote(vote(2, last, epoch: epoch, past: other), from: ServerID(2)))
-            bench.step(.vote(vote(3, zxid(5, 7), epoch: 5, past: other), from: ServerID(2)))
+            bench.step(.vote(vote(2, last, epoch: epoch, summary: other), from: ServerID(2)))
+            bench.step(.vote(vote(3, zxid(5, 7), epoch: 5, summary: other), from: ServerID(2)))
             _ = bench.pass(200)
             #expect(!bench.effects.contains(.listen))
             #expect(votes(bench).allSatisfy { $0 == zxid(5, 7) })
@@ -112,11 +113,11 @@ struct HistoryTests {
     /// Server 2 has entered a later epoch on a disk that was rolled back.
     @Test func `two voters that refuse each other's votes report the conflict`() {
         var later = lineage(5, 55)
-        later.enter(6, mark: 66, after: zxid(5, 6))
-        let other = Past(lineage: later, last: zxid(6, 1), committed: zxid(6, 0))
+        later.enter(6, nonce: 66, after: zxid(5, 6))
+        let other = LogSummary(lineage: later, last: zxid(6, 1), committed: zxid(6, 0))
         var bench = old()
         bench.step(.started)
-        bench.step(.vote(vote(2, other.last, epoch: 6, past: other), from: ServerID(2)))
+        bench.step(.vote(vote(2, other.last, epoch: 6, summary: other), from: ServerID(2)))
         let conflict = QuorumPeer.Disagreement(
             other: ServerID(2), committed: zxid(5, 7), theirs: other.last)
         #expect(bench.ordered.contains(.report(.stranger(conflict))))
@@ -124,18 +125,18 @@ struct HistoryTests {
 
     @Test func `a member with another history does not join those that serve`() {
         let last = zxid(900, 4)
-        let other = Past(lineage: lineage(900, 99), last: last, committed: last)
+        let other = LogSummary(lineage: lineage(900, 99), last: last, committed: last)
         var bench = old()
         bench.step(.started)
         bench.step(
-            .vote(vote(2, last, epoch: 900, state: .following, past: other), from: ServerID(1)))
+            .vote(vote(2, last, epoch: 900, state: .following, summary: other), from: ServerID(1)))
         #expect(
             bench.ordered.contains(
                 .report(
                     .stranger(
                         .init(other: ServerID(1), committed: zxid(5, 7), theirs: last)))))
         bench.step(
-            .vote(vote(2, last, epoch: 900, state: .leading, past: other), from: ServerID(2)))
+            .vote(vote(2, last, epoch: 900, state: .leading, summary: other), from: ServerID(2)))
         #expect(bench.effects == [])
     }
 
@@ -143,9 +144,9 @@ struct HistoryTests {
         var bench = old()
         bench.elect(2, with: 2, epoch: 6)
         bench.step(.leaderConnected(LinkID(1)))
-        let other = Past(lineage: lineage(6, 99), last: zxid(6, 4), committed: zxid(6, 4))
+        let other = LogSummary(lineage: lineage(6, 99), last: zxid(6, 4), committed: zxid(6, 4))
         let effects = bench.fromLeader(
-            .leaderInfo(zxid(7, 0), protocolVersion: 0x1_0000, past: other))
+            .leaderInfo(zxid(7, 0), protocolVersion: 0x1_0000, summary: other))
         #expect(effects == [.disconnectLeader(LinkID(1))])
         #expect(
             bench.peer.lastResignation
@@ -158,11 +159,13 @@ struct HistoryTests {
         var bench = mayHaveLostData ? empty(1) : PeerBench(1)
         bench.step(.started)
         let last = zxid(5, 7)
-        let past = Past(lineage: lineage(5, 99), last: last, committed: last)
-        bench.step(.vote(vote(2, last, epoch: 5, state: .following, past: past), from: ServerID(3)))
-        bench.step(.vote(vote(2, last, epoch: 5, state: .leading, past: past), from: ServerID(2)))
+        let summary = LogSummary(lineage: lineage(5, 99), last: last, committed: last)
+        bench.step(
+            .vote(vote(2, last, epoch: 5, state: .following, summary: summary), from: ServerID(3)))
+        bench.step(
+            .vote(vote(2, last, epoch: 5, state: .leading, summary: summary), from: ServerID(2)))
         bench.step(.leaderConnected(LinkID(1)))
-        _ = bench.fromLeader(.leaderInfo(zxid(5, 0), protocolVersion: 0x1_0000, past: past))
+        _ = bench.fromLeader(.leaderInfo(zxid(5, 0), protocolVersion: 0x1_0000, summary: summary))
         let position: Zxid = mayHaveLostData ? .beforeAll : .zero
         #expect(
             bench.step(.epochsSaved) == [
@@ -179,8 +182,8 @@ struct HistoryTests {
         var bench = PeerBench(1, recovered: recovered)
         bench.elect(3, with: 3, epoch: 4)
         bench.step(.leaderConnected(LinkID(1)))
-        let lost = Past(lineage: lineage(5, 55), last: .zero, committed: .zero)
-        _ = bench.fromLeader(.leaderInfo(zxid(5, 0), protocolVersion: 0x1_0000, past: lost))
+        let lost = LogSummary(lineage: lineage(5, 55), last: .zero, committed: .zero)
+        _ = bench.fromLeader(.leaderInfo(zxid(5, 0), protocolVersion: 0x1_0000, summary: lost))
         bench.step(.epochsSaved)
         _ = bench.fromLeader(.snap(zxid(5, 0)))
         bench.step(.snapshotReceived(zxid(5, 0), LinkID(1)))
@@ -195,10 +198,10 @@ struct HistoryTests {
         bench.time += 200
         #expect(bench.step(.deadlinePassed) == [.connect(to: ServerID(2), LinkID(2))])
         bench.step(.leaderConnected(LinkID(2)))
-        let other = Past(lineage: lineage(5, 99), last: zxid(5, 9), committed: zxid(5, 9))
+        let other = LogSummary(lineage: lineage(5, 99), last: zxid(5, 9), committed: zxid(5, 9))
         bench.step(
             .receivedFromLeader(
-                [.leaderInfo(zxid(7, 0), protocolVersion: 0x1_0000, past: other)], LinkID(2)))
+                [.leaderInfo(zxid(7, 0), protocolVersion: 0x1_0000, summary: other)], LinkID(2)))
         #expect(
             bench.step(.epochsSaved) == [
                 .sendToLeader(.ackEpoch(lastZxid: .none, currentEpoch: -1), LinkID(2))
@@ -210,15 +213,15 @@ struct HistoryTests {
         var bench = PeerBench(1)
         bench.elect(3, with: 3, epoch: 5)
         bench.step(.leaderConnected(LinkID(1)))
-        let past = Past(lineage: lineage(6, 66), last: zxid(5, 9), committed: zxid(5, 7))
-        _ = bench.fromLeader(.leaderInfo(zxid(6, 0), protocolVersion: 0x1_0000, past: past))
+        let summary = LogSummary(lineage: lineage(6, 66), last: zxid(5, 9), committed: zxid(5, 7))
+        _ = bench.fromLeader(.leaderInfo(zxid(6, 0), protocolVersion: 0x1_0000, summary: summary))
         bench.step(.epochsSaved)
         _ = bench.fromLeader(.snap(zxid(5, 9)))
         bench.step(.snapshotReceived(zxid(5, 9), LinkID(1)))
         bench.step(.snapshotInstalled(zxid(5, 9)))
         bench.step(.leaderLost(LinkID(1)))
-        let told = bench.ordered.compactMap { effect -> Past? in
-            if case .vote(let vote, _) = effect { return vote.past }
+        let told = bench.ordered.compactMap { effect -> LogSummary? in
+            if case .vote(let vote, _) = effect { return vote.summary }
             return nil
         }
         #expect(told.first?.committed == zxid(5, 7))
@@ -259,28 +262,31 @@ struct HistoryTests {
     func `an epoch is in doubt if it needs a voter without data`(last: Zxid, isInDoubt: Bool) {
         var bench = old()
         bench.step(.started)
-        let past = Past(logEndingWith: last, in: Int64(last.epoch))
-        bench.step(.vote(vote(3, zxid(5, 7), epoch: 5, past: past), from: ServerID(1)))
+        let summary = LogSummary(logEndingWith: last, in: Int64(last.epoch))
+        bench.step(.vote(vote(3, zxid(5, 7), epoch: 5, summary: summary), from: ServerID(1)))
         _ = bench.pass(200)
         _ = bench.meet(1, link: 10)
-        let invitations = bench.ordered.compactMap { effect -> Past? in
-            guard case .sendToLearner(.leaderInfo(_, _, let past), _) = effect else { return nil }
-            return past
+        let invitations = bench.ordered.compactMap { effect -> LogSummary? in
+            guard case .sendToLearner(.leaderInfo(_, _, let summary), _) = effect else {
+                return nil
+            }
+            return summary
         }
         #expect(invitations.last?.lineage.epochs.last?.beganInDoubt == isInDoubt)
     }
 
     @Test func `a leader is not deposed by a voter whose history is another`() {
         let last = zxid(5, 7)
-        let known = Past(lineage: lineage(5, 55), last: last, committed: last)
-        for (past, heard) in [(known, nil), (nil, vote(2, last, epoch: 5))]
-            as [(Past?, Notification?)]
+        let known = LogSummary(lineage: lineage(5, 55), last: last, committed: last)
+        for (summary, heard) in [(known, nil), (nil, vote(2, last, epoch: 5))]
+            as [(LogSummary?, Notification?)]
         {
             var bench = leadingAnew()
             #expect(bench.peer.role == .leading)
             if let heard { bench.step(.vote(heard, from: ServerID(2))) }
             bench.step(.learnerConnected(LinkID(11)))
-            let info = LearnerInfo(server: ServerID(2), configurationVersion: .zero, past: past)
+            let info = LearnerInfo(
+                server: ServerID(2), configurationVersion: .zero, summary: summary)
             #expect(
                 bench.fromLearner(.followerInfo(info, accepted: zxid(5, 0)), link: 11) == [
                     .sendToLearner(invitation, LinkID(11)), .disconnectLearner(LinkID(11)),

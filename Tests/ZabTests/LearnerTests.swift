@@ -239,7 +239,7 @@ struct LearnerTests {
         bench.step(.epochsSaved)
         bench.step(.leaderLost(link))
         let committed = bench.ordered.compactMap {
-            if case .vote(let vote, _) = $0 { vote.past?.committed } else { nil }
+            if case .vote(let vote, _) = $0 { vote.summary?.committed } else { nil }
         }
         #expect(committed == [zxid(2, 0), zxid(2, 0)])
     }
@@ -270,7 +270,7 @@ struct LearnerTests {
         var told: [[Int64]] = []
         for case .vote(let vote, _) in bench.ordered {
             #expect(vote.peerEpoch == 2 && vote.zxid == first.zxid)
-            told.append(vote.past?.lineage.epochs.map(\.number) ?? [])
+            told.append(vote.summary?.lineage.epochs.map(\.number) ?? [])
         }
         #expect(told == [[1, 2], [1, 2]])
     }

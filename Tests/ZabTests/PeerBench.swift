@@ -96,15 +96,15 @@ extension QuorumPeer.Effect {
     /// The same as ZooKeeper knows it; nil if it knows nothing like it.
     var known: QuorumPeer.Effect? {
         switch self {
-        case .report, .savePast, .noteCommitted: return nil
+        case .report, .saveSummary, .noteCommitted: return nil
         case .vote(var vote, let server):
-            vote.past = nil
+            vote.summary = nil
             return .vote(vote, to: server)
         case .sendToLeader(.followerInfo(var info, let accepted), let link):
-            info?.past = nil
+            info?.summary = nil
             return .sendToLeader(.followerInfo(info, accepted: accepted), link)
         case .sendToLeader(.observerInfo(var info, let accepted), let link):
-            info?.past = nil
+            info?.summary = nil
             return .sendToLeader(.observerInfo(info, accepted: accepted), link)
         case .sendToLearner(.leaderInfo(let epoch, let version, _), let link):
             return .sendToLearner(.leaderInfo(epoch, protocolVersion: version), link)

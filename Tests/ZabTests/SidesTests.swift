@@ -5,21 +5,21 @@ import Testing
 
 /// A voter without data among voters whose disks were lost or restored: server 1 of five.
 struct SidesTests {
-    private static func past(epoch: Int64, mark: UInt64) -> Past {
+    private static func summary(epoch: Int64, nonce: UInt64) -> LogSummary {
         var lineage = Lineage()
-        lineage.enter(epoch, mark: mark, after: .zero)
-        return Past(lineage: lineage, last: zxid(epoch, 4), committed: zxid(epoch, 4))
+        lineage.enter(epoch, nonce: nonce, after: .zero)
+        return LogSummary(lineage: lineage, last: zxid(epoch, 4), committed: zxid(epoch, 4))
     }
 
-    private let old = past(epoch: 5, mark: 55)
-    private let new = past(epoch: 900, mark: 99)
+    private let old = summary(epoch: 5, nonce: 55)
+    private let new = summary(epoch: 900, nonce: 99)
 
     private func vote(
-        for leader: Int64, _ past: Past, state: Notification.State = .looking
+        for leader: Int64, _ summary: LogSummary, state: Notification.State = .looking
     ) -> Notification {
         Notification(
-            state: state, leader: ServerID(leader), zxid: past.last, electionEpoch: 1,
-            peerEpoch: Int64(past.last.epoch), configuration: nil, past: past)
+            state: state, leader: ServerID(leader), zxid: summary.last, electionEpoch: 1,
+            peerEpoch: Int64(summary.last.epoch), configuration: nil, summary: summary)
     }
 
     private func empty() -> PeerBench {
@@ -51,8 +51,8 @@ struct SidesTests {
 
     @Test func `it helps neither of two histories that equally many share`() {
         var bench = empty()
-        for (server, past) in [(2, old), (3, old), (4, new), (5, new)] as [(Int64, Past)] {
-            bench.step(.vote(vote(for: server, past), from: ServerID(server)))
+        for (server, summary) in [(2, old), (3, old), (4, new), (5, new)] as [(Int64, LogSummary)] {
+            bench.step(.vote(vote(for: server, summary), from: ServerID(server)))
         }
         #expect(votes(bench) == [])
         let sides = [[2, 3], [4, 5]].map { $0.map { ServerID($0) } }
@@ -65,8 +65,8 @@ struct SidesTests {
 
     @Test func `it takes its vote back when the larger group falls apart`() {
         var bench = empty()
-        for (server, past) in [(2, old), (3, old), (4, old), (5, new)] as [(Int64, Past)] {
-            bench.step(.vote(vote(for: server, past), from: ServerID(server)))
+        for (server, summary) in [(2, old), (3, old), (4, old), (5, new)] as [(Int64, LogSummary)] {
+            bench.step(.vote(vote(for: server, summary), from: ServerID(server)))
         }
         #expect(votes(bench).contains(4))
         bench.step(.vote(vote(for: 2, new), from: ServerID(2)))
@@ -77,10 +77,12 @@ struct SidesTests {
     /// Server 2 has lost its lineage, so it fits both histories.
     @Test func `a voter that fits two histories does not make them one`() {
         var bench = empty()
-        let unmarked = Past(logEndingWith: zxid(5, 4), in: 5)
-        let other = Self.past(epoch: 5, mark: 56)
-        for (server, past) in [(2, unmarked), (3, old), (4, other), (5, new)] as [(Int64, Past)] {
-            bench.step(.vote(vote(for: server, past), from: ServerID(server)))
+        let unmarked = LogSummary(logEndingWith: zxid(5, 4), in: 5)
+        let other = Self.summary(epoch: 5, nonce: 56)
+        for (server, summary) in [(2, unmarked), (3, old), (4, other), (5, new)]
+            as [(Int64, LogSummary)]
+        {
+            bench.step(.vote(vote(for: server, summary), from: ServerID(server)))
         }
         #expect(votes(bench) == [])
     }
@@ -88,8 +90,8 @@ struct SidesTests {
     /// Server 5 has entered a later epoch with the help of an empty voter, and never served in it.
     @Test func `it backs no candidate that lacks what another voter knows to be committed`() {
         var bench = empty()
-        var short = Past(lineage: old.lineage, last: zxid(5, 2), committed: zxid(5, 2))
-        short.lineage.enter(900, mark: Lineage.Epoch.mark(99, inDoubt: true), after: short.last)
+        var short = LogSummary(lineage: old.lineage, last: zxid(5, 2), committed: zxid(5, 2))
+        short.lineage.enter(900, nonce: Lineage.Epoch.nonce(99, inDoubt: true), after: short.last)
         var later = vote(for: 5, short)
         later.peerEpoch = 900
         bench.step(.vote(later, from: ServerID(5)))
@@ -115,7 +117,7 @@ struct SidesTests {
     @Test func `it gives up its vote for one that comes back with another disk`() {
         var recovered = QuorumPeer.Recovered(lastZxid: old.last)
         recovered.currentEpoch = 5
-        recovered.past = old
+        recovered.summary = old
         var bench = PeerBench(1, recovered: recovered) {
             $0.ensemble = EnsembleConfiguration(voters: (1...5).map { ServerID($0) })
         }
@@ -129,7 +131,7 @@ struct SidesTests {
     @Test func `one whose vote is enough leads once its favourite turns out to be a stranger`() {
         var recovered = QuorumPeer.Recovered(lastZxid: old.last)
         recovered.currentEpoch = 5
-        recovered.past = old
+        recovered.summary = old
         let voters = (1...3).map { ServerID($0) }
         var bench = PeerBench(1, recovered: recovered) {
             $0.ensemble = EnsembleConfiguration(
@@ -138,7 +140,7 @@ struct SidesTests {
         }
         bench.step(.started)
         var relayed = vote(for: 2, new)
-        relayed.past = Past(last: .zero, committed: .zero)
+        relayed.summary = LogSummary(last: .zero, committed: .zero)
         bench.step(.vote(relayed, from: ServerID(3)))
         bench.step(.vote(vote(for: 2, new), from: ServerID(2)))
         #expect(bench.pass(200).contains(.listen))

@@ -8,11 +8,11 @@ struct StalledLeaderTests {
     /// It has acknowledged the leader's history.
     private func synchronized(leaderTimeout: Int64? = 1500) -> PeerBench {
         var bench = PeerBench(1) { $0.tickTime = 2000 }
-        var past = Past(last: .zero, committed: .zero)
-        past.leaderTimeout = leaderTimeout
+        var summary = LogSummary(last: .zero, committed: .zero)
+        summary.leaderTimeout = leaderTimeout
         bench.elect(3, with: 3)
         bench.step(.leaderConnected(LinkID(1)))
-        _ = bench.fromLeader(.leaderInfo(zxid(1, 0), protocolVersion: 0x1_0000, past: past))
+        _ = bench.fromLeader(.leaderInfo(zxid(1, 0), protocolVersion: 0x1_0000, summary: summary))
         bench.step(.epochsSaved)
         _ = bench.fromLeader(.diff(.zero))
         _ = bench.fromLeader(.newLeader(zxid(1, 0), configuration: PeerBench.configuration))
@@ -41,10 +41,10 @@ struct StalledLeaderTests {
     }
 
     private func hearLooking(_ server: Int64, _ bench: inout PeerBench, isBlank: Bool = false) {
-        let past = Past(logEndingWith: .zero, in: isBlank ? 0 : 1)
+        let summary = LogSummary(logEndingWith: .zero, in: isBlank ? 0 : 1)
         let vote = Notification(
             state: .looking, leader: ServerID(server), zxid: .zero, electionEpoch: 2, peerEpoch: 1,
-            configuration: nil, past: past)
+            configuration: nil, summary: summary)
         bench.step(.vote(vote, from: ServerID(server)))
     }
 

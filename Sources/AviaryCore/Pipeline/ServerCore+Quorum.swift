@@ -99,7 +99,7 @@ extension ServerCore {
         case .saveEpochs(let accepted, let current):
             effects.disk.append(.saveEpochs(accepted: accepted, current: current))
         case .quarantine: effects.disk.append(.quarantine)
-        case .savePast(let past): effects.disk.append(.savePast(past))
+        case .saveSummary(let summary): effects.disk.append(.saveSummary(summary))
         case .noteCommitted(let zxid): effects.disk.append(.noteCommitted(zxid))
         case .truncate(let zxid): effects.disk.append(.truncate(after: zxid))
         case .installSnapshot: effects.disk.append(.installSnapshot(snapshotOfIncoming()))

@@ -32,9 +32,9 @@ extension DiskThreads {
                 }
                 host.done(.epochsSaved)
             case .quarantine: try quarantine()
-            case .savePast(let past):
+            case .saveSummary(let summary):
                 pendingNote.withLock { $0 = nil }
-                try member.withLock { member throws(StorageError) in try member?.save(past) }
+                try member.withLock { member throws(StorageError) in try member?.save(summary) }
             case .saveMembership(let membership): try save(membership)
             case .truncate(let zxid):
                 replacements.withLock { $0 += 1 }

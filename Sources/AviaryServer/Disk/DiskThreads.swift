@@ -126,7 +126,8 @@ final class DiskThreads: Sendable {
                 guard flush(&batch, host) else { return false }
                 write(snapshot, host)
             case .noteCommitted(let zxid): note(committed: zxid)
-            case .quarantine, .saveEpochs, .savePast, .saveMembership, .truncate, .installSnapshot:
+            case .quarantine, .saveEpochs, .saveSummary, .saveMembership, .truncate,
+                .installSnapshot:
                 guard flush(&batch, host), carryOut(order, host) else { return false }
             }
         }

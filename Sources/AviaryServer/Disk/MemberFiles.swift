@@ -43,8 +43,8 @@ struct MemberFiles: ~Copyable, Sendable {
         try repair?.begin(in: &store)
     }
 
-    mutating func save(_ past: Past) throws(StorageError) {
-        try LineageFile.save(past, in: &epochFiles)
+    mutating func save(_ summary: LogSummary) throws(StorageError) {
+        try LineageFile.save(summary, in: &epochFiles)
     }
 
     mutating func save(_ membership: Membership) throws(StorageError) {

@@ -35,7 +35,7 @@ struct MemberStart {
     ) throws(StorageError) -> DataTree {
         let tree = try result.recover(snapshots: &files, logs: &logFiles)
         if repair == nil, try StandaloneInterlude.end(at: tree.lastProcessedZxid, in: &files) {
-            try result.reloadPast(last: tree.lastProcessedZxid, in: files)
+            try result.reloadSummary(last: tree.lastProcessedZxid, in: files)
             notes.append(
                 "a standalone server has written to this data, so it is no longer its former ensemble's history"
             )
@@ -60,7 +60,7 @@ struct MemberStart {
         recovered.acceptedEpoch = result.epochs.accepted
         recovered.currentEpoch = result.epochs.current
         recovered.floor = recovery.floor
-        recovered.past = result.past
+        recovered.summary = result.summary
         recovered.mayHaveLostData =
             repair != nil || last <= .zero && result.epochs.current == 0 && !isMeantToBeEmpty
         recovered.history = recovery.history.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
@@ -73,7 +73,7 @@ struct MemberStart {
         let text = tree.find(ReservedPath.config).flatMap { tree.data(of: $0) } ?? []
         var logged = try? EnsembleConfiguration(received: ByteString(text))
         // A restored tree remembers the members of the ensemble that it was taken from.
-        if let first = result.past?.lineage.epochs.first, first.base == .zero,
+        if let first = result.summary?.lineage.epochs.first, first.base == .zero,
             Int64(logged?.version.epoch ?? 0) < first.number
         {
             logged = nil
@@ -81,7 +81,7 @@ struct MemberStart {
         return StoredMembership.resolve(
             listed: listed, stored: stored,
             logged: configuration.core.reconfigEnabled ? logged : nil,
-            committed: max(result.past?.committed ?? .zero, recovery.floor),
+            committed: max(result.summary?.committed ?? .zero, recovery.floor),
             discarding: configuration.discardedMembership, notes: &notes)
     }
 }

@@ -20,7 +20,7 @@ enum StandaloneInterlude {
         )
     }
 
-    /// To be called at a member's start. If something was written meanwhile, its epoch gets another mark: empty members
+    /// To be called at a member's start. If something was written meanwhile, its epoch gets another nonce: empty members
     /// still take this history, and the former ensemble no longer mistakes it for its own.
     ///
     /// - Returns: whether the lineage has changed.
@@ -29,15 +29,16 @@ enum StandaloneInterlude {
         let before = String(
             decoding: try files.read(name, at: 0, count: maximumByteCount), as: UTF8.self)
         var hasChanged = false
-        if before != last.hexadecimal, var past = try LineageFile.load(last: last, in: files) {
-            let epochs = past.lineage.epochs.filter { $0.number >= max(1, Int64(last.epoch)) }
-            past.lineage.removeAll(from: Int64(last.epoch))
+        if before != last.hexadecimal, var summary = try LineageFile.load(last: last, in: files) {
+            let epochs = summary.lineage.epochs.filter { $0.number >= max(1, Int64(last.epoch)) }
+            summary.lineage.removeAll(from: Int64(last.epoch))
             for epoch in epochs {
-                let mark = Lineage.Epoch.mark(.random(in: 1 ... .max), inDoubt: true)
+                let nonce = Lineage.Epoch.nonce(.random(in: 1 ... .max), inDoubt: true)
                 let base = epoch.number > Int64(last.epoch) ? last : epoch.base
-                past.lineage.append(Lineage.Epoch(number: epoch.number, mark: mark, base: base))
+                summary.lineage.append(
+                    Lineage.Epoch(number: epoch.number, nonce: nonce, base: base))
             }
-            try LineageFile.save(past, in: &files)
+            try LineageFile.save(summary, in: &files)
             hasChanged = true
         }
         try forget(in: &files)

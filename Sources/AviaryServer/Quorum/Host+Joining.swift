@@ -96,7 +96,7 @@ extension ServerConfiguration {
         var settings = quorumSettings()
         settings.epochByClock = Zxid.epochByClock(
             atMilliseconds: Clock.wallMilliseconds, after: recovered.acceptedEpoch)
-        settings.markSeed = .random(in: 1...UInt64.max)
+        settings.incarnation = .random(in: 1...UInt64.max)
         return .member(settings, recovered)
     }
 }

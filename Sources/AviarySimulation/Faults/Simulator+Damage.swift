@@ -27,8 +27,8 @@ extension Simulator {
             damage(choices[random.below(choices.count)], in: &image, of: member.id)
         }
         member.image = image
-        let past = try? LineageFile.load(last: .zero, in: SimulatedFiles(disk: member.disk))
-        member.damage = past?.committed ?? .zero
+        let summary = try? LineageFile.load(last: .zero, in: SimulatedFiles(disk: member.disk))
+        member.damage = summary?.committed ?? .zero
         member.wasDamaged = true
         member.beforeDamage = checker.replicas[index]
         checker.mayLoseData(index)

@@ -156,7 +156,7 @@ final class LiveServer {
     /// Those that it has said to have another history.
     var strangers: Set<ServerID> = []
     /// For sabotage: what it would tell of its own history.
-    var past: Past?
+    var summary: LogSummary?
 
     // What the checkers know.
     /// Where the tree was when it was last compared.

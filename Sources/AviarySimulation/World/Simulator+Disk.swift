@@ -69,7 +69,7 @@ extension Simulator {
     private func isGathered(_ order: StepEffects.Disk) -> Bool {
         switch order {
         case .append, .rollLog, .writeSnapshot, .noteCommitted: true
-        case .quarantine, .saveEpochs, .savePast, .saveMembership, .truncate, .installSnapshot:
+        case .quarantine, .saveEpochs, .saveSummary, .saveMembership, .truncate, .installSnapshot:
             false
         }
     }
@@ -106,12 +106,12 @@ extension Simulator {
                 statistics[.repairs] += 1
             }
             report(.epochsSaved, to: server)
-        case .savePast(let past):
+        case .saveSummary(let summary):
             var files = SimulatedFiles(disk: members[server.member].disk)
-            try LineageFile.save(past, in: &files)
-            server.past = past
+            try LineageFile.save(summary, in: &files)
+            server.summary = summary
             // Even if that epoch is never established, later ones inherit the doubt.
-            if past.lineage.epochs.last?.beganInDoubt == true { checker.hadBlankVoter = true }
+            if summary.lineage.epochs.last?.beganInDoubt == true { checker.hadBlankVoter = true }
         case .saveMembership(let membership): members[server.member].membership = membership
         case .noteCommitted(let zxid):
             var files = SimulatedFiles(disk: members[server.member].disk)

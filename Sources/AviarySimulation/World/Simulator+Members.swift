@@ -22,8 +22,8 @@ extension Simulator {
             note("\(member.id) starts with \(server.last), has to have \(durable)")
             judgeDamage(of: server)
             checker.recovered(
-                server.last, committed: server.past?.committed ?? .zero,
-                hasEpoch: server.past?.lineage.epochs.isEmpty == false, by: index)
+                server.last, committed: server.summary?.committed ?? .zero,
+                hasEpoch: server.summary?.lineage.epochs.isEmpty == false, by: index)
             step(server) { core, now, effects in core.step(.started, at: now, into: &effects) }
         } catch {
             guard member.disk.operationsLeft != nil, error.code == .failed else {
@@ -54,7 +54,7 @@ extension Simulator {
         let tree = try start.recover(snapshots: &files, logs: &logFiles)
         member.logDisk.ignoresSyncs = false
         let last = tree.lastProcessedZxid
-        let (recovery, epochs, past) = (start.recovery, start.epochs, start.past)
+        let (recovery, epochs, summary) = (start.recovery, start.epochs, start.summary)
         var store = SnapshotStore(files: files, logFiles: logFiles)
         if recovery.isNew || sabotage == .keepsSnapshots { try store.write(tree.snapshot) }
         let log = TransactionLog(
@@ -64,7 +64,7 @@ extension Simulator {
         recovered.acceptedEpoch = epochs.accepted
         recovered.currentEpoch = epochs.current
         recovered.floor = recovery.floor
-        recovered.past = past.map(mistaken(own:))
+        recovered.summary = summary.map(mistaken(own:))
         if start.hasDigestMismatch, sabotage != .ignoresGaps { recovered.condition = .suspect }
         if let repair = start.repair { recovered.condition = .damaged(known: repair.known) }
         recovered.mayHaveLostData =
@@ -78,13 +78,13 @@ extension Simulator {
         quorum.epochByClock = Zxid.epochByClock(
             atMilliseconds: member.now(at: now).wallMilliseconds)
         quorum.disabled = sabotage?.safeguards ?? []
-        quorum.markSeed = marks.next()
+        quorum.incarnation = marks.next()
         let core = ServerCore(
             settings: member.settings, tree: tree, authentication: Authentication(digest: nil),
             standing: isAlone ? .standalone : .member(quorum, recovered),
             randomSeed: random.next(), at: member.now(at: now))
         let server = LiveServer(member, core: core, log: log, store: store)
-        server.past = past
+        server.summary = summary
         server.repair = start.repair
         return server
     }

@@ -75,13 +75,13 @@ package struct Backup: Sendable {
         self = Backup(settings)
         // Read before the logs, which only grow.
         var source = settings.recovery
-        source.past = try LineageFile.load(last: .zero, in: files)
+        source.summary = try LineageFile.load(last: .zero, in: files)
         try Repair.checkNoneIsUnfinished(in: files)
         let newest = try copySnapshots(files, &target)
         try copyLogs(neededBy: newest, logFiles, &target, pause)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
         // The server may have committed more by now than the copied logs hold.
-        let committed = source.past?.committed ?? .zero
+        let committed = source.summary?.committed ?? .zero
         if let later = try LineageFile.load(last: .zero, in: target), later.committed > committed {
             try LineageFile.note(committed: committed, in: &target)
             try target.sync(LineageFile.name)

@@ -63,11 +63,11 @@ package struct Restoration: Sendable {
             throw try outside(limit, because: reason, files, logFiles)
         }
         // Only a note: backups of earlier releases may name a commit that came after their logs were copied.
-        if limited.limit == nil, let past = try LineageFile.load(last: .zero, in: files),
-            past.committed.counter > 0, past.committed > tree.lastProcessedZxid
+        if limited.limit == nil, let summary = try LineageFile.load(last: .zero, in: files),
+            summary.committed.counter > 0, summary.committed > tree.lastProcessedZxid
         {
             recovery.notes.append(
-                "the logs end at \(tree.lastProcessedZxid), but \(past.committed) was committed")
+                "the logs end at \(tree.lastProcessedZxid), but \(summary.committed) was committed")
         }
         if let subtree = settings.subtree {
             droppedSessions = tree.sessions.count
@@ -97,11 +97,11 @@ package struct Restoration: Sendable {
         }
         try EpochFiles.save(accepted: epoch, current: epoch, in: &target)
         // Its history begins here, so that members with the one of before neither follow it nor lead
-        // it. The same tree has the same mark on each member.
-        var past = Past(last: snapshot.zxid, committed: snapshot.zxid)
-        let mark = Lineage.Epoch.mark(snapshot.digest)
-        past.lineage.append(Lineage.Epoch(number: epoch, mark: mark, base: .zero))
-        try LineageFile.save(past, in: &target)
+        // it. The same tree has the same nonce on each member.
+        var summary = LogSummary(last: snapshot.zxid, committed: snapshot.zxid)
+        let nonce = Lineage.Epoch.nonce(snapshot.digest)
+        summary.lineage.append(Lineage.Epoch(number: epoch, nonce: nonce, base: .zero))
+        try LineageFile.save(summary, in: &target)
         return EpochFiles.names
     }
 

@@ -10,7 +10,7 @@ package import AviaryWire
 /// epoch 3 0x91d2b60c3fe5a871 0x100000207
 /// ```
 ///
-/// An epoch's line has its number, its mark, and the last transaction before it. The first line is
+/// An epoch's line has its number, its nonce, and the last transaction before it. The first line is
 /// written over in place now and then, and not synced: it is there twice, and if the two differ, only an epoch
 /// that they share holds. The checksum covers the epochs; earlier releases wrote none.
 package enum LineageFile {
@@ -22,7 +22,7 @@ package enum LineageFile {
     /// Apache's.
     package static func load<Files: FileSystem & ~Copyable>(
         last: Zxid, named name: String = name, in files: borrowing Files
-    ) throws(StorageError) -> Past? {
+    ) throws(StorageError) -> LogSummary? {
         guard let entry = try files.list().first(where: { $0.name == name }),
             entry.size <= maximumByteCount
         else { return nil }
@@ -35,22 +35,22 @@ package enum LineageFile {
         // Torn writes can leave a zxid that never existed, in both places.
         let sharedEpoch = one >> 32 == other >> 32 ? one >> 32 : 0
         let committed = one == other ? one : sharedEpoch << 32
-        var past = Past(last: last, committed: Zxid(Int64(bitPattern: committed)))
+        var summary = LogSummary(last: last, committed: Zxid(Int64(bitPattern: committed)))
         let stored = lines.dropFirst().first.flatMap { $0.first == "checksum" ? $0.last : nil }
         for line in lines.dropFirst(stored == nil ? 1 : 2) {
             guard line.count == 4, line[0] == "epoch", let epoch = Int64(line[1]),
-                epoch > past.lineage.epochs.last?.number ?? -1, let mark = number(line[2]),
+                epoch > summary.lineage.epochs.last?.number ?? -1, let nonce = number(line[2]),
                 let base = number(line[3])
             else { return nil }
-            past.lineage.append(
-                Lineage.Epoch(number: epoch, mark: mark, base: Zxid(Int64(bitPattern: base))))
+            summary.lineage.append(
+                Lineage.Epoch(number: epoch, nonce: nonce, base: Zxid(Int64(bitPattern: base))))
         }
-        guard let stored else { return past }
-        return stored == checksum(of: text(of: past.lineage)) ? past : nil
+        guard let stored else { return summary }
+        return stored == checksum(of: text(of: summary.lineage)) ? summary : nil
     }
 
     private static func text(of lineage: Lineage) -> String {
-        lineage.epochs.map { "epoch \($0.number) 0x\(String($0.mark, radix: 16)) \($0.base)\n" }
+        lineage.epochs.map { "epoch \($0.number) 0x\(String($0.nonce, radix: 16)) \($0.base)\n" }
             .joined()
     }
 
@@ -65,13 +65,13 @@ package enum LineageFile {
 
     /// Returns when it would outlive a crash.
     package static func save<Files: FileSystem & ~Copyable>(
-        _ past: Past, named name: String = name, in files: inout Files
+        _ summary: LogSummary, named name: String = name, in files: inout Files
     ) throws(StorageError) {
-        let epochs = text(of: past.lineage)
+        let epochs = text(of: summary.lineage)
         // `note` holds the old one open.
         try files.close(name)
         try files.replace(
-            name, with: line(past.committed) + "checksum \(checksum(of: epochs))\n" + epochs)
+            name, with: line(summary.committed) + "checksum \(checksum(of: epochs))\n" + epochs)
     }
 
     /// Notes what is committed, in the file that is there. Only a crash of the machine may lose it.

@@ -8,7 +8,7 @@ package import AviaryWire
 package struct MemberRecovery: Sendable {
     package private(set) var recovery: Recovery
     package private(set) var epochs = Epochs(accepted: 0, current: 0)
-    package private(set) var past: Past?
+    package private(set) var summary: LogSummary?
     package private(set) var repair: Repair?
     /// Whether the logs are compared with the lineage. Only a simulation turns this off.
     package var checksLineage = true
@@ -26,38 +26,40 @@ package struct MemberRecovery: Sendable {
         snapshots files: inout Files, logs logFiles: inout Files
     ) throws(StorageError) -> DataTree {
         var settings = recovery.settings
-        past = try LineageFile.load(last: .zero, in: files)
-        if hasPeers && checksLineage { settings.past = past }
+        summary = try LineageFile.load(last: .zero, in: files)
+        if hasPeers && checksLineage { settings.summary = summary }
         recovery = Recovery(settings)
         do throws(StorageError) {
             try Repair.checkNoneIsUnfinished(in: files)
             let tree = try recovery.recover(snapshots: &files, logs: &logFiles)
-            past?.last = tree.lastProcessedZxid
+            summary?.last = tree.lastProcessedZxid
             epochs = try EpochFiles.load(last: tree.lastProcessedZxid, in: files)
-            try checkEpochs(against: settings.past, in: files.directory)
+            try checkEpochs(against: settings.summary, in: files.directory)
             try EpochFiles.save(accepted: epochs.accepted, current: epochs.current, in: &files)
             return tree
         } catch {
             guard hasPeers, error.isDamage,
-                let repair = try Repair(after: error, recorded: past, in: files, logs: logFiles)
+                let repair = try Repair(after: error, recorded: summary, in: files, logs: logFiles)
             else { throw error }
             self.repair = repair
             recovery = Recovery(settings)
             epochs = Epochs(accepted: repair.acceptedEpoch, current: 0)
-            past = nil
+            summary = nil
             return DataTree(hashSeed: settings.hashSeed, extendedTypes: settings.extendedTypes)
         }
     }
 
     /// To be called when the lineage has been rewritten since the recovery.
-    package mutating func reloadPast<Files: FileSystem & ~Copyable>(
+    package mutating func reloadSummary<Files: FileSystem & ~Copyable>(
         last: Zxid, in files: borrowing Files
     ) throws(StorageError) {
-        past = try LineageFile.load(last: last, in: files)
+        summary = try LineageFile.load(last: last, in: files)
     }
 
-    private func checkEpochs(against past: Past?, in directory: String) throws(StorageError) {
-        guard let served = past?.committed.epoch, past?.committed.counter == 0,
+    private func checkEpochs(against summary: LogSummary?, in directory: String)
+        throws(StorageError)
+    {
+        guard let served = summary?.committed.epoch, summary?.committed.counter == 0,
             epochs.current < served
         else { return }
         throw StorageError(

@@ -143,16 +143,16 @@ extension Recovery {
     /// The last transaction before an epoch, as far as Aviary's leaders have recorded it. The logs alone do not
     /// show whether the end of an epoch is missing.
     private func recordedEnd(before epoch: UInt32) -> Zxid {
-        let epochs = (settings.past?.lineage.epochs ?? []).filter { $0.number <= Int64(epoch) }
+        let epochs = (settings.summary?.lineage.epochs ?? []).filter { $0.number <= Int64(epoch) }
         guard epochs.last?.number == Int64(epoch) else { return .zero }
-        return epochs.last { $0.mark != 0 && $0.base.counter > 0 }?.base ?? .zero
+        return epochs.last { $0.nonce != 0 && $0.base.counter > 0 }?.base ?? .zero
     }
 
     /// A lost tail looks like a write that was never acknowledged, unless the member knows better.
     func checkCommitted<Files: FileSystem & ~Copyable>(
         _ last: Zxid, _ files: borrowing Files
     ) throws(StorageError) {
-        guard let noted = settings.past?.committed else { return }
+        guard let noted = settings.summary?.committed else { return }
         let committed = noted.counter > 0 ? noted : recordedEnd(before: noted.epoch)
         guard last < committed else { return }
         throw StorageError(

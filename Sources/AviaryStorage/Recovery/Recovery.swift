@@ -23,7 +23,7 @@ package struct Recovery: Sendable {
         /// there is the file `Recovery.initializeFile`. If not, the data may have been lost.
         package var trustsEmptyDatabase = true
         /// What a member has recorded of its history. The logs must have all of it that was committed.
-        package var past: Past?
+        package var summary: LogSummary?
         /// Recovery fails once the tree takes about this much memory.
         package var maximumTreeBytes = Int.max
         /// Milliseconds of any clock, to see what takes how long.

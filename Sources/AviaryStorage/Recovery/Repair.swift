@@ -8,7 +8,7 @@ package import AviaryWire
 package struct Repair: Sendable {
     package let cause: StorageError
     /// What the member knew to be committed.
-    package let known: Past
+    package let known: LogSummary
     let acceptedEpoch: Int64
     private var hasBegun = false
 
@@ -16,7 +16,7 @@ package struct Repair: Sendable {
 
     /// Nil if the directory has never been a member's: then it may be the only copy.
     init?<Files: FileSystem & ~Copyable>(
-        after cause: StorageError, recorded: Past?, in files: borrowing Files,
+        after cause: StorageError, recorded: LogSummary?, in files: borrowing Files,
         logs logFiles: borrowing Files
     ) throws(StorageError) {
         let entries = try files.list()
@@ -27,7 +27,7 @@ package struct Repair: Sendable {
         }
         var known =
             try LineageFile.load(last: .zero, named: Self.marker, in: files) ?? recorded
-            ?? Past(
+            ?? LogSummary(
                 last: .zero,
                 committed: max(logged, SnapshotFile.sorted(entries).last?.zxid ?? .zero))
         known.last = known.committed

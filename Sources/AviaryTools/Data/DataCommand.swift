@@ -93,7 +93,7 @@ struct VerifyDataCommand: ParsableCommand {
         _ recovery: inout Recovery, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> DataTree {
         var settings = Recovery.Settings.tools
-        settings.past = try LineageFile.load(last: .zero, in: files)
+        settings.summary = try LineageFile.load(last: .zero, in: files)
         recovery = Recovery(settings)
         do throws(StorageError) {
             try Repair.checkNoneIsUnfinished(in: files)

@@ -71,7 +71,7 @@ struct QuorumRecovery: ~Copyable {
         _ files: borrowing PosixFiles, logs: borrowing PosixFiles
     ) throws(StorageError) -> Zxid {
         var settings = Recovery.Settings.tools
-        settings.past = try LineageFile.load(last: .zero, in: files)
+        settings.summary = try LineageFile.load(last: .zero, in: files)
         var recovery = Recovery(settings)
         let advice = "run this on another survivor, or restore a backup"
         let last: Zxid

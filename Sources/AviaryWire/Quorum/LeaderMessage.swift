@@ -5,7 +5,7 @@ package import NIOCore
 /// Source: Leader, LearnerHandler and Learner.syncWithLeader, ZooKeeper 3.9.5.
 package enum LeaderMessage: Hashable, Sendable {
     /// The zxid is the new epoch with a counter of zero.
-    indirect case leaderInfo(Zxid, protocolVersion: Int32, past: Past? = nil)
+    indirect case leaderInfo(Zxid, protocolVersion: Int32, summary: LogSummary? = nil)
     /// The learner's log is a beginning of the leader's.
     case diff(Zxid)
     /// The learner is to forget what it has beyond a zxid.
@@ -54,8 +54,8 @@ package enum LeaderMessage: Hashable, Sendable {
         case .leaderInfo:
             self = try packet.payload { reader throws(WireError) in
                 let version = try reader.readInt()
-                let past = try Past(following: &reader)
-                return .leaderInfo(packet.zxid, protocolVersion: version, past: past)
+                let summary = try LogSummary(following: &reader)
+                return .leaderInfo(packet.zxid, protocolVersion: version, summary: summary)
             }
         case .diff: self = .diff(packet.zxid)
         case .trunc: self = .trunc(packet.zxid)
@@ -99,8 +99,8 @@ package enum LeaderMessage: Hashable, Sendable {
     /// Nil for what is written without one, and for what has no meaning.
     private var packet: QuorumPacket? {
         switch self {
-        case .leaderInfo(let epoch, let version, let past):
-            QuorumPacket(.leaderInfo, epoch, data: Self.data(version, past))
+        case .leaderInfo(let epoch, let version, let summary):
+            QuorumPacket(.leaderInfo, epoch, data: Self.data(version, summary))
         case .diff(let zxid): QuorumPacket(.diff, zxid)
         case .trunc(let zxid): QuorumPacket(.trunc, zxid)
         case .snap(let zxid): QuorumPacket(.snap, zxid)
@@ -123,9 +123,9 @@ package enum LeaderMessage: Hashable, Sendable {
         }
     }
 
-    private static func data(_ version: Int32, _ past: Past?) -> ByteBuffer {
+    private static func data(_ version: Int32, _ summary: LogSummary?) -> ByteBuffer {
         var data = ByteBuffer(integer: version)
-        past?.write(to: &data)
+        summary?.write(to: &data)
         return data
     }
 

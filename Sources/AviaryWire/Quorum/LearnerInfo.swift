@@ -12,20 +12,20 @@ package struct LearnerInfo: WireRecord, Hashable {
     /// Of the configuration the learner has committed. Nil in forms before 3.5.
     package var configurationVersion: Zxid?
     /// Nil from a server that does not say.
-    package var past: Past?
+    package var summary: LogSummary?
 
-    package init(server: ServerID, configurationVersion: Zxid, past: Past? = nil) {
+    package init(server: ServerID, configurationVersion: Zxid, summary: LogSummary? = nil) {
         self.server = server
         protocolVersion = Self.currentProtocol
         self.configurationVersion = configurationVersion
-        self.past = past
+        self.summary = summary
     }
 
     package init(from reader: inout JuteReader) throws(WireError) {
         server = ServerID(try reader.readLong())
         protocolVersion = reader.remaining >= 4 ? try reader.readInt() : nil
         configurationVersion = reader.remaining >= 8 ? Zxid(try reader.readLong()) : nil
-        past = try Past(following: &reader)
+        summary = try LogSummary(following: &reader)
     }
 
     package func write(to buffer: inout ByteBuffer) {
@@ -34,7 +34,7 @@ package struct LearnerInfo: WireRecord, Hashable {
         buffer.writeInteger(protocolVersion)
         guard let configurationVersion else { return }
         buffer.writeInteger(configurationVersion.rawValue)
-        past?.write(to: &buffer)
+        summary?.write(to: &buffer)
     }
 }
 

@@ -29,13 +29,13 @@ package struct Notification: WireRecord, Hashable {
     /// The last committed configuration; from version 2 on.
     package var configuration: ByteString?
     /// What the sender itself has; nil from a server that does not say.
-    package var past: Past?
+    package var summary: LogSummary?
     /// Whether the epoch stands in the message; the oldest form leaves it to the zxid.
     package private(set) var hasPeerEpoch = true
 
     package init(
         state: State, leader: ServerID, zxid: Zxid, electionEpoch: Int64, peerEpoch: Int64,
-        configuration: ByteString?, past: Past? = nil
+        configuration: ByteString?, summary: LogSummary? = nil
     ) {
         self.state = state
         self.leader = leader
@@ -44,7 +44,7 @@ package struct Notification: WireRecord, Hashable {
         self.peerEpoch = peerEpoch
         version = Self.currentVersion
         self.configuration = configuration ?? ""
-        self.past = past
+        self.summary = summary
     }
 
     package init(from reader: inout JuteReader) throws(WireError) {
@@ -72,7 +72,7 @@ package struct Notification: WireRecord, Hashable {
         try reader.skip(Int(length))
         configuration = ByteString(
             [UInt8](copying: reader.span(start..<reader.position)))
-        past = try Past(following: &reader)
+        summary = try LogSummary(following: &reader)
     }
 
     package func write(to buffer: inout ByteBuffer) {
@@ -86,6 +86,6 @@ package struct Notification: WireRecord, Hashable {
         buffer.writeInteger(version)
         guard let configuration else { return }
         buffer.writeJute(configuration)
-        past?.write(to: &buffer)
+        summary?.write(to: &buffer)
     }
 }

@@ -178,7 +178,8 @@ struct Understudy: ~Copyable {
             if !syncing.isEmpty { done.append(.answer(.sync, syncing.removeFirst())) }
         case .disconnectLearner, .disconnectLearners, .disconnectLeader: hasLeft = true
         case .readLog, .receivedFromLearner, .receivedFromLeader, .commit, .adopt, .startEpoch,
-            .changed, .listen, .sendToLearners, .savePast, .quarantine, .noteCommitted, .configured,
+            .changed, .listen, .sendToLearners, .saveSummary, .quarantine, .noteCommitted,
+            .configured,
             .report:
             break
         }

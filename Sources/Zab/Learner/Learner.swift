@@ -125,7 +125,7 @@ struct Learner: Sendable {
         promptDeadline = now.adding(milliseconds: delay + settings.silenceLimit)
         silenceDeadline = connectDeadline
         if masters == [leader], !election.acquaintances.legacy.contains(leader) {
-            leaderTimeout = election.acquaintances.past(of: leader)?.leaderTimeout
+            leaderTimeout = election.acquaintances.summary(of: leader)?.leaderTimeout
             silenceDeadline = min(connectDeadline, now.adding(milliseconds: startupLimit))
         }
         if delay > 0 { retryAt = now.adding(milliseconds: delay) } else { connect(into: &effects) }
@@ -174,7 +174,7 @@ struct Learner: Sendable {
         stage = .introduced
         let info = LearnerInfo(
             server: settings.server,
-            configurationVersion: durable.membership.committed.version, past: durable.past)
+            configurationVersion: durable.membership.committed.version, summary: durable.summary)
         let accepted = Zxid(epoch: durable.acceptedEpoch)
         send(
             isObserver
@@ -236,9 +236,9 @@ struct Learner: Sendable {
         with server: ServerID, _ vote: Notification, _ durable: borrowing DurableState
     ) -> Bool {
         guard durable.membership.verifier.voters.contains(server),
-            let past = Past(of: server, in: vote)
+            let summary = LogSummary(of: server, in: vote)
         else { return false }
-        return !past.isBlank && durable.past.covers(past)
+        return !summary.isBlank && durable.summary.covers(summary)
     }
 
     /// Introduces itself anew to the same leader, as one without a log.

@@ -176,7 +176,9 @@ struct Leader: LearnerMaster, Sendable {
     mutating func heard(
         _ vote: Notification, from server: ServerID, _ durable: borrowing DurableState
     ) {
-        if let past = Past(of: server, in: vote) { acquaintances.note(past, of: server) }
+        if let summary = LogSummary(of: server, in: vote) {
+            acquaintances.note(summary, of: server)
+        }
         guard stage < .broadcasting, vote.electionEpoch >= round,
             durable.membership.verifier.voters.contains(server)
         else { return }

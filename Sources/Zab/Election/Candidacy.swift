@@ -6,7 +6,7 @@ struct Candidacy: Hashable, Sendable {
     /// This server's epoch and log, as its vote for itself would have them.
     var own = Vote.nobody
     /// What a leader must have, if this server lost its data or may only join.
-    var required: Past?
+    var required: LogSummary?
     /// Until when this server lets others go first, because its tree is suspect, its disk has stalled, or an
     /// operator has asked for another leader.
     var yieldsUntil: Instant?
@@ -18,13 +18,13 @@ struct Candidacy: Hashable, Sendable {
 
     var stands: Bool { required == nil && yieldsUntil == nil }
 
-    /// - Parameter past: the candidate's, if it is known.
-    func mayBack(_ vote: Vote, with past: Past?, at now: Instant) -> Bool {
+    /// - Parameter summary: the candidate's, if it is known.
+    func mayBack(_ vote: Vote, with summary: LogSummary?, at now: Instant) -> Bool {
         if now < floorUntil, vote.isBehind(floor) { return false }
         if stands { return true }
         if vote.isBehind(own) { return false }
         guard let required else { return true }
-        return past.map { !$0.isBlank && $0.covers(required) } ?? false
+        return summary.map { !$0.isBlank && $0.covers(required) } ?? false
     }
 }
 
@@ -50,7 +50,7 @@ extension FastLeaderElection {
                 && acquaintances.lacksCommittedOfOthers(vote, in: membership.verifier)
         if lacksCommitted, !settings.disabled.contains(.candidateCheck) { return false }
         return !passesOver(vote.leader, at: now)
-            && candidacy.mayBack(vote, with: acquaintances.past(of: vote.leader), at: now)
+            && candidacy.mayBack(vote, with: acquaintances.summary(of: vote.leader), at: now)
     }
 
     /// A failed leader is passed over only if the others can do without it, and only by a voter whose own log
@@ -71,7 +71,7 @@ extension FastLeaderElection {
         let verifier = membership.verifier
         let informed = verifier.voters.filter {
             $0 != settings.server && !unreachable.contains($0)
-                && acquaintances.past(of: $0)?.last ?? .zero >= version
+                && acquaintances.summary(of: $0)?.last ?? .zero >= version
         }
         return hasFailedToFollow && verifier.isQuorum(informed + [settings.server])
             && informed.allSatisfy {

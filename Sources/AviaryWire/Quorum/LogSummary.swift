@@ -3,33 +3,33 @@ import NIOCore
 /// The epochs that a server's transactions come from.
 ///
 /// Epoch numbers alone do not identify a history: servers that lost their disks count them from the
-/// beginning again. So each leader of ours draws a mark for its epoch.
+/// beginning again. So each leader of ours draws a nonce for its epoch.
 package struct Lineage: Hashable, Sendable {
     package struct Epoch: Hashable, Sendable {
         package let number: Int64
         /// 0 if its leader draws none, as Apache's.
-        package let mark: UInt64
+        package let nonce: UInt64
         /// The last transaction of earlier epochs.
         package let base: Zxid
 
-        package init(number: Int64, mark: UInt64, base: Zxid) {
+        package init(number: Int64, nonce: UInt64, base: Zxid) {
             self.number = number
-            self.mark = mark
+            self.nonce = nonce
             self.base = base
         }
 
-        /// What the mark of an epoch begins with that began in doubt.
+        /// What the nonce of an epoch begins with that began in doubt.
         private static let doubt: UInt64 = 0xd0b7
 
-        /// Makes a mark of a drawn number.
-        package static func mark(_ number: UInt64, inDoubt: Bool = false) -> UInt64 {
+        /// Makes a nonce of a drawn number.
+        package static func nonce(_ number: UInt64, inDoubt: Bool = false) -> UInt64 {
             if inDoubt { return doubt << 48 | number >> 16 }
             return number >> 48 == doubt ? ~number : max(1, number)
         }
 
         /// Whether it needed a voter that has no data: somebody else may then have transactions which
         /// were committed, and are not in this history.
-        package var beganInDoubt: Bool { mark >> 48 == Self.doubt }
+        package var beganInDoubt: Bool { nonce >> 48 == Self.doubt }
     }
 
     /// In ascending order. What came before the first is known only if nothing did.
@@ -62,7 +62,7 @@ package struct Lineage: Hashable, Sendable {
 ///
 /// ZooKeeper has nothing like it, and does not read it: it stands behind the fields that ZooKeeper
 /// knows of a record.
-package struct Past: Hashable, Sendable {
+package struct LogSummary: Hashable, Sendable {
     package var lineage: Lineage
     /// The end of the log.
     package var last: Zxid
@@ -81,7 +81,7 @@ package struct Past: Hashable, Sendable {
 
 // MARK: - On the wire
 
-extension Past {
+extension LogSummary {
     /// Tells it from what a later version of ZooKeeper may put in this place.
     private static let magic: Int64 = 0x4156_5041_5354_3031
 
@@ -96,7 +96,7 @@ extension Past {
         for _ in 0..<count {
             let epoch = Lineage.Epoch(
                 number: try reader.readLong(),
-                mark: UInt64(bitPattern: try reader.readLong()),
+                nonce: UInt64(bitPattern: try reader.readLong()),
                 base: Zxid(try reader.readLong()))
             guard epoch.number > (lineage.epochs.last?.number ?? -1) else {
                 throw .lengthOutOfBounds(Int32(truncatingIfNeeded: epoch.number))
@@ -113,7 +113,7 @@ extension Past {
         buffer.writeMultipleIntegers(Self.magic, last.rawValue, committed.rawValue)
         buffer.writeInteger(Int32(lineage.epochs.count))
         for epoch in lineage.epochs {
-            buffer.writeMultipleIntegers(epoch.number, epoch.mark, epoch.base.rawValue)
+            buffer.writeMultipleIntegers(epoch.number, epoch.nonce, epoch.base.rawValue)
         }
         if let leaderTimeout { buffer.writeInteger(Int32(clamping: leaderTimeout)) }
     }

@@ -64,10 +64,10 @@ extension Leader {
         guard let info = given else { return refuse(message, from: index, into: &effects) }
         handlers[index].server = info.server
         handlers[index].phase = .introduced
-        handlers[index].hasHeartbeats = info.past?.leaderTimeout != nil
+        handlers[index].hasHeartbeats = info.summary?.leaderTimeout != nil
         let acceptedEpoch = accepted.rawValue >> 32
         if acceptedEpoch == 0, !handlers[index].isObserver { hasForgetfulVoter = true }
-        if let past = info.past { acquaintances.note(past, of: info.server) }
+        if let summary = info.summary { acquaintances.note(summary, of: info.server) }
         if stage == .gathering {
             epoch = max(epoch, acceptedEpoch + 1)
         } else if acceptedEpoch > epoch, !(isBroadcasting && handlers[index].mayIgnoreEpoch) {
@@ -106,8 +106,8 @@ extension Leader {
         if let version = info.configurationVersion, version > durable.membership.committed.version {
             return .newerConfiguration(version)
         }
-        let past = info.past ?? acquaintances.past(of: info.server)
-        return past.map { durable.past.covers($0) } ?? true ? nil : .otherHistory
+        let summary = info.summary ?? acquaintances.summary(of: info.server)
+        return summary.map { durable.summary.covers($0) } ?? true ? nil : .otherHistory
     }
 
     private mutating func accept(
@@ -143,9 +143,10 @@ extension Leader {
         else { return true }
         return verifier.isQuorum(
             verifier.voters.filter { voter in
-                guard acquaintances.heard.contains(voter), let past = acquaintances.past(of: voter)
+                guard acquaintances.heard.contains(voter),
+                    let summary = acquaintances.summary(of: voter)
                 else { return true }
-                return past.isBlank || past.last >= version
+                return summary.isBlank || summary.last >= version
             })
     }
 
@@ -205,7 +206,7 @@ extension Leader {
         }
     }
 
-    /// The epoch is above all that are known, and has a mark of its own.
+    /// The epoch is above all that are known, and has a nonce of its own.
     ///
     /// A voter that has no data may have forgotten epochs in which others have written. With a voter
     /// missing that might remember them, the new epoch is one that none can have come to.
@@ -216,9 +217,9 @@ extension Leader {
         }
         if isForgetful, !hasHeardAll { epoch = max(epoch, settings.epochByClock) }
         let isInDoubt = judgeWitnesses(durable, hasHeardAll: hasHeardAll)
-        lineage = durable.past.lineage
+        lineage = durable.summary.lineage
         lineage.enter(
-            epoch, mark: settings.mark(of: epoch, inDoubt: isInDoubt), after: initialZxid)
+            epoch, nonce: settings.nonce(of: epoch, inDoubt: isInDoubt), after: initialZxid)
     }
 
     /// A voter that has been in an epoch, and has no more than this server, is a witness: this server has
@@ -229,18 +230,18 @@ extension Leader {
     private mutating func judgeWitnesses(
         _ durable: borrowing DurableState, hasHeardAll: Bool
     ) -> Bool {
-        let own = durable.past
+        let own = durable.summary
         var witnesses = own.isBlank ? [] : [settings.server]
         var hasBlankVoter = own.isBlank
         var isLongest = true
         let verifier = durable.membership.verifier
         let present = acquaintances.heard + servers { $0.phase >= .introduced }
         for server in verifier.voters where server != settings.server && present.contains(server) {
-            let past = acquaintances.past(of: server)
+            let summary = acquaintances.summary(of: server)
             // Of an Apache server its accepted epoch is known.
-            if past?.isBlank ?? hasForgetfulVoter {
+            if summary?.isBlank ?? hasForgetfulVoter {
                 hasBlankVoter = true
-            } else if past?.isAhead(of: own) ?? false {
+            } else if summary?.isAhead(of: own) ?? false {
                 isLongest = false
             } else if !acquaintances.areStrangers(server) {
                 witnesses.append(server)
@@ -254,13 +255,14 @@ extension Leader {
     /// Whether a voter's consent counts towards the quorum that accepts this epoch.
     func mayConsent(_ server: ServerID) -> Bool {
         !needsWitnesses || server == settings.server
-            || !(acquaintances.past(of: server)?.isBlank ?? false)
+            || !(acquaintances.summary(of: server)?.isBlank ?? false)
     }
 
     private var invitation: LeaderMessage {
-        var past = Past(lineage: lineage, last: lastProposed, committed: knownCommitted)
-        past.leaderTimeout = settings.silenceLimit
-        return .leaderInfo(epochZxid, protocolVersion: LearnerInfo.currentProtocol, past: past)
+        var summary = LogSummary(lineage: lineage, last: lastProposed, committed: knownCommitted)
+        summary.leaderTimeout = settings.silenceLimit
+        return .leaderInfo(
+            epochZxid, protocolVersion: LearnerInfo.currentProtocol, summary: summary)
     }
 
     private mutating func invite(into effects: inout [QuorumPeer.Effect]) {

@@ -5,14 +5,14 @@ import Testing
 @testable import Zab
 
 /// Which histories go together.
-struct PastTests {
+struct LogSummaryTests {
     /// Epochs 1 (up to 1:9), 3 (nothing in it) and 4.
     private let lineage = lineage((1, 11, .zero), (3, 33, zxid(1, 9)), (4, 44, zxid(1, 9)))
 
     private static func lineage(_ epochs: (Int64, UInt64, Zxid)...) -> Lineage {
         var lineage = Lineage()
-        for (number, mark, base) in epochs {
-            lineage.append(Lineage.Epoch(number: number, mark: mark, base: base))
+        for (number, nonce, base) in epochs {
+            lineage.append(Lineage.Epoch(number: number, nonce: nonce, base: base))
         }
         return lineage
     }
@@ -28,34 +28,34 @@ struct PastTests {
             (zxid(0, 7), 0, false),
         ] as [(Zxid, UInt64, Bool)])
     func `a history has what came before the next epoch, by the same leader`(
-        zxid: Zxid, mark: UInt64, isHeld: Bool
+        zxid: Zxid, nonce: UInt64, isHeld: Bool
     ) {
-        let past = Past(lineage: lineage, last: Zxid(4 << 32 | 5), committed: .zero)
-        #expect(past.holds(zxid, mark: mark) == isHeld)
+        let summary = LogSummary(lineage: lineage, last: Zxid(4 << 32 | 5), committed: .zero)
+        #expect(summary.holds(zxid, nonce: nonce) == isHeld)
     }
 
     @Test func `what came before the first known epoch is believed, up to its base`() {
-        let past = Past(
+        let summary = LogSummary(
             lineage: Self.lineage((7, 1, zxid(6, 2))), last: zxid(7, 3), committed: zxid(7, 1))
-        #expect(past.holds(zxid(5, 100), mark: 9))
-        #expect(past.holds(zxid(6, 2), mark: 9))
-        #expect(!past.holds(zxid(6, 3), mark: 9))
+        #expect(summary.holds(zxid(5, 100), nonce: 9))
+        #expect(summary.holds(zxid(6, 2), nonce: 9))
+        #expect(!summary.holds(zxid(6, 3), nonce: 9))
     }
 
     /// A crash in the middle of a synchronization leaves the leader's lineage and a part of its log.
     @Test func `no history has more than its log`() {
-        let past = Past(lineage: lineage, last: zxid(1, 4), committed: zxid(1, 4))
-        #expect(!past.holds(zxid(1, 5), mark: 11))
-        #expect(!past.holds(zxid(3, 0), mark: 33))
+        let summary = LogSummary(lineage: lineage, last: zxid(1, 4), committed: zxid(1, 4))
+        #expect(!summary.holds(zxid(1, 5), nonce: 11))
+        #expect(!summary.holds(zxid(3, 0), nonce: 33))
     }
 
     @Test func `one that lags is of the same history, one that began anew is not`() {
-        let own = Past(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 3))
-        let behind = Past(
+        let own = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 3))
+        let behind = LogSummary(
             lineage: Self.lineage((1, 11, .zero)), last: zxid(1, 2), committed: zxid(1, 2))
-        let anew = Past(
+        let anew = LogSummary(
             lineage: Self.lineage((1, 99, .zero)), last: zxid(1, 2), committed: zxid(1, 2))
-        let empty = Past(last: .zero, committed: .zero)
+        let empty = LogSummary(last: .zero, committed: .zero)
         #expect(own.isCompatible(with: behind) && behind.isCompatible(with: own))
         #expect(!own.isCompatible(with: anew) && !anew.isCompatible(with: own))
         #expect(own.isCompatible(with: empty) && empty.isCompatible(with: own))
@@ -64,8 +64,8 @@ struct PastTests {
 
     /// Both have an epoch 4 of which one does not know who led it.
     @Test func `two that parted long ago stay apart, whatever they have since`() {
-        let own = Past(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 3))
-        let other = Past(
+        let own = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 3))
+        let other = LogSummary(
             lineage: Self.lineage((1, 99, .zero), (4, 0, zxid(1, 9))), last: zxid(4, 2),
             committed: zxid(4, 2))
         #expect(!own.covers(other) && !other.covers(own))
@@ -74,29 +74,29 @@ struct PastTests {
     /// The directory of a standalone server, or of Apache's, tells only where its log ends.
     @Test
     func `a log that is all that is known does not go with an ensemble that began without it`() {
-        let ensemble = Past(
+        let ensemble = LogSummary(
             lineage: Self.lineage((3_000_000, 5, .zero)), last: zxid(3_000_000, 8),
             committed: zxid(3_000_000, 8))
         for last in [zxid(0, 200), zxid(1, 200), zxid(9, 0)] {
-            let past = Past(logEndingWith: last, in: Int64(last.epoch))
-            #expect(!ensemble.isCompatible(with: past))
+            let summary = LogSummary(logEndingWith: last, in: Int64(last.epoch))
+            #expect(!ensemble.isCompatible(with: summary))
         }
-        let grown = Past(
+        let grown = LogSummary(
             lineage: Self.lineage((1, 5, zxid(0, 200))), last: zxid(1, 8), committed: zxid(1, 8))
-        #expect(grown.isCompatible(with: Past(logEndingWith: zxid(0, 200), in: 0)))
+        #expect(grown.isCompatible(with: LogSummary(logEndingWith: zxid(0, 200), in: 0)))
     }
 
     /// A server that served in epoch 7 before anything was written there, and a leader that knows no
     /// more than its log.
     @Test func `an epoch without transactions sets nobody apart`() {
-        let served = Past(
+        let served = LogSummary(
             lineage: Self.lineage((7, 1, zxid(5, 9))), last: zxid(5, 9), committed: zxid(7, 0))
-        let leader = Past(
+        let leader = LogSummary(
             lineage: Self.lineage((8, 2, zxid(5, 9))), last: zxid(8, 0), committed: zxid(8, 0))
         #expect(leader.covers(served))
-        #expect(Past(logEndingWith: zxid(5, 9), in: 7).isCompatible(with: served))
+        #expect(LogSummary(logEndingWith: zxid(5, 9), in: 7).isCompatible(with: served))
         // Nobody has an epoch 7 here, but everything that it had committed.
-        let other = Past(
+        let other = LogSummary(
             lineage: Self.lineage((5, 0, .zero), (6, 3, zxid(5, 9))), last: zxid(6, 4),
             committed: zxid(6, 4))
         #expect(other.covers(served))
@@ -104,29 +104,30 @@ struct PastTests {
 
     /// Epoch 3 began after 1:3, and its leader was lost before anybody else had 3:4.
     @Test func `what was not committed of an epoch keeps nobody out`() {
-        let late = Past(logEndingWith: zxid(3, 4), in: 3)
+        let late = LogSummary(logEndingWith: zxid(3, 4), in: 3)
         for lineage in [
             Self.lineage((4, 0, zxid(1, 3))),
             Self.lineage((1, 7, .zero), (3, 8, zxid(1, 3)), (4, 9, zxid(1, 3))),
         ] {
-            #expect(Past(lineage: lineage, last: zxid(1, 3), committed: zxid(4, 0)).covers(late))
+            #expect(
+                LogSummary(lineage: lineage, last: zxid(1, 3), committed: zxid(4, 0)).covers(late))
         }
         #expect(late.lastCommitted == nil)
     }
 
     /// 1:4 to 1:9 were committed by two servers, of which one lost its disk and the other is late.
     @Test func `what may have been committed before an epoch in doubt is not given up`() {
-        let late = Past(
+        let late = LogSummary(
             lineage: Self.lineage((1, 7, .zero)), last: zxid(1, 9), committed: zxid(1, 2))
-        let doubt = Lineage.Epoch.mark(8, inDoubt: true)
-        let inDoubt = Past(
+        let doubt = Lineage.Epoch.nonce(8, inDoubt: true)
+        let inDoubt = LogSummary(
             lineage: Self.lineage((1, 7, .zero), (2, doubt, zxid(1, 3))), last: zxid(2, 5),
             committed: zxid(2, 5))
         #expect(!inDoubt.covers(late) && !inDoubt.isCompatible(with: late))
-        let short = Past(lineage: late.lineage, last: zxid(1, 3), committed: zxid(1, 2))
+        let short = LogSummary(lineage: late.lineage, last: zxid(1, 3), committed: zxid(1, 2))
         #expect(inDoubt.covers(short))
         // A quorum that remembered everything came in between: the rest was not committed.
-        let sure = Past(
+        let sure = LogSummary(
             lineage: Self.lineage((1, 7, .zero), (2, 8, zxid(1, 3)), (3, doubt, zxid(2, 5))),
             last: zxid(3, 5), committed: zxid(3, 5))
         #expect(sure.covers(late))
@@ -134,10 +135,10 @@ struct PastTests {
 
     /// A power failure has kept the later history from noting that its own transactions were committed.
     @Test func `two tails that may both be committed are a conflict`() {
-        let late = Past(
+        let late = LogSummary(
             lineage: Self.lineage((1, 7, .zero)), last: zxid(1, 9), committed: zxid(1, 2))
-        let doubt = Lineage.Epoch.mark(8, inDoubt: true)
-        var later = Past(
+        let doubt = Lineage.Epoch.nonce(8, inDoubt: true)
+        var later = LogSummary(
             lineage: Self.lineage((1, 7, .zero), (2, doubt, zxid(1, 3))), last: zxid(2, 5),
             committed: zxid(2, 0))
         #expect(!later.isCompatible(with: late) && !late.isCompatible(with: later))
@@ -149,11 +150,12 @@ struct PastTests {
         var lineage = Self.lineage((3_000_000, 5, .zero))
         for epoch in 1...80 as ClosedRange<Int64> {
             lineage.append(
-                .init(number: 3_000_000 + epoch, mark: 5, base: zxid(2_999_999 + epoch, 1)))
+                .init(number: 3_000_000 + epoch, nonce: 5, base: zxid(2_999_999 + epoch, 1)))
         }
-        let past = Past(lineage: lineage, last: zxid(3_000_080, 1), committed: zxid(3_000_080, 1))
+        let summary = LogSummary(
+            lineage: lineage, last: zxid(3_000_080, 1), committed: zxid(3_000_080, 1))
         #expect(lineage.epochs.count == Lineage.maximumCount)
-        #expect(!past.holds(zxid(5, 1), mark: 0))
-        #expect(past.holds(zxid(3_000_007, 1), mark: 0))
+        #expect(!summary.holds(zxid(5, 1), nonce: 0))
+        #expect(summary.holds(zxid(3_000_007, 1), nonce: 0))
     }
 }

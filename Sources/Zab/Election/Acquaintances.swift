@@ -6,10 +6,10 @@ import AviaryWire
 /// or follow the other, however their epochs compare: one of the two would be lost.
 struct Acquaintances: Hashable, Sendable {
     private let server: ServerID
-    private var own = Past(last: .zero, committed: .zero)
+    private var own = LogSummary(last: .zero, committed: .zero)
     /// What this server tells others of its history; nil if it knows only where its log ends.
-    private(set) var told: Past?
-    private var pasts: [ServerID: Past] = [:]
+    private(set) var told: LogSummary?
+    private var summaries: [ServerID: LogSummary] = [:]
     /// Voters of whom something was heard in this election.
     private(set) var heard: [ServerID] = []
     /// Voters that announce no `leaderTimeout`: Apache's, and those of earlier releases.
@@ -27,17 +27,17 @@ struct Acquaintances: Hashable, Sendable {
         self.server = server
     }
 
-    mutating func begin(with past: Past?, lastZxid: Zxid, currentEpoch: Int64) {
-        told = past
-        own = past ?? Past(logEndingWith: lastZxid, in: currentEpoch)
+    mutating func begin(with summary: LogSummary?, lastZxid: Zxid, currentEpoch: Int64) {
+        told = summary
+        own = summary ?? LogSummary(logEndingWith: lastZxid, in: currentEpoch)
         heard = []
         isOut = false
         outsiders = []
     }
 
-    mutating func update(_ past: Past) {
-        told = past
-        own = past
+    mutating func update(_ summary: LogSummary) {
+        told = summary
+        own = summary
     }
 
     mutating func hear(
@@ -45,17 +45,21 @@ struct Acquaintances: Hashable, Sendable {
         into effects: inout [FastLeaderElection.Effect]
     ) {
         if !heard.contains(sender) { heard.append(sender) }
-        if vote.past?.leaderTimeout == nil { legacy.insert(sender) } else { legacy.remove(sender) }
-        if let past = Past(of: sender, in: vote) { pasts[sender] = past }
+        if vote.summary?.leaderTimeout == nil {
+            legacy.insert(sender)
+        } else {
+            legacy.remove(sender)
+        }
+        if let summary = LogSummary(of: sender, in: vote) { summaries[sender] = summary }
         let areBothLooking = isLooking && vote.state == .looking
-        guard let past = pasts[sender],
-            areBothLooking ? !past.canElect(with: own) : !past.isCompatible(with: own)
+        guard let summary = summaries[sender],
+            areBothLooking ? !summary.canElect(with: own) : !summary.isCompatible(with: own)
         else {
             reported.removeAll { $0 == sender }
             return
         }
         let disagreement = QuorumPeer.Disagreement(
-            other: sender, committed: own.committed, theirs: max(past.committed, past.last))
+            other: sender, committed: own.committed, theirs: max(summary.committed, summary.last))
         if !reported.contains(sender) {
             reported.append(sender)
             effects.append(.report(.stranger(disagreement)))
@@ -66,22 +70,23 @@ struct Acquaintances: Hashable, Sendable {
         }
     }
 
-    mutating func note(_ past: Past, of server: ServerID) { pasts[server] = past }
+    mutating func note(_ summary: LogSummary, of server: ServerID) { summaries[server] = summary }
 
-    func past(of server: ServerID) -> Past? { pasts[server] }
+    func summary(of server: ServerID) -> LogSummary? { summaries[server] }
 
-    func isAhead(of server: ServerID) -> Bool { pasts[server].map(own.isAhead) ?? true }
+    func isAhead(of server: ServerID) -> Bool { summaries[server].map(own.isAhead) ?? true }
 
     /// Whether a candidate is known to lack what this server knows to be committed.
     func lacksCommitted(_ vote: Vote) -> Bool {
-        pasts[vote.leader].map { $0.last == vote.zxid && !$0.covers(own) } ?? false
+        summaries[vote.leader].map { $0.last == vote.zxid && !$0.covers(own) } ?? false
     }
 
     /// The same for what other voters have reported in this election, if they could lead in its place.
     func lacksCommittedOfOthers(_ vote: Vote, in verifier: QuorumVerifier) -> Bool {
-        guard let past = pasts[vote.leader], past.last == vote.zxid else { return false }
+        guard let summary = summaries[vote.leader], summary.last == vote.zxid else { return false }
         return heard.contains {
-            verifier.weight(of: $0) > 0 && !areStrangers($0) && pasts[$0].map(past.covers) == false
+            verifier.weight(of: $0) > 0 && !areStrangers($0)
+                && summaries[$0].map(summary.covers) == false
         }
     }
 
@@ -90,7 +95,7 @@ struct Acquaintances: Hashable, Sendable {
         servers.contains { other in
             other != server
                 && (outsiders.contains(other)
-                    || pasts[other].map { !$0.isCompatible(with: own) } ?? false)
+                    || summaries[other].map { !$0.isCompatible(with: own) } ?? false)
         }
     }
 
@@ -98,7 +103,7 @@ struct Acquaintances: Hashable, Sendable {
     ///
     /// - Returns: false if there is no such history, so that its vote would hide what somebody has.
     mutating func sides(into effects: inout [FastLeaderElection.Effect]) -> Bool {
-        let others = pasts.filter { $0.key != server && !$0.value.isEmpty }
+        let others = summaries.filter { $0.key != server && !$0.value.isEmpty }
             .sorted { $0.key < $1.key }
         let groups = others.map { other in
             let group = others.filter { $0.value.isCompatible(with: other.value) }

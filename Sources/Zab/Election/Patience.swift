@@ -36,7 +36,7 @@ struct Patience: Hashable, Sendable {
         awaited.removeAll { $0 == sender }
         // A voter that lets others go first does not show its log in its vote.
         let yields =
-            vote.leader == Vote.nobody.leader && Past(of: sender, in: vote)?.isBlank == false
+            vote.leader == Vote.nobody.leader && LogSummary(of: sender, in: vote)?.isBlank == false
         if vote.state != .looking || yields { awaited.append(sender) }
         votes.removeAll { $0.sender == sender }
         votes.append(Held(sender: sender, vote: vote))

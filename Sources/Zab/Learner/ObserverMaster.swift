@@ -96,18 +96,18 @@ struct ObserverMaster: LearnerMaster, Sendable {
         }
         handlers[index].server = info.server
         handlers[index].isObserver = true
-        handlers[index].hasHeartbeats = info.past?.leaderTimeout != nil
+        handlers[index].hasHeartbeats = info.summary?.leaderTimeout != nil
         handlers[index].phase = .invited
         // Of this epoch the leader has all that an observer can have, even if it is not here yet.
-        var past = durable.past
-        past.last = max(past.last, Zxid(epochZxid.rawValue | Int64(UInt32.max)))
+        var summary = durable.summary
+        summary.last = max(summary.last, Zxid(epochZxid.rawValue | Int64(UInt32.max)))
         send(
-            .leaderInfo(epochZxid, protocolVersion: LearnerInfo.currentProtocol, past: past),
+            .leaderInfo(epochZxid, protocolVersion: LearnerInfo.currentProtocol, summary: summary),
             to: index, into: &effects)
         let acceptedEpoch = accepted.rawValue >> 32
         if acceptedEpoch > epoch, !handlers[index].mayIgnoreEpoch {
             disconnect(index, .epochAhead(acceptedEpoch), into: &effects)
-        } else if let other = info.past, !past.covers(other) {
+        } else if let other = info.summary, !summary.covers(other) {
             disconnect(index, .otherHistory, into: &effects)
         } else {
             dropOlderLink(than: index, into: &effects)

@@ -52,7 +52,7 @@ struct LearnerHandler: Sendable {
     var deadline: Instant
     /// Until when it counts as following, unless it is heard again.
     var aliveUntil = Instant(milliseconds: .min)
-    /// Whether it announced `Past.leaderTimeout`, and so exchanges heartbeats while it catches up.
+    /// Whether it announced `LogSummary.leaderTimeout`, and so exchanges heartbeats while it catches up.
     var hasHeartbeats = false
     var catchUp: CatchUp
     /// Everything up to here has reached it, as its answers to pings show. Nil until the first answer.

@@ -84,9 +84,10 @@ package struct FastLeaderElection: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - lastZxid: the end of the log, as far as it would outlive a crash.
-    ///   - past: what there is; nil if only the log's end is known.
+    ///   - summary: what there is; nil if only the log's end is known.
     package mutating func start(
-        lastZxid: Zxid, currentEpoch: Int64, past: Past? = nil, condition: DataCondition = .sound,
+        lastZxid: Zxid, currentEpoch: Int64, summary: LogSummary? = nil,
+        condition: DataCondition = .sound,
         at now: Instant,
         into effects: inout [Effect]
     ) {
@@ -94,7 +95,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         startedAt = now
         isAppointment = false
         state = .looking
-        acquaintances.begin(with: past, lastZxid: lastZxid, currentEpoch: currentEpoch)
+        acquaintances.begin(with: summary, lastZxid: lastZxid, currentEpoch: currentEpoch)
         // Who had data at the last election may be down now, so all are waited for again.
         let hasNothing = mayHaveLostData && lastZxid == .zero && currentEpoch == 0
         isBlankVoter = hasNothing && membership.isVoter
@@ -104,7 +105,7 @@ package struct FastLeaderElection: Hashable, Sendable {
             own: Vote(leader: settings.server, zxid: lastZxid, peerEpoch: currentEpoch),
             required: condition.lostHistory)
         if settings.joinsOnly, candidacy.stands, lastZxid <= .zero, currentEpoch == 0 {
-            candidacy.required = Past(last: .zero, committed: .zero)
+            candidacy.required = LogSummary(last: .zero, committed: .zero)
         }
         if condition == .suspect || yields && currentEpoch > 0 {
             candidacy.yieldsUntil = now.adding(milliseconds: settings.silenceLimit)
@@ -128,7 +129,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     }
 
     /// What this server has may have grown since the election.
-    mutating func update(_ past: Past) { acquaintances.update(past) }
+    mutating func update(_ summary: LogSummary) { acquaintances.update(summary) }
 
     mutating func update(_ membership: Membership) { self.membership = membership }
 
@@ -136,10 +137,10 @@ package struct FastLeaderElection: Hashable, Sendable {
     ///
     /// Source: QuorumPeer.updateVote, ZooKeeper 3.9.5.
     mutating func appoint(
-        _ leader: ServerID, lastZxid: Zxid, currentEpoch: Int64, past: Past,
+        _ leader: ServerID, lastZxid: Zxid, currentEpoch: Int64, summary: LogSummary,
         into effects: inout [Effect]
     ) {
-        acquaintances.begin(with: past, lastZxid: lastZxid, currentEpoch: currentEpoch)
+        acquaintances.begin(with: summary, lastZxid: lastZxid, currentEpoch: currentEpoch)
         tally.clear()
         established.clear()
         let vote = Vote(leader: leader, zxid: lastZxid, peerEpoch: currentEpoch)
@@ -243,7 +244,7 @@ package struct FastLeaderElection: Hashable, Sendable {
             // Only a better vote makes a decision wait that is as good as made.
             let isBetter = cast.vote.isBetter(than: vote, in: membership.verifier)
             // Apache's servers restart the wait at each vote, and this one keeps step with them.
-            if heard.past == nil { finalizeAt = now.adding(milliseconds: settings.finalizeWait) }
+            if heard.summary == nil { finalizeAt = now.adding(milliseconds: settings.finalizeWait) }
             guard isBetter || cast.agrees(with: ownCast) else { return }
         }
         switch heard.state {
@@ -272,7 +273,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         }
         let last = heard.leader == sender ? heard.zxid : vote.zxid
         return acquaintances.areStrangers(sender)
-            || Past(of: sender, in: heard)?.last ?? last < vote.zxid
+            || LogSummary(of: sender, in: heard)?.last ?? last < vote.zxid
     }
 
     /// Whether the favourite has decided for another leader in this round, so that it will not lead.
@@ -352,7 +353,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         Notification(
             state: state, leader: vote.leader, zxid: vote.zxid, electionEpoch: round,
             peerEpoch: vote.peerEpoch, configuration: membership.committed.text,
-            past: acquaintances.told)
+            summary: acquaintances.told)
     }
 
     func broadcast(into effects: inout [Effect]) {

@@ -39,30 +39,30 @@ extension Learner {
         _ message: LeaderMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        guard case .leaderInfo(let zxid, _, let past) = message else {
+        guard case .leaderInfo(let zxid, _, let summary) = message else {
             refuse(message)
             return
         }
         epoch = zxid.rawValue >> 32
-        leaderTimeout = past?.leaderTimeout
+        leaderTimeout = summary?.leaderTimeout
         if leaderTimeout != nil { nextHeartbeat = now.adding(milliseconds: settings.pingInterval) }
         let lost = durable.condition.lostHistory
-        if let past {
-            guard past.covers(durable.past), lost.map(past.covers) ?? true else {
-                resign(.committedMissing(disagreement(durable, theirs: past.last)))
+        if let summary {
+            guard summary.covers(durable.summary), lost.map(summary.covers) ?? true else {
+                resign(.committedMissing(disagreement(durable, theirs: summary.last)))
                 return
             }
-            lineage = past.lineage
-            committedBefore = past.committed
+            lineage = summary.lineage
+            committedBefore = summary.committed
             // Nothing is committed of what is here, and yet its zxids may be in the leader's history too.
-            if past.lineage.contradicts(durable.lineage, upTo: durable.appended.epoch) {
+            if summary.lineage.contradicts(durable.lineage, upTo: durable.appended.epoch) {
                 needsSnapshot = true
             }
             // With a part of a diff, a member that has lost its disk would pass for one that has forgotten nothing.
-            if durable.past.isBlank, past.last > .zero { wantsSnapshot = true }
+            if durable.summary.isBlank, summary.last > .zero { wantsSnapshot = true }
             // A tree named after an epoch that the leader does not know may be anything.
             let last = durable.appended
-            if last > .zero, last.beginsEpoch, !past.lineage.contains(last.epoch) {
+            if last > .zero, last.beginsEpoch, !summary.lineage.contains(last.epoch) {
                 wantsSnapshot = true
             }
         }
@@ -162,7 +162,7 @@ extension Learner {
     /// Whether a history that ends here still has all that is known to be committed. A leader that
     /// tells its lineage was asked before.
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
-        let known = durable.condition.lostHistory ?? durable.past
+        let known = durable.condition.lostHistory ?? durable.summary
         if lineage != nil || end >= known.lastCommitted ?? .zero { return true }
         // An Apache leader sends a commit before it applies it, and goes by its tree for a learner that is back at once.
         let mayLag =

@@ -9,9 +9,9 @@ package enum DataCondition: Hashable, Sendable {
     case suspect
     /// Files are unreadable or incomplete, so the member starts without data. It backs and follows only a leader
     /// that has everything it knew to be committed.
-    case damaged(known: Past)
+    case damaged(known: LogSummary)
 
-    var lostHistory: Past? {
+    var lostHistory: LogSummary? {
         if case .damaged(let known) = self { known } else { nil }
     }
 }

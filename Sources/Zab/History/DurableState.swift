@@ -55,12 +55,13 @@ struct DurableState: Sendable {
         currentEpoch = max(recovered.currentEpoch, Self.epoch(of: recovered.lastZxid))
         acceptedEpoch = max(recovered.acceptedEpoch, currentEpoch)
         floor = recovered.floor
-        let least = Past(logEndingWith: recovered.lastZxid, in: currentEpoch)
-        if let past = recovered.past, past.isOf(recovered, in: currentEpoch) {
-            lineage = past.lineage
+        let least = LogSummary(logEndingWith: recovered.lastZxid, in: currentEpoch)
+        if let summary = recovered.summary, summary.isOf(recovered, in: currentEpoch) {
+            lineage = summary.lineage
             // The note is not synced and has no checksum.
-            let isPlausible = past.committed.beginsEpoch || past.holds(past.committed, mark: 0)
-            committed = max(least.committed, isPlausible ? past.committed : .zero)
+            let isPlausible =
+                summary.committed.beginsEpoch || summary.holds(summary.committed, nonce: 0)
+            committed = max(least.committed, isPlausible ? summary.committed : .zero)
         } else {
             lineage = least.lineage
             committed = least.committed
@@ -81,15 +82,16 @@ struct DurableState: Sendable {
     var historyEpoch: Int64 { max(currentEpoch, Self.epoch(of: persisted)) }
 
     /// What this member can tell others of its history.
-    var past: Past {
+    var summary: LogSummary {
         var known = lineage
         // The log can have a part of an epoch whose leader was lost before this member had entered it.
         known.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
         // An entry proves that its epoch was established, even if the synchronization that brought it failed.
         let established = appended.counter > 0 ? Zxid(epoch: Self.epoch(of: appended)) : .zero
-        var past = Past(lineage: known, last: appended, committed: max(committed, established))
-        past.leaderTimeout = leaderTimeout
-        return past
+        var summary = LogSummary(
+            lineage: known, last: appended, committed: max(committed, established))
+        summary.leaderTimeout = leaderTimeout
+        return summary
     }
 
     /// How far committed transactions may be applied. Normally a member's own log has whatever its clients
@@ -154,7 +156,8 @@ struct DurableState: Sendable {
     mutating func join(_ lineage: Lineage, into effects: inout [QuorumPeer.Effect]) {
         self.lineage = lineage
         notedCommitted = committed
-        effects.append(.savePast(Past(lineage: lineage, last: appended, committed: committed)))
+        effects.append(
+            .saveSummary(LogSummary(lineage: lineage, last: appended, committed: committed)))
     }
 
     /// The same of a leader that does not tell it: only its epoch is known.
@@ -297,7 +300,7 @@ extension DurableState {
     }
 }
 
-extension Past {
+extension LogSummary {
     /// Whether the disk's word of the past belongs to the log that was found. A server of Apache that
     /// had the directory in between does not keep it up to date.
     fileprivate func isOf(_ recovered: QuorumPeer.Recovered, in currentEpoch: Int64) -> Bool {
