@@ -148,7 +148,7 @@ let package = Package(
         .target(
             name: "AviaryStorage",
             dependencies: [
-                "AviaryCore", "AviaryText", "AviaryWire", "CChecksums", "CZlib", nioCore,
+                "AviaryCore", "AviaryText", "AviaryWire", "Zab", "CChecksums", "CZlib", nioCore,
             ],
             swiftSettings: hot),
         .target(name: "AviaryText", dependencies: ["AviaryWire"], swiftSettings: strict),

@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryServer
+import AviarySystem
 import AviaryWire
 import NIOHTTP1
 import Zab
@@ -44,19 +45,20 @@ struct HealthProbes: Sendable {
 extension ServerCore {
     /// A member without a leader that has no data, and knows of none that it lost.
     fileprivate var isEmptyMember: Bool {
-        role == .looking && dataCondition == .sound && tree.lastProcessedZxid <= .zero
+        role == .looking && dataCondition.standing != .damaged && tree.lastProcessedZxid <= .zero
     }
 
     fileprivate var reasonNotToServe: String {
         if role != .looking { return "the leader serves no clients (leaderServes=no)" }
         if isWaitingForDisk { return "this member's disk has not caught up" }
-        if dataCondition != .sound {
-            return "this member's data is corrupt; waiting for a leader to repair it"
+        if isExcluded { return "this member's data conflicts with the leader's; see its log" }
+        let explanation = waiting?.explanation(
+            at: Instant(milliseconds: Clock.now.monotonicMilliseconds))
+        if dataCondition == .suspect || dataCondition.standing == .damaged {
+            return "this member's data is corrupt; "
+                + (explanation ?? "waiting for a leader to repair it")
         }
-        if staysOut { return "this member's data conflicts with the leader's; see its log" }
-        if hasHistoryConflict {
-            return "no quorum, and the members' histories conflict; see this member's log"
-        }
+        if let explanation { return explanation }
         return "no quorum: a majority of the voters must run and reach each other"
     }
 }

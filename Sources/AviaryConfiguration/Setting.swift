@@ -39,6 +39,14 @@ package enum Setting: Sendable {
     /// The default of maxSessionTimeout must still be a wire timeout.
     static let tickTime = 1...Int(Int32.max) / ServerConfiguration.maxTicks
 
+    /// Milliseconds whose default depends on other keys.
+    static func optionalMilliseconds(_ field: Field<Int64?>) -> Setting {
+        .integer(
+            NumberField(
+                get: { Int($0[keyPath: field] ?? 0) }, set: { $0[keyPath: field] = Int64($1) }),
+            in: natural, of: "milliseconds")
+    }
+
     /// A port that need not be set.
     static func optionalPort(_ field: Field<Int?>) -> Setting {
         .integer(

@@ -15,6 +15,8 @@ package struct StepEffects: ~Copyable, Sendable {
         /// See `QuorumPeer.Effect`.
         case quarantine
         indirect case saveSummary(LogSummary)
+        /// See `QuorumPeer.Effect.finishRecovery`.
+        case finishRecovery
         case noteCommitted(Zxid)
         /// The members that are decided, and those that are proposed.
         indirect case saveMembership(Membership)

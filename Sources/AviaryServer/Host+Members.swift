@@ -58,16 +58,27 @@ extension Host {
         links.value?.carryOut(orders)
     }
 
-    /// To be called now and then: says which voters a server without a leader waits for.
+    /// To be called every second: says which voters a server without a leader waits for.
     func reportMissingVoters() {
         loops[0].execute {
-            let ensemble = self.enter { core, _, now in
-                let isLong = now.monotonicMilliseconds - core.roleSince >= Self.patienceMilliseconds
-                return core.role == .looking && isLong ? core.ensemble : nil
+            let (ensemble, waiting, now, waited) = self.enter { core, _, now in
+                let time = now.monotonicMilliseconds
+                return (
+                    core.role == .looking ? core.ensemble : nil, core.waiting, time,
+                    time - core.roleSince
+                )
             }
-            guard let ensemble, let missing = self.links.value?.missing(of: ensemble.voters) else {
-                return
+            if let waiting, waiting != .conflict {
+                guard waited >= Self.waitingMilliseconds, self.admitsNotice(of: waiting) else {
+                    return
+                }
+                return self.logger.warning(
+                    "no leader",
+                    metadata: ["reason": "\(waiting.explanation(at: Instant(milliseconds: now)))"])
             }
+            guard let ensemble, waited >= Self.patienceMilliseconds,
+                let missing = self.links.value?.missing(of: ensemble.voters)
+            else { return }
             let voters = ensemble.voters
             let isQuorum = ensemble.verifier.isQuorum(voters.filter { !missing.contains($0) })
             if isQuorum || !self.admitsNoticeOfVoters() { return }
@@ -81,6 +92,8 @@ extension Host {
     }
 
     private static let patienceMilliseconds: Int64 = 5000
+    /// A member that joins a running ensemble has found it by then.
+    private static let waitingMilliseconds: Int64 = 900
 
     func tell(_ role: QuorumPeer.Role) {
         switch role {

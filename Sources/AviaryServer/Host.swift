@@ -62,6 +62,7 @@ final class Host: Sendable {
     /// See `Monitor.observeChanges`.
     let treeObserver = Mutex<(any TreeObserver)?>(nil)
     private let voterNotices = Mutex(NoticePace(perMinute: 1))
+    private let lastWaiting = Mutex<QuorumPeer.Waiting?>(nil)
     /// What to do when this server must not go on.
     private let failed: @Sendable (LaunchError) -> Void
 
@@ -210,6 +211,12 @@ final class Host: Sendable {
     }
 
     func countRefusedCredential() { enter { core, _, _ in core.countRefusedCredential() } }
+
+    /// A new reason is logged at once, and a lasting one now and then.
+    func admitsNotice(of waiting: QuorumPeer.Waiting) -> Bool {
+        let isNew = lastWaiting.withLock { exchange(&$0, with: waiting) } != waiting
+        return admitsNoticeOfVoters() || isNew
+    }
 
     func admitsNoticeOfVoters() -> Bool {
         voterNotices.withLock { $0.admits(at: Clock.now.monotonicMilliseconds) }

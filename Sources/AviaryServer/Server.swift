@@ -135,6 +135,8 @@ package struct Server: Sendable {
             disk.tidyMemory()
             disk.lookAtHealth(of: host)
             host.reportHeldBack()
+        }
+        loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
             host.reportMissingVoters()
         }
     }
@@ -190,7 +192,7 @@ package struct Server: Sendable {
         await host.part()
         do {
             // The disk's threads tell the loops what they have done, so they end first.
-            try await disk.stop()
+            try await disk.stop(committed: host.enter { core, _, _ in core.commitPoint })
             try await group.shutdownGracefully()
         } catch {
             logger.debug("stopping threads failed", metadata: ["error": "\(error)"])

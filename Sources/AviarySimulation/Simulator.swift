@@ -11,8 +11,7 @@ package final class Simulator {
     /// Faults that are told; if there are any, no others happen.
     private let script: [(at: Int64, fault: Scenario.Fault)]
     var random: SeededRandom
-    /// For the marks of epochs.
-    var marks: SeededRandom
+    var incarnations: SeededRandom
     var now: Int64 = 0
     var agenda = Agenda<Happening>()
     var journal: Journal
@@ -29,6 +28,8 @@ package final class Simulator {
     var healedAt: Int64?
     /// Whether that is the next fault.
     var isPowerFailing = false
+    /// Whether a member was given a restored disk, or another ensemble's.
+    var hadOtherHistory = false
     var statistics = SimulationStatistics()
     private(set) var happenings = 0
 
@@ -71,7 +72,7 @@ package final class Simulator {
         for setting in scenario?.settings ?? [] { knobs.set(setting.name, to: setting.value) }
         script = scenario?.faults ?? []
         self.knobs = knobs
-        marks = rare
+        incarnations = rare
         journal = Journal(limit: journalLines, sink: sink)
         faultsEnd = max(Int64(knobs.faultTicks) * knobs.tick, (script.last?.at ?? 0) + knobs.tick)
         var told = knobs

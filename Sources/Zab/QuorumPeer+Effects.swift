@@ -10,13 +10,12 @@ extension QuorumPeer {
         /// The zxid of the oldest snapshot that the log can be cut back to.
         package var floor = Zxid.zero
         /// The last entries of the log without a gap, up to `lastZxid`; may be empty.
-        package var history: [Proposal] = []
+        package var proposals: [Proposal] = []
         /// What was saved by `saveSummary` and `noteCommitted`; nil if there is none, as in a directory of
         /// Apache's.
         package var summary: LogSummary?
-        /// There was no data, and no word of an operator that there should be none: others may have it.
-        package var mayHaveLostData = false
-        package var condition = DataCondition.sound
+        package var history: HistoryID?
+        package var condition = DataCondition.complete
 
         package init(lastZxid: Zxid) {
             self.lastZxid = lastZxid
@@ -116,6 +115,8 @@ extension QuorumPeer {
         case quarantine
         /// Both epoch files; answered by `epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
+        /// This member is complete again: remove what marks it as recovering. Not answered.
+        case finishRecovery
         /// Where the history that is logged from here on comes from. Not answered: durable before what
         /// is ordered after it.
         indirect case saveSummary(LogSummary)

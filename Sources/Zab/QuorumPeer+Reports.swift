@@ -32,7 +32,7 @@ extension QuorumPeer {
         /// The leader asks for a truncation that cannot be done, and sends no snapshot instead.
         case historyRefused
         /// The leader lacks transactions that this server knows to be committed.
-        case committedMissing(Disagreement)
+        case committedMissing(Conflict)
         /// After a reconfiguration this server has another part, or another leader.
         case reconfigured(leader: ServerID)
     }
@@ -63,7 +63,7 @@ extension QuorumPeer {
     }
 
     /// Two servers whose committed transactions are not of one history.
-    package struct Disagreement: Hashable, Sendable {
+    package struct Conflict: Hashable, Sendable {
         package let other: ServerID
         /// What this server knows to be committed.
         package let committed: Zxid
@@ -77,15 +77,15 @@ extension QuorumPeer {
         case resigned(Resignation)
         case dismissed(ServerID?, LinkID, Dismissal)
         /// Another server's history is not this one's: neither follows the other.
-        case stranger(Disagreement)
+        case conflict(Conflict)
         /// The same of a server that has a leader, while this one has none: it stays out.
-        case staysOut(Disagreement)
-        /// This server has no data, and holds its vote back until it has heard of these voters.
-        case awaits([ServerID])
-        /// As many voters have one history as another; this server, which has no data, votes for neither.
-        case torn([ServerID], [ServerID])
-        /// It votes now, though nothing was heard of these.
-        case awaitedInVain([ServerID])
+        case excluded(Conflict)
+        /// This server founds an ensemble, although these voters were not heard.
+        case foundedWithout([ServerID])
+        /// These voters are a quorum and have lost their data, so this server leads with the best log that is left.
+        case writesMayBeLost(after: Zxid, [ServerID])
+        /// Two running servers have this id.
+        case duplicateID(ServerID)
         /// A long catch-up of this server, or of one of its learners, is making progress.
         case catchingUp(learner: ServerID?, seconds: Int64)
     }

@@ -51,6 +51,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// When this server began to look for a leader, and when it had one.
     private var lookingSince = Instant(milliseconds: 0)
     private var electedAt = Instant(milliseconds: 0)
+    /// When a leader next sends its vote to absent voters.
+    private var nextContact = Instant(milliseconds: 0)
 
     /// The longest time, in milliseconds, that a learner can stay connected without catching up.
     package var maximumLearnerLag: Int64 { settings.initTime + 2 * settings.syncTime }
@@ -59,7 +61,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         self.settings = settings
         isAlone = false
         durable = DurableState(recovered, settings)
-        election = FastLeaderElection(settings, mayHaveLostData: recovered.mayHaveLostData)
+        election = FastLeaderElection(settings)
     }
 
     /// A standalone server.
@@ -88,8 +90,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .started: start(at: now, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, into: &effects)
         case .vote(let notification, let sender):
-            adopt(notification.configuration, at: now, into: &effects)
-            election.update(durable.summary)
+            election.own = durable.summary
+            adoptMembers(from: notification, of: sender, at: now, into: &effects)
             elect(.received(notification, from: sender), at: now, into: &effects)
         case .propose(let proposal):
             // Unless the leader resigns, there is nothing to settle.
@@ -121,14 +123,26 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     package var condition: DataCondition { durable.condition }
 
+    package var summary: LogSummary { durable.summary }
+
     /// Whether this server has left its role, and cannot take another before its disk catches up.
     package var isWaitingForDisk: Bool { phase.part == .leaving }
 
     /// Whether the others have a leader whose history conflicts with this server's.
-    package var staysOut: Bool { election.acquaintances.isOut }
+    package var isExcluded: Bool { election.isExcluded }
 
-    /// Whether conflicting histories may be why there is no leader.
-    package var hasHistoryConflict: Bool { election.acquaintances.hasConflict }
+    /// What keeps the voters from electing a leader; nil if nothing does but their number.
+    package var waiting: Waiting? { phase.part == .looking ? election.waiting : nil }
+
+    /// How far the log is known to be committed; nil if this process has not served.
+    package var commitPoint: Zxid? { durable.servedEpoch == nil ? nil : durable.commitPoint }
+
+    package func checkInvariants() {
+        durable.checkInvariants()
+        phase.leader?.checkInvariants(durable)
+        precondition(
+            role == .looking || !condition.isRecovering, "a recovering member does not serve")
+    }
 
     /// The confirmation round for a sync that arrives now at this leader; 0 if it needs none.
     package var nextSyncRound: Int64 {
@@ -142,8 +156,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     /// For how many milliseconds a deposed leader's side may still answer clients.
     package var overlap: Int64 {
-        if voterCount == 1 || settings.disabled.contains(.expiryGrace) { return 0 }
-        return settings.overlap(hasLegacyVoters: election.hasLegacyVoters)
+        if voterCount == 1 || !settings.applies(.expiryGrace) { return 0 }
+        return settings.overlap(
+            hasLegacyVoters: election.peers.hasLegacyVoters(in: membership.verifier))
     }
 
     /// Whether those that have all transactions could decide in a configuration. False unless this
@@ -173,25 +188,35 @@ package struct QuorumPeer: ~Copyable, Sendable {
             role = .leading
             effects.append(.changed(.leading))
         } else {
+            election.peers.foundingAt = settings.foundingDelay.map(now.adding)
             look(at: now, into: &effects)
         }
     }
 
     private mutating func deadlinePassed(at now: Instant, into effects: inout [Effect]) {
         elect(.deadlinePassed, at: now, into: &effects)
+        guard !isAlone, role == .leading, nextContact <= now else { return }
+        nextContact = now.adding(milliseconds: settings.silenceLimit)
+        // An absent voter may have an empty disk and an outdated member list, and so not know whom to ask.
+        election.own = durable.summary
+        let present = phase.leader?.servers { _ in true } ?? []
+        for voter in membership.verifier.voters where !present.contains(voter) {
+            effects.append(.vote(election.notification, to: voter))
+        }
     }
 
     // MARK: Phases
 
     private mutating func look(at now: Instant, into effects: inout [Effect]) {
         beginLooking(at: now)
-        election.update(durable.membership)
         election.hasFailedToFollow = failures > 0
-        election.yields = lastResignation == .diskStalled || lastResignation == .handOverRequested
+        let hasSteppedBack =
+            lastResignation == .diskStalled || lastResignation == .handOverRequested
         election.start(
             lastZxid: durable.persisted, currentEpoch: durable.historyEpoch,
             summary: durable.summary,
-            condition: durable.condition, at: now, into: &electionEffects)
+            yields: condition == .suspect || hasSteppedBack && durable.historyEpoch > 0,
+            at: now, into: &electionEffects)
         carryOut(at: now, into: &effects)
     }
 
@@ -199,13 +224,14 @@ package struct QuorumPeer: ~Copyable, Sendable {
         phase = Phase(.looking)
         lookingSince = now
         statistics.lookingCount += 1
+        election.membership = durable.membership
     }
 
     private mutating func elect(
         _ event: FastLeaderElection.Event, at now: Instant, into effects: inout [Effect]
     ) {
         if phase.part == .idle { return }
-        election.update(durable.membership)
+        election.membership = durable.membership
         election.step(event, at: now, into: &electionEffects)
         carryOut(at: now, into: &effects)
     }
@@ -228,15 +254,25 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// Takes over a later version of the ensemble's configuration, before this server would lead
     /// with an older one. While it has a leader, it hears of other members from that one.
     ///
+    /// Rule 8 applies. A member without transactions conflicts with nobody, so it may have taken its list from
+    /// another history: members with data do not take it over, and a serving ensemble's list replaces it.
+    ///
     /// Source: FastLeaderElection's WorkerReceiver.run, ZooKeeper 3.9.5.
-    private mutating func adopt(
-        _ text: ByteString?, at now: Instant, into effects: inout [Effect]
+    private mutating func adoptMembers(
+        from vote: Notification, of sender: ServerID, at now: Instant, into effects: inout [Effect]
     ) {
         let membership = durable.membership
-        guard let text, text != membership.committed.text,
-            phase.part == .looking || !membership.mayChange,
+        guard let text = vote.configuration, text != membership.committed.text,
+            phase.part == .looking || !membership.mayChange
+        else { return }
+        let own = election.own
+        let theirs = LogSummary(of: sender, in: vote) ?? election.peers.summaries[sender]
+        let isForeign =
+            theirs.map { $0.conflicts(with: own) || own.hasData && !$0.hasData } ?? false
+        let overrules = !own.hasData && vote.state == .leading && theirs?.hasData == true
+        guard !isForeign || !settings.applies(.candidateCheck),
             let next = try? EnsembleConfiguration(received: text),
-            durable.activate(next, into: &effects)
+            durable.activate(next, overrules: overrules, into: &effects)
         else { return }
         if phase.part == .looking, !next.hasSameVotes(as: membership.committed) {
             look(at: now, into: &effects)
@@ -248,6 +284,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         electedAt = now
         if election.failed.passedOverUntil <= now { election.failed = FailedLeaders() }
         if vote.leader == settings.server {
+            durable.withdrawLostProposal(into: &effects)
             var leader = Leader(
                 elected: settings, by: election, durable, after: epochToPass, failures: failures,
                 at: now)
@@ -280,6 +317,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     private mutating func noteServing(at now: Instant) {
         failures = 0
+        nextContact = now.adding(milliseconds: settings.silenceLimit)
         let taken = now.milliseconds - electedAt.milliseconds
         switch role {
         case .following: statistics.followerSyncs.add(taken)
@@ -292,10 +330,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private mutating func goOn(at now: Instant, into effects: inout [Effect]) {
         guard let leader = appointed.take() else { return look(at: now, into: &effects) }
         beginLooking(at: now)
-        election.update(durable.membership)
+        election.own = durable.summary
         election.appoint(
-            leader, lastZxid: durable.persisted, currentEpoch: durable.historyEpoch,
-            summary: durable.summary, into: &electionEffects)
+            Vote(leader: leader, zxid: durable.persisted, peerEpoch: durable.historyEpoch),
+            into: &electionEffects)
         carryOut(at: now, into: &effects)
     }
 
@@ -308,7 +346,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         durable.noteCommitted(into: &effects)
         switch reason {
         case .committedMissing, .epochPassed:
-            if let leader = phase.learner?.leader { election.refuse(leader, in: phase.epoch) }
+            if let leader = phase.learner?.leader { election.refused[leader] = phase.epoch }
         case .reconfigured(let leader), .replaced(let leader): appointed = leader
         case .voterAhead(_, let epoch): epochToPass = max(epochToPass, epoch)
         case .leaderLost, .leaderSilent, .leaderStalled:
@@ -423,8 +461,8 @@ extension Leader {
         case .digestMismatch: if lastCommitted > epochZxid { hasMismatch = true }
         case .answer(let message, let link): answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
-        case .vote(let vote, let sender): heard(vote, from: sender, durable)
-        case .voterLost(let server): voterLost(server, durable)
+        case .vote(let vote, let sender): heard(vote, from: sender, at: now, durable)
+        case .voterLost(let server): voterLost(server, at: now, durable)
         case .voterFound(let server): voterFound(server)
         case .started, .propose, .truncated, .snapshotReceived,
             .snapshotInstalled, .installProgressed,

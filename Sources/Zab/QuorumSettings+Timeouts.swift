@@ -15,6 +15,12 @@ extension QuorumSettings {
         max(minimumNotificationInterval, min(maximumNotificationInterval, silenceLimit / 3))
     }
 
+    /// How long new voters wait before a mere quorum of them founds an ensemble; nil: forever. `initLimit` only
+    /// lowers the default, since some sites set it to hours.
+    var foundingDelay: Int64? {
+        joinsOnly || foundsWithAllVoters ? nil : foundingWait ?? min(initTime, 10_000)
+    }
+
     /// How long voters pass over a leader that has failed them.
     var passOverTime: Int64 { silenceLimit * 2 / 3 }
 

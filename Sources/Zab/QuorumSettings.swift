@@ -19,6 +19,10 @@ package struct QuorumSettings: Hashable, Sendable {
     package var leaderTimeout: Int64 = 1500
     /// `joinOnly`: without data, this server never helps to found an ensemble.
     package var joinsOnly = false
+    /// `foundWithAllVoters`: a mere quorum never founds an ensemble.
+    package var foundsWithAllVoters = false
+    /// `foundingWait`: how long a quorum of new voters waits for the others; nil: see `foundingDelay`.
+    package var foundingWait: Int64?
     /// Safeguards that a simulation turns off, to show that its checkers notice.
     package var disabled: Set<Safeguard> = []
     /// `fastleader.minNotificationInterval`.
@@ -48,9 +52,9 @@ package struct QuorumSettings: Hashable, Sendable {
     package var usesObserverMasters = false
     /// Whether the driver can read proposals back from the log. See `SyncPlan.readLog`.
     package var readsLog = false
-    /// An epoch above all that elections can have counted to: see `Zxid.epochByClock`. 0: none.
-    package var epochByClock: Int64 = 0
-    /// Drawn when the server starts; what marks the epochs that it leads.
+    /// The wall clock minus the monotonic one, when the server started; nil: epochs never come from the clock.
+    package var wallClockOffset: Int64?
+    /// Drawn when the server starts. It identifies the process, and seeds the nonces of its epochs.
     package var incarnation: UInt64 = 0
     /// The counter that no transaction of an epoch has. A simulation has one that it can reach.
     package var endOfEpoch = UInt32.max
@@ -66,11 +70,20 @@ package struct QuorumSettings: Hashable, Sendable {
     }
 
     /// Never 0, and no other leader's; see `Lineage`.
-    func nonce(of epoch: Int64, inDoubt: Bool) -> UInt64 {
+    func nonce(of epoch: Int64) -> UInt64 {
         var nonce = incarnation ^ UInt64(bitPattern: epoch &* 0x9e37_79b9)
         nonce ^= UInt64(bitPattern: server.rawValue) << 56
-        return Lineage.Epoch.nonce(nonce &* 0x2545_f491_4f6c_dd1d, inDoubt: inDoubt)
+        return Lineage.Epoch.nonce(nonce &* 0x2545_f491_4f6c_dd1d)
     }
+
+    /// An epoch above all that elections can have counted to.
+    func epochByClock(at now: Instant, after known: Int64) -> Int64 {
+        wallClockOffset.map {
+            Zxid.epochByClock(atMilliseconds: now.milliseconds + $0, after: known)
+        } ?? 0
+    }
+
+    func applies(_ safeguard: Safeguard) -> Bool { !disabled.contains(safeguard) }
 }
 
 /// A rule of the protocol that `QuorumSettings.disabled` can turn off.
@@ -78,7 +91,8 @@ package enum Safeguard: Hashable, Sendable {
     case stepDown
     case expiryGrace
     case syncConfirmation
-    case candidateCheck
+    /// Rule 8 in elections, in a leader, and in a learner.
+    case candidateCheck, learnerCheck, leaderCheck
     case diskBypass
     case lagLimit
 }

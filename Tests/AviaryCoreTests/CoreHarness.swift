@@ -97,7 +97,9 @@ final class CoreHarness {
                 let bytes = Array(proposal.bytes.readableBytesView)
                 var reader = JuteReader(bytes.raw)
                 if let entry = try? LogEntry(from: &reader) { appended.append(entry) }
-            case .rollLog, .saveSummary, .saveMembership, .quarantine, .noteCommitted: break
+            case .rollLog, .saveSummary, .saveMembership, .quarantine, .finishRecovery,
+                .noteCommitted:
+                break
             case .writeSnapshot(let snapshot):
                 snapshots.append(snapshot)
             case .saveEpochs: areEpochsSaved = true

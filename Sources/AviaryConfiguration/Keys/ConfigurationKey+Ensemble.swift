@@ -36,6 +36,16 @@ extension ConfigurationKey {
             "Without data, this member waits for an existing ensemble, and never founds one.",
             note: "Aviary's own key.")
         ConfigurationKey(
+            "foundWithAllVoters", .boolean(\.quorum.foundsWithAllVoters),
+            "Without data, this member helps to found an ensemble only once all voters are there.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
+            "foundingWait",
+            .optionalMilliseconds(\.quorum.foundingWait),
+            "How long a majority of voters without data waits for the others before it founds an ensemble.",
+            default: "10000, or `initLimit` ticks if that is less", example: "10000",
+            note: "Aviary's own key.")
+        ConfigurationKey(
             "discardMembership", .optionalText(\.discardedMembership),
             "The version of the stored members that this file overrules, after the quorum is permanently lost.",
             example: "100000004", note: "Aviary's own key.")

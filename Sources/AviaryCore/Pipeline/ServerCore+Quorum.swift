@@ -8,8 +8,11 @@ extension ServerCore {
     package var role: QuorumPeer.Role { peer.role }
     package var dataCondition: DataCondition { peer.condition }
     package var isWaitingForDisk: Bool { peer.isWaitingForDisk }
-    package var staysOut: Bool { peer.staysOut }
-    package var hasHistoryConflict: Bool { peer.hasHistoryConflict }
+    package var isExcluded: Bool { peer.isExcluded }
+    package var waiting: QuorumPeer.Waiting? { peer.waiting }
+    package var commitPoint: Zxid? { peer.commitPoint }
+    package var logSummary: LogSummary { peer.summary }
+    package var membership: Membership { peer.membership }
     package var voterCount: Int { peer.voterCount }
     package var learnerCounts: QuorumPeer.LearnerCounts? { peer.learnerCounts }
     package var learners: [QuorumPeer.LearnerView] { peer.learners }
@@ -51,6 +54,8 @@ extension ServerCore {
         case .looking: isReadOnly
         }
     }
+
+    package func checkProtocolInvariants() { peer.checkInvariants() }
 
     /// Checked at each heartbeat, which keeps it off the path of writes.
     mutating func handOverIfRequested() {
@@ -99,6 +104,7 @@ extension ServerCore {
         case .saveEpochs(let accepted, let current):
             effects.disk.append(.saveEpochs(accepted: accepted, current: current))
         case .quarantine: effects.disk.append(.quarantine)
+        case .finishRecovery: effects.disk.append(.finishRecovery)
         case .saveSummary(let summary): effects.disk.append(.saveSummary(summary))
         case .noteCommitted(let zxid): effects.disk.append(.noteCommitted(zxid))
         case .truncate(let zxid): effects.disk.append(.truncate(after: zxid))
@@ -236,7 +242,8 @@ extension ServerCore {
 
     mutating func beginReadOnly() {
         readOnlyFrom = nil
-        guard peer.role == .looking, peer.condition == .sound else { return }
+        let isTrusted = [.complete, .recovering(hadData: false)].contains(peer.condition)
+        guard peer.role == .looking, isTrusted else { return }
         isReadOnly = true
         effects.notices.append(.readOnlyBegun)
     }

@@ -33,6 +33,7 @@ struct DataDirectory: ~Copyable {
         if !configuration.dataDirAutocreate {
             for path in [dataPath, logPath] { _ = try PosixFiles(reading: path) }
         }
+        try configuration.checkForMisplacedFiles()
         var dataFiles = try PosixFiles(directory: dataPath)
         let dataLock = try DirectoryLock(dataFiles)
         let logMark = try SeparateLogMark(configuration)
@@ -43,17 +44,17 @@ struct DataDirectory: ~Copyable {
         try Self.checkSync(of: dataFiles, &notes)
         if areApart { try Self.checkSync(of: logFiles, &notes) }
 
-        let initializeFile = InitializeFile(configuration)
-        let settings = Self.recoverySettings(configuration, initializeFile)
         let start = Clock.now.monotonicMilliseconds
-        var memberStart = try MemberStart(configuration, settings, in: dataFiles)
-        var recovery = Recovery(settings)
+        var startup = try configuration.startupSettings().map(MemberStartup.init)
+        var recovery = Recovery(configuration.recoverySettings())
         let tree: DataTree
-        if var start = memberStart {
-            tree = try start.recover(snapshots: &dataFiles, logs: &logFiles, notes: &notes)
-            (memberStart, recovery) = (start, start.recovery)
+        if var member = startup {
+            tree = try member.recover(snapshots: &dataFiles, logs: &logFiles)
+            (startup, recovery) = (member, member.recovery)
+            notes += member.notes
         } else {
-            try StoredMembership.load(from: dataFiles)?.checkStandaloneStart(configuration)
+            try configuration.checkStandaloneStart(on: StoredMembership.load(from: dataFiles))
+            try Repair.checkNoneIsUnfinished(in: dataFiles)
             tree = try recovery.recover(snapshots: &dataFiles, logs: &logFiles)
             try StandaloneInterlude.begin(after: tree.lastProcessedZxid, in: &dataFiles, &notes)
         }
@@ -70,19 +71,16 @@ struct DataDirectory: ~Copyable {
         // A log without a snapshot is not believed, so there is one before the first entry.
         if recovery.isNew { try store.write(tree.snapshot) }
 
-        var recovered = QuorumPeer.Recovered(lastZxid: tree.lastProcessedZxid)
-        let membership = memberStart?.membership(tree, notes: &notes)
         var member: MemberFiles?
-        if let memberStart, let membership {
-            recovered = memberStart.recovered(tree, isMeantToBeEmpty: initializeFile.exists)
-            if !recovery.isUninitialized { initializeFile.remove() }
+        if let startup {
+            // Its word counts once.
+            if !recovery.isUninitialized { try? Files.remove(configuration.initializeFile) }
             member = MemberFiles(
-                epochFiles: try PosixFiles(directory: dataPath), membership: membership,
+                startup.state, epochFiles: try PosixFiles(directory: dataPath),
                 membershipFiles: Self.membershipFiles(configuration, &notes),
-                repair: memberStart.repair,
-                logDirectory: logFiles.directory, recovery: settings)
+                logDirectory: logFiles.directory)
         }
-        self.membership = membership
+        membership = startup?.membership
         self.member = member
         log = TransactionLog(
             files: logFiles, preallocateBytes: configuration.preAllocSizeKiB << 10,
@@ -90,27 +88,11 @@ struct DataDirectory: ~Copyable {
             lastZxid: tree.lastProcessedZxid)
         snapshots = store
         self.locks = locks
-        self.recovered = recovered
+        recovered = startup?.recovered ?? QuorumPeer.Recovered(lastZxid: tree.lastProcessedZxid)
         self.statistics = statistics
         replayed = recovery.replayed
         self.notes = notes + recovery.notes
         self.tree = tree
-    }
-
-    private static func recoverySettings(
-        _ configuration: ServerConfiguration, _ initializeFile: InitializeFile
-    ) -> Recovery.Settings {
-        var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
-        settings.clock = { Clock.now.monotonicMilliseconds }
-        settings.extendedTypes = configuration.core.extendedTypes
-        settings.trustsEmpty = configuration.snapshotTrustEmpty
-        if configuration.ensemble != nil {
-            settings.keepsOrphans = true
-            settings.historyLimit = configuration.quorum.historyLimit
-            settings.trustsEmptyDatabase =
-                configuration.databaseAutocreate || initializeFile.exists
-        }
-        return settings
     }
 
     private static func membershipFiles(

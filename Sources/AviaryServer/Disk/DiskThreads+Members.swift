@@ -32,6 +32,8 @@ extension DiskThreads {
                 }
                 host.done(.epochsSaved)
             case .quarantine: try quarantine()
+            case .finishRecovery:
+                try member.withLock { member throws(StorageError) in try member?.finishRecovery() }
             case .saveSummary(let summary):
                 pendingNote.withLock { $0 = nil }
                 try member.withLock { member throws(StorageError) in try member?.save(summary) }
@@ -82,6 +84,17 @@ extension DiskThreads {
                 self.logger.warning(
                     "cannot record the last committed zxid", metadata: ["error": "\(error)"])
             }
+        }
+    }
+
+    /// After an orderly stop, the loss of any committed transaction leaves a trace.
+    func recordAtStop(_ committed: Zxid) {
+        do throws(StorageError) {
+            try member.withLock { member throws(StorageError) in
+                try member?.note(committed: committed, isDurable: true)
+            }
+        } catch {
+            logger.warning("cannot record the last committed zxid", metadata: ["error": "\(error)"])
         }
     }
 

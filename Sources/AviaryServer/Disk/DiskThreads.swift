@@ -81,11 +81,12 @@ final class DiskThreads: Sendable {
     }
 
     /// Waits for what is being written, and leaves the directories to the next server.
-    func stop() async throws {
+    func stop(committed: Zxid?) async throws {
         defer { locks.withLock { $0 = nil } }
         try await logThread.shutdownGracefully()
         try await noteThread.shutdownGracefully()
         try await snapshotThread.shutdownGracefully()
+        if let committed { recordAtStop(committed) }
     }
 
     /// The host has orders for the log thread, which was idle.
@@ -126,7 +127,8 @@ final class DiskThreads: Sendable {
                 guard flush(&batch, host) else { return false }
                 write(snapshot, host)
             case .noteCommitted(let zxid): note(committed: zxid)
-            case .quarantine, .saveEpochs, .saveSummary, .saveMembership, .truncate,
+            case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveMembership,
+                .truncate,
                 .installSnapshot:
                 guard flush(&batch, host), carryOut(order, host) else { return false }
             }

@@ -10,46 +10,39 @@ struct MemberFiles: ~Copyable, Sendable {
     private var epochFiles: PosixFiles
     /// Nil if the members cannot change, or there is no `zoo.cfg`.
     private var membershipFiles: MembershipFiles?
-    private var membership: StoredMembership
-    /// Nil unless damaged files are to be replaced.
-    private var repair: Repair?
+    private var state: MemberState
     let history: HistoryFiles
-    private var recovery: Recovery.Settings
 
     init(
-        epochFiles: consuming PosixFiles, membership: StoredMembership,
-        membershipFiles: consuming MembershipFiles?, repair: Repair?,
-        logDirectory: String, recovery: Recovery.Settings
+        _ state: MemberState, epochFiles: consuming PosixFiles,
+        membershipFiles: consuming MembershipFiles?, logDirectory: String
     ) {
-        self.membership = membership
-        self.repair = repair
+        self.state = state
         self.membershipFiles = membershipFiles
         history = HistoryFiles(directory: epochFiles.directory, logDirectory: logDirectory)
         self.epochFiles = epochFiles
-        self.recovery = recovery
-        self.recovery.historyLimit = 0
     }
 
     mutating func saveEpochs(accepted: Int64, current: Int64) throws(StorageError) {
         try EpochFiles.save(accepted: accepted, current: current, in: &epochFiles)
-        guard current > 0, let repair = repair.take() else { return }
-        try StandaloneInterlude.forget(in: &epochFiles)
-        try repair.finish(in: &epochFiles)
     }
 
     mutating func quarantine(in store: inout SnapshotStore<PosixFiles>) throws(StorageError)
         -> ReplacedFiles?
     {
-        try repair?.begin(in: &store)
+        try state.quarantine(in: &store)
+    }
+
+    mutating func finishRecovery() throws(StorageError) {
+        try state.finishRecovery(in: &epochFiles)
     }
 
     mutating func save(_ summary: LogSummary) throws(StorageError) {
-        try LineageFile.save(summary, in: &epochFiles)
+        try state.save(summary, in: &epochFiles)
     }
 
     mutating func save(_ membership: Membership) throws(StorageError) {
-        self.membership.update(committed: membership.committed, proposed: membership.proposed)
-        try self.membership.save(to: &epochFiles)
+        try state.save(membership, in: &epochFiles)
     }
 
     /// For Apache's server and for earlier releases, which look beside the `zoo.cfg`.
@@ -57,8 +50,9 @@ struct MemberFiles: ~Copyable, Sendable {
         try membershipFiles?.save(membership)
     }
 
-    mutating func note(committed zxid: Zxid) throws(StorageError) {
+    mutating func note(committed zxid: Zxid, isDurable: Bool = false) throws(StorageError) {
         try LineageFile.note(committed: zxid, in: &epochFiles)
+        if isDurable { try epochFiles.sync(LineageFile.name) }
     }
 
     /// See `TransactionLog.enterEpoch`.
@@ -72,8 +66,7 @@ struct MemberFiles: ~Copyable, Sendable {
     func recoverTree(
         from snapshots: inout SnapshotStore<PosixFiles>
     ) throws(StorageError) -> DataTree {
-        var recovery = Recovery(recovery)
-        return try snapshots.recover(with: &recovery)
+        try state.recoverTree(from: &snapshots)
     }
 }
 

@@ -39,7 +39,7 @@ struct MembershipFiles: ~Copyable, Sendable {
         let isComplete =
             committed.member(membership.server) != nil
             && !membership.peerAddresses().contains { $0.id != membership.server && $0.isWildcard }
-        if committed.version > saved, isComplete {
+        if committed.version > .zero, committed.version != saved, isComplete {
             let dynamic = "\(name).dynamic.\(committed.version.hexadecimal)"
             try files.replace(dynamic, with: committed.dynamicFile)
             // Client addresses in this server's line replace those in the zoo.cfg.

@@ -94,8 +94,8 @@ extension ServerConfiguration {
     func standing(recovered: QuorumPeer.Recovered) -> ServerCore.Standing {
         if ensemble == nil { return .standalone }
         var settings = quorumSettings()
-        settings.epochByClock = Zxid.epochByClock(
-            atMilliseconds: Clock.wallMilliseconds, after: recovered.acceptedEpoch)
+        let now = Clock.now
+        settings.wallClockOffset = now.wallMilliseconds - now.monotonicMilliseconds
         settings.incarnation = .random(in: 1...UInt64.max)
         return .member(settings, recovered)
     }

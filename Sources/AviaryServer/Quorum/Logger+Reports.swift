@@ -14,46 +14,48 @@ extension Logger {
             log(
                 level: reason == .replaced ? .info : .warning, "disconnecting a learner",
                 metadata: metadata)
-        case .stranger(let disagreement):
+        case .conflict(let conflict):
             warning(
                 """
                 another server's history conflicts with this one's, so neither votes for the other. \
                 If no leader is elected, see "A member that does not join" in operate.md
                 """,
-                metadata: disagreement.metadata)
-        case .staysOut(let disagreement): logStayingOut(disagreement, dataArguments: dataArguments)
+                metadata: conflict.metadata)
+        case .excluded(let conflict): logExclusion(conflict, dataArguments: dataArguments)
         case .catchingUp(nil, let seconds):
             info("still catching up with the leader", metadata: ["seconds": "\(seconds)"])
         case .catchingUp(let learner?, let seconds):
             info(
                 "a learner is still catching up",
                 metadata: ["peer": "\(learner)", "seconds": "\(seconds)"])
-        case .awaits(let servers):
-            notice(
-                "no data here; waiting for the other voters before voting, as one may have data",
-                metadata: ["servers": "\(servers.text)"])
-        case .torn(let some, let others):
-            error(
-                """
-                no data here, and not voting: the other voters are evenly split between two \
-                histories. Decide which to keep, and run `aviary data set-aside` with the data directory \
-                of each server that has the other, while it is stopped
-                """,
-                metadata: ["servers": "\(some.text)", "others": "\(others.text)"])
-        case .awaitedInVain(let servers):
+        case .foundedWithout(let servers):
             warning(
                 """
-                voting without having heard from all voters; if one of them has data that a majority \
-                lacks, it will refuse to join and log an error
+                founding an ensemble without having heard from all voters; if one of them has data, \
+                it will refuse to join and log an error
                 """,
                 metadata: ["servers": "\(servers.text)"])
+        case .writesMayBeLost(let last, let servers):
+            error(
+                """
+                a quorum of the voters has no data; going on with the best log that is left. If they \
+                were members before, acknowledged writes after it are lost
+                """,
+                metadata: ["last": "\(last)", "servers": "\(servers.text)"])
+        case .duplicateID(let server):
+            error(
+                """
+                two running servers have the same id, and keep displacing each other; stop one of \
+                them, and give it a myid of its own
+                """,
+                metadata: ["peer": "\(server)"])
         }
     }
 
     private func log(_ reason: QuorumPeer.Resignation, dataArguments: String) {
         switch reason {
-        case .committedMissing(let disagreement):
-            logStayingOut(disagreement, dataArguments: dataArguments)
+        case .committedMissing(let conflict):
+            logExclusion(conflict, dataArguments: dataArguments)
         case .replaced(let leader), .reconfigured(let leader):
             notice("changing role after a reconfiguration", metadata: ["leader": "\(leader)"])
         default:
@@ -63,7 +65,7 @@ extension Logger {
         }
     }
 
-    private func logStayingOut(_ disagreement: QuorumPeer.Disagreement, dataArguments: String) {
+    private func logExclusion(_ conflict: QuorumPeer.Conflict, dataArguments: String) {
         error(
             """
             will not follow the leader, which lacks transactions that were committed, or may have \
@@ -72,18 +74,18 @@ extension Logger {
             data, stop this server, run `aviary data set-aside \(dataArguments)`, \
             and start it again. Otherwise back up all members first, and see "A member that \
             does not join" in operate.md
-            """, metadata: disagreement.metadata)
+            """, metadata: conflict.metadata)
     }
 }
 
-extension QuorumPeer.Disagreement {
+extension QuorumPeer.Conflict {
     fileprivate var metadata: Logger.Metadata {
         ["peer": "\(other)", "committed-here": "\(committed)", "last-there": "\(theirs)"]
     }
 }
 
 extension [ServerID] {
-    fileprivate var text: String { map(\.description).joined(separator: ",") }
+    var text: String { map(\.description).joined(separator: ",") }
 }
 
 extension QuorumPeer.Resignation {

@@ -1,4 +1,5 @@
 import AviaryWire
+import DequeModule
 import Zab
 
 /// What the members' logs and disks hold.
@@ -72,12 +73,8 @@ extension ProtocolChecker {
 
     /// A member starts with a history that ends so. What was durable is there again.
     ///
-    /// - Parameters:
-    ///   - committed: what the disk says to be.
-    ///   - hasEpoch: whether the disk has been in an epoch. Without transactions it is then an old copy, not a blank one.
-    mutating func recovered(
-        _ last: Zxid, committed: Zxid = .zero, hasEpoch: Bool = false, by member: Int
-    ) {
+    /// - Parameter committed: what the disk says to be.
+    mutating func recovered(_ last: Zxid, committed: Zxid = .zero, by member: Int) {
         let replica = replicas[member]
         let hasReplaced = replica.isReplacing && replica.received.zxid == last
         let log = hasReplaced ? replica.received.place : replica.log
@@ -89,12 +86,9 @@ extension ProtocolChecker {
                 "\(Knobs.id(of: member)) had \(zxid(replica.durable)) on its disk, and starts with"
                     + " \(last)")
         }
-        replicas[member] = Replica(at: end)
-        replicas[member].restoredAt = replica.restoredAt
+        (replicas[member].log, replicas[member].durable, replicas[member].tree) = (end, end, end)
+        (replicas[member].pending, replicas[member].isReplacing) = ([], false)
         replicas[member].known = ledger.last(of: end, upTo: committed)
-        if last <= .zero {
-            if !hasEpoch { replicas[member].emptySince = now }
-            if voters.contains(member), history.last > .zero { hadBlankVoter = true }
-        }
+        if last <= .zero { replicas[member].emptySince = replica.emptySince ?? now }
     }
 }

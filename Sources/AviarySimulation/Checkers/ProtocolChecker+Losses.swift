@@ -2,29 +2,46 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// Disks that are replaced, and what may come of it: a quorum that begins anew without transactions
-/// that only a lost disk, or a member that was away for long, has. Then there are two histories, and
-/// no server may go from one to the other by itself.
+/// Disks that are replaced, and what may come of it. A leader may lack a committed transaction only for one of the
+/// reasons in `Loss`. Then there are two histories, and no server may go from one to the other by itself.
 extension ProtocolChecker {
+    /// Why a committed transaction may be missing; see "Assumptions" in docs/protocol.md.
+    enum Loss {
+        /// No voter's disk holds it any more.
+        case everyCopy
+        /// A quorum of voters was given the disks of another history.
+        case otherHistory
+        /// A quorum of voters without any trace of data has waited for `foundingWait`.
+        case founding
+        /// A member's files went back in time, and nothing shows it.
+        case rollback
+    }
+
+    /// Whether something has happened after which two leaders may have the same epoch, or different logs.
+    var mayHaveForked: Bool { hadRollback || hadLostQuorum }
+
     /// - Parameter replica: what was on the disk that is there now.
     mutating func replacesDisk(of member: Int, by replica: Replica) {
         lostDisks.append((member, replicas[member].durable))
-        hasRestoredDisks = hasRestoredDisks || replica.durable != .start
         replicas[member] = replica
-        replicas[member].isUnseen = true
+        mayLoseData(member)
     }
 
-    /// A member's files were damaged, and nobody knows yet what is left.
-    mutating func mayLoseData(_ member: Int) { replicas[member].isUnseen = true }
+    /// A member's files were changed, and it has not served since.
+    mutating func mayLoseData(_ member: Int) {
+        replicas[member].isRecovering = true
+        if isQuorum(voters.filter { replicas[$0].isRecovering }) { hadLostQuorum = true }
+    }
 
     /// What an ensemble had before this run.
     mutating func begins(with end: Ledger.Place, at member: Int) {
         replicas[member] = Replica(at: end)
         grown = end
+        hadLostQuorum = true
         resume(from: end)
     }
 
-    /// Whether a member has synced a transaction, be it to a disk that is not there any more.
+    /// Whether a member has synced a transaction, even to a disk that is gone.
     func hasSynced(_ member: Int, _ place: Ledger.Place) -> Bool {
         ledger.holds(replicas[member].durable, place) || ledger.holds(grown, place)
             || lostDisks.contains { $0.member == member && ledger.holds($0.durable, place) }
@@ -32,26 +49,27 @@ extension ProtocolChecker {
 
     // MARK: Two histories
 
+    /// Whether two members' logs begin alike. A restore begins another history, even with the same transactions.
+    func shareOrigin(_ one: Int, _ other: Int) -> Bool {
+        replicas[one].restoredAt == replicas[other].restoredAt
+            && ledger.first(of: replicas[one].log) == ledger.first(of: replicas[other].log)
+    }
+
     /// Whether one of two members has what the other knows to be committed.
     func goTogether(_ one: Int, _ other: Int) -> Bool {
-        let beginnings = [one, other].map { ledger.first(of: replicas[$0].log) }
-        if replicas[one].restoredAt != replicas[other].restoredAt, !beginnings.contains(.start) {
-            return false
-        }
-        // Each goes on from an epoch that began without the other's.
-        if beginnings[0] != beginnings[1], !beginnings.contains(.start) { return false }
-        return ledger.holds(replicas[one].log, replicas[other].known)
-            || ledger.holds(replicas[other].log, replicas[one].known)
+        if replicas[one].log == .start || replicas[other].log == .start { return true }
+        return shareOrigin(one, other)
+            && (ledger.holds(replicas[one].log, replicas[other].known)
+                || ledger.holds(replicas[other].log, replicas[one].known))
     }
 
     /// Whether what a member has in its tree is not of the history that goes on.
     func isAstray(_ member: Int) -> Bool {
-        guard hasLosses else { return false }
         let tree = replicas[member].tree
-        return !ledger.holds(history.end, tree) && !ledger.holds(tree, history.end)
+        return mayHaveForked && !ledger.holds(history.end, tree) && !ledger.holds(tree, history.end)
     }
 
-    /// Whether a history is the one that goes on, and more: who has not heard yet that it was given up
+    /// Whether a history is the one that goes on, and more: a member that has not heard yet that it was given up
     /// may still deliver it.
     func isGivenUp(_ end: Ledger.Place) -> Bool {
         !ledger.holds(history.end, end) && abandoned.contains { ledger.holds($0, end) }
@@ -60,29 +78,35 @@ extension ProtocolChecker {
     /// A quorum follows a leader whose log lacks what was committed.
     ///
     /// - Returns: false if it must not.
-    mutating func givesUp(for log: Ledger.Place) -> Bool {
-        let missing = history.entries.last { ledger.holds(log, $0.place) }
-        let count = missing.map { ledger[$0.place].count } ?? 0
-        let first = history.entries[count].place
-        let holders = voters.filter {
-            ledger.holds(replicas[$0].durable, first) && !replicas[$0].isUnseen
-        }
-        let others = voters.filter { !holders.contains($0) }
-        // A voter without data sides with the larger group.
-        let rivals = others.filter { other in
-            replicas[other].log != .start && holders.contains { !goTogether($0, other) }
-        }
-        let mayVote = !holders.contains(where: mayLead) || rivals.count > holders.count
-        guard hasLosses, isQuorum(others.filter { mayVote || hasWaited($0) }) else { return false }
-        historiesGivenUp += 1
+    mutating func givesUpHistory(for leader: Int) -> Bool {
+        guard mayHaveForked, let loss = loss(under: leader) else { return false }
+        losses.append(loss)
         abandoned.append(history.end)
-        resume(from: log)
+        resume(from: replicas[leader].log)
         return true
     }
 
-    /// A voter without data votes when it has heard of all others, or has waited for long enough.
-    private func hasWaited(_ voter: Int) -> Bool {
-        replicas[voter].emptySince.map { now - $0 >= patience } ?? true
+    private func loss(under leader: Int) -> Loss? {
+        let log = replicas[leader].log
+        let shared = ledger[ledger.common(history.end, log)].count
+        let missing = history.entries[shared].place
+        let holders = voters.filter {
+            replicas[$0].restoredAt == restoredAt
+                && ledger.holds(replicas[$0].damagedLog ?? replicas[$0].durable, missing)
+        }
+        if holders.isEmpty { return .everyCopy }
+        if log == .start {
+            let founders = voters.filter {
+                let waited = replicas[$0].emptySince.map { now - $0 }
+                return replicas[$0].log == .start && waited ?? .min >= foundingWait ?? .max
+            }
+            if isQuorum(founders) { return .founding }
+        } else if shared == 0 || replicas[leader].restoredAt != restoredAt {
+            if isQuorum(voters.filter { shareOrigin($0, leader) && !replicas[$0].wasEmptied }) {
+                return .otherHistory
+            }
+        }
+        return hadRollback ? .rollback : nil
     }
 
     /// The history is what a log holds from here on.
@@ -107,7 +131,7 @@ extension ProtocolChecker {
     // MARK: One disk
 
     /// A member is about to have another history in place of its own. What was committed of that goes
-    /// only by an operator's word, whether or not this member knows that it was.
+    /// only by an operator's word: on a voter, whether or not it knows that it was.
     ///
     /// - Parameter log: what it has until then.
     mutating func checkSurvival(of log: Ledger.Place, in end: Ledger.Place, of member: Int) {
@@ -119,8 +143,7 @@ extension ProtocolChecker {
                 "\(id) knows \(zxid(known)) to be committed, and goes on from \(zxid(end)) without it"
             )
         }
-        // An old copy of a disk votes as if it had never seen more.
-        if hasRestoredDisks { return }
+        guard voters.contains(member), !hadRollback else { return }
         for committed in abandoned.map({ ledger.common($0, log) })
         where !ledger.holds(end, committed) {
             fail(

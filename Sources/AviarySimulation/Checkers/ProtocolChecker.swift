@@ -22,19 +22,19 @@ struct ProtocolChecker {
     var lostDisks: [(member: Int, durable: Ledger.Place)] = []
     /// The end of what one server had before others came to it.
     var grown = Ledger.Place.start
-    var historiesGivenUp = 0
+    /// Why histories were given up.
+    var losses: [Loss] = []
     /// Where they ended.
     var abandoned: [Ledger.Place] = []
-    /// Whether a voter without data has started when others had some, or has helped to begin an epoch: it
-    /// cannot tell whether it lost any, and neither can they.
-    var hadBlankVoter = false
-    /// Whether a member was given a disk that had something on it.
-    var hasRestoredDisks = false
-    /// Whether something can be committed that no quorum has.
-    var hasLosses: Bool { !lostDisks.isEmpty || grown != .start }
+    /// See `Replica.restoredAt`; of the history that goes on.
+    private(set) var restoredAt: Int64 = 0
+    /// Whether a quorum of voters has been without its data at one time.
+    var hadLostQuorum = false
+    /// Whether a member's files have gone back in time without a trace.
+    var hadRollback = false
     let knowsLocalSessions: Bool
-    /// For how long a voter without data waits for the others.
-    let patience: Int64
+    /// For how long a quorum of new voters waits for the others; nil: forever.
+    let foundingWait: Int64?
     /// Who has led each epoch.
     private var leaders: [UInt32: Int] = [:]
     private var digests: [Ledger.Place: UInt64] = [:]
@@ -45,7 +45,8 @@ struct ProtocolChecker {
         mayLead = knobs.mayLead
         knowsLocalSessions = knobs.localSessions
         // Its clock may be fast.
-        patience = knobs.initLimit * knobs.tick * 9 / 10
+        foundingWait =
+            knobs.foundsWithAllVoters ? nil : min(knobs.initLimit * knobs.tick, 10_000_000) * 9 / 10
         history = History(TreeModel(knowsLocalSessions: knobs.localSessions))
         replicas = Array(repeating: Replica(), count: knobs.members)
     }
@@ -64,9 +65,9 @@ struct ProtocolChecker {
     mutating func leads(_ epoch: UInt32, by member: Int) {
         if replicas[member].epoch == epoch { return }
         let id = Knobs.id(of: member)
-        // After a loss an epoch may come again; the mark of its leader tells the two apart. A server
+        // After a loss an epoch may come again; the nonce of its leader tells the two apart. A server
         // alone has no epochs.
-        if let other = leaders[epoch], !hasLosses, replicas.count > 1 {
+        if let other = leaders[epoch], !mayHaveForked, replicas.count > 1 {
             let otherID = Knobs.id(of: other)
             if replicas[other].epoch == epoch {
                 fail(.leadership1, "\(otherID) and \(id) lead epoch \(epoch)")
@@ -86,13 +87,14 @@ struct ProtocolChecker {
         // It may be late, and of the past already.
         let log = replicas[member].log
         let isLate = epoch < history.last.epoch && ledger.holds(history.end, log)
-        let earlier = hasLosses ? history.end : history.end(before: epoch)
-        if !ledger.holds(log, earlier), !givesUp(for: log), !hasLosses || !isLate {
+        let earlier = mayHaveForked ? history.end : history.end(before: epoch)
+        if !ledger.holds(log, earlier), !(mayHaveForked && isLate), !givesUpHistory(for: member) {
             fail(
                 .primaryIntegrity,
                 "\(Knobs.id(of: member)) leads epoch \(epoch) with a history up to"
                     + " \(zxid(replicas[member].log)), and \(zxid(earlier)) was committed before")
         }
+        if ledger.holds(log, history.end) { restoredAt = replicas[member].restoredAt }
         // What was given up may be found again on a disk.
         abandoned.removeAll { ledger.holds(log, $0) }
         deliver(replicas[member].log, by: member)
@@ -126,7 +128,15 @@ struct ProtocolChecker {
     /// A member that serves takes all that is in its tree to be committed.
     mutating func serves(_ member: Int, _ isServing: Bool) {
         replicas[member].isServing = isServing
-        if isServing { deliver(replicas[member].tree, by: member) }
+        guard isServing else { return }
+        deliver(replicas[member].tree, by: member)
+        (replicas[member].isRecovering, replicas[member].wasEmptied) = (false, false)
+        (replicas[member].damagedLog, replicas[member].emptySince) = (nil, nil)
+    }
+
+    /// A member has begun to serve, in the latest history unless it is astray.
+    mutating func joined(_ member: Int) {
+        if !isAstray(member) { replicas[member].lossesSeen = losses.count }
     }
 
     /// Trees with one history have one digest.

@@ -17,10 +17,16 @@ struct Replica {
     var isReplacing = false
     /// Everything up to here is known to the server to be committed.
     var known = Ledger.Place.start
-    /// Its disk is another than when it ran last, so that nobody can know what is on it.
-    var isUnseen = false
-    /// When it has started without data; nil if it had some.
+    /// It has not served since it began, or since its files were changed.
+    var isRecovering = true
+    /// It has not served since it got an empty disk.
+    var wasEmptied = false
+    /// What its files held when it found them damaged; nil once it has served again.
+    var damagedLog: Ledger.Place?
+    /// When it first started without data; nil once it has served.
     var emptySince: Int64?
+    /// How many histories had been given up when it last began to serve.
+    var lossesSeen = 0
     /// The epoch of the restore that its history begins with; 0 if there was none. A restore begins another
     /// history, even with the same transactions.
     var restoredAt: Int64 = 0

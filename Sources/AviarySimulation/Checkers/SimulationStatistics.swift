@@ -39,8 +39,17 @@ package struct SimulationStatistics: Hashable, Sendable {
         case progressChecks
         /// Members whose data an operator sets aside, so that they can follow.
         case dataSetAside
-        /// Quorums that began anew without what only a lost disk, or a member that was away, had.
+        /// Times that an operator had to do so.
+        case interventions
+        /// Disks that went back in time without a trace. The checkers excuse a loss after one.
+        case rollbacks
+        /// Leaders that lacked a committed transaction, in all and for each `ProtocolChecker.Loss`.
         case historiesGivenUp
+        case lossesOfEveryCopy
+        case lossesToOtherHistories
+        case lossesByFounding
+        case lossesByRollback
+        case leaderTransfers
         case foreignRequests
         case reconfigurations
         /// Reads of a link between servers that brought several writes.

@@ -52,10 +52,9 @@ extension Simulator {
             member.diskFullUntil,
             member.linkSlowUntil, member.portBlockedUntil,
         ]
-        // A voter without data waits for the others on purpose.
-        let replica = checker.replicas[member.index]
-        let hasData = replica.log != .start && member.server?.core.dataCondition == .sound
-        return ends.map { $0 > now } + [member.server == nil, member.pausedUntil != nil, !hasData]
+        // A recovering voter does not count.
+        return ends.map { $0 > now }
+            + [member.server == nil, member.pausedUntil != nil, !isCompleteVoter(member.index)]
     }
 
     private func isServing(_ member: SimulatedMember) -> Bool {
@@ -118,13 +117,7 @@ extension Simulator {
     /// Voters of the current history, without faults and connected to each other, that are a quorum in every
     /// configuration that one of them goes by.
     private var healthyMajority: [Int]? {
-        let healthy = checker.voters.filter { index in
-            let replica = checker.replicas[index]
-            return !faults(of: members[index]).contains(true)
-                && !checker.lostDisks.contains { $0.member == index }
-                && (checker.historiesGivenUp == 0 || replica.isServing)
-                && !holdsTailInDoubt(index)
-        }
+        let healthy = checker.voters.filter { !faults(of: members[$0]).contains(true) }
         return healthy.lazy.map { center in healthy.filter { self.areConnected(center, $0) } }.first
         { group in
             let ids = group.map { Knobs.id(of: $0) }
@@ -137,15 +130,6 @@ extension Simulator {
         }
     }
 
-    /// The others went on without the end of this voter's log, with the help of a voter that had lost its data.
-    /// Nobody can tell whether that end was committed, so the voter must stay out until an operator decides.
-    private func holdsTailInDoubt(_ index: Int) -> Bool {
-        guard let server = members[index].server, server.core.role == .looking else { return false }
-        return (checker.hasLosses || checker.hadBlankVoter)
-            && (server.staysOut || !server.strangers.isEmpty)
-            && !checker.ledger.holds(checker.history.end, checker.replicas[index].log)
-    }
-
     /// No member serves a tree that lacks what was committed `syncLimit` and two leader timeouts ago.
     private func checkLag() {
         let hops: Int64 = knobs.hasObserverMasters ? 2 : 1
@@ -154,7 +138,7 @@ extension Simulator {
         guard let old = availability.commits.first, now - old.time >= limit else { return }
         availability.commits.removeFirst()
         // A process that was just resumed has not seen its clock yet.
-        guard checker.historiesGivenUp == 0, now - availability.changedAt > Self.progressLimit
+        guard checker.losses.isEmpty, now - availability.changedAt > Self.progressLimit
         else { return }
         for member in members
         where isServing(member)

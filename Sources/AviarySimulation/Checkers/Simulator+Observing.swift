@@ -36,6 +36,10 @@ extension Simulator {
         checker.applied(upTo: server.last, by: server.member)
         if role == .looking && before == .looking { return }
         checker.serves(server.member, role != .looking)
+        if role != .looking, role != before {
+            checker.joined(server.member)
+            (server.isExcluded, members[server.member].hasOtherHistory) = (false, false)
+        }
         if server.last != server.seen {
             checker.compare(server.core.tree.digest, by: server.member)
         }
@@ -49,9 +53,9 @@ extension Simulator {
         server.inherited = hasOtherVoters ? Set(server.core.tree.sessions.keys) : []
         server.expired = []
         statistics[.epochs] += 1
-        let before = checker.historiesGivenUp
+        let before = checker.losses.count
         checker.established(server.last.epoch, by: server.member)
-        if checker.historiesGivenUp > before { beginClientsAnew() }
+        for loss in checker.losses.dropFirst(before) { beginClientsAnew(after: loss) }
     }
 }
 

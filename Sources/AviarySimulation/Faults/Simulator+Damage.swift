@@ -5,14 +5,16 @@ import Zab
 
 /// Files that are damaged while their server is down.
 extension Simulator {
-    /// Damages one file, or loses all logs. One member at a time, while the others have all data: then it has
-    /// to come back without an operator.
+    /// Damages one file, or loses all logs, whatever the other members do.
     func damageFiles(of index: Int) {
         let member = members[index]
-        let isAllWell = members.allSatisfy { $0.role ?? .looking != .looking }
-        guard isAllWell, !member.wasDamaged, checker.isQuorum(checker.voters.filter { $0 != index })
+        guard !member.wasDamaged, !member.hasOtherHistory, mayLoseData(of: index),
+            member.disks.contains(where: {
+                $0.cachedImage.files.contains { $0.name == "snapshot.0" || LogFile.isLog($0.name) }
+            })
         else { return }
         stop(index, losesPower: false)
+        let epochs = Self.epochFiles(of: member.disk.cachedImage)
         // The process was killed, and the machine has written everything out since.
         var image = SimulatedDisk.Image(files: member.disks.flatMap(\.cachedImage.files))
         let inUse = image.files.indices.filter {
@@ -30,9 +32,16 @@ extension Simulator {
         let summary = try? LineageFile.load(last: .zero, in: SimulatedFiles(disk: member.disk))
         member.damage = summary?.committed ?? .zero
         member.wasDamaged = true
-        member.beforeDamage = checker.replicas[index]
+        member.hasOtherEpochs = Self.epochFiles(of: member.disk.image) != epochs
         checker.mayLoseData(index)
         statistics[.filesDamaged] += 1
+    }
+
+    /// The files in which a change may leave no trace.
+    private static func epochFiles(of image: SimulatedDisk.Image) -> [[UInt8]?] {
+        (EpochFiles.names + [RecoveringFile.name]).map { name in
+            image.files.first { $0.name == name }?.bytes
+        }
     }
 
     func damageSomebody() {
@@ -73,24 +82,33 @@ extension Simulator {
         let member = members[server.member]
         let replica = checker.replicas[server.member]
         let noted = member.damage.take()
-        if server.core.dataCondition != .sound, !member.wasDamaged {
-            let cause = server.repair?.cause.message ?? "a digest mismatch"
-            fail(.recovery, "\(member.id) distrusts its intact files: \(cause)")
+        let condition = server.core.dataCondition
+        let isJustified =
+            member.wasDamaged || replica.isRecovering && condition.standing == .recovering
+        if condition != .complete, !isJustified, !server.hadRecoveringFile {
+            fail(.recovery, "\(member.id) distrusts its intact files: \(condition)")
         }
-        if let repair = server.repair {
+        if condition.isRecovering { checker.mayLoseData(server.member) }
+        if let repair = server.state.repair {
             note("\(member.id) needs a repair: \(repair.cause.message)")
             checker.replacesDisk(of: server.member, by: Replica())
+            checker.replicas[server.member].damagedLog = replica.damagedLog ?? replica.durable
+            checker.replicas[server.member].restoredAt = replica.restoredAt
         } else if let noted {
-            let end = checker.ledger.last(of: replica.log, upTo: server.last)
+            let isInstalled = replica.isReplacing && replica.received.zxid == server.last
+            let end = checker.ledger.last(
+                of: isInstalled ? replica.received.place : replica.log, upTo: server.last)
+            let hasLostTail = !isInstalled && !checker.ledger.holds(end, replica.durable)
             if noted.counter > 0, server.last < noted, sabotage != .ignoresGaps {
                 fail(
                     .committedSurvives,
                     "\(member.id) votes with \(server.last), though it has committed \(noted)")
-            } else if !checker.ledger.holds(end, replica.durable) {
-                // What was lost since the last note left no trace, as in an old copy of the disk.
+            } else if hasLostTail {
                 checker.replacesDisk(of: server.member, by: Replica(at: end))
                 checker.replicas[server.member].restoredAt = replica.restoredAt
             }
+            // What was lost since the last note left no trace, as in an old copy of the disk.
+            if !condition.isRecovering, hasLostTail || member.hasOtherEpochs { rollBack() }
         }
     }
 }

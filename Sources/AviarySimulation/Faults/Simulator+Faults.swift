@@ -10,6 +10,7 @@ extension Simulator {
         if isPowerFailing { return failPower() }
         if knobs.losesDisks, oneIn(5) { return changeDisks() }
         if knobs.damagesFiles, oneIn(4) { return damageSomebody() }
+        if knobs.transfersLeader, oneIn(4), let leader { return transferLeadership(from: leader) }
         if knobs.realTimeouts, oneIn(3) { return beginGrayFailure() }
         if knobs.syncsOften, oneIn(3), let leader { return depose(leader, until: faultEnd) }
         if knobs.killsProcesses, oneIn(4) { return killEverybody() }
@@ -38,6 +39,15 @@ extension Simulator {
     var leader: Int? {
         let leaders = members.indices.filter { members[$0].role == .leading }
         return leaders.isEmpty ? nil : leaders[random.below(leaders.count)]
+    }
+
+    private func transferLeadership(from index: Int) {
+        guard let server = members[index].server, members[index].pausedUntil == nil else { return }
+        note("\(members[index].id) is asked to hand over")
+        statistics[.leaderTransfers] += 1
+        availability.changedAt = now
+        let event = QuorumPeer.Event.handOverRequested(epoch: Int64(server.last.epoch))
+        step(server) { core, now, effects in core.step(.quorum(event), at: now, into: &effects) }
     }
 
     private func crashSomebody() {

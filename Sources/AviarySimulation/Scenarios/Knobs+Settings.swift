@@ -47,6 +47,9 @@ extension Knobs {
         settings.endOfEpoch = endOfEpoch
         settings.mayReconfigure = reconfigures
         settings.usesObserverMasters = hasObserverMasters
+        settings.foundsWithAllVoters = foundsWithAllVoters
+        let isSpare = index >= voters - 1 && isQuorum(Array(0..<voters - 1))
+        settings.joinsOnly = joinsOnly && (isSpare || grows && !losesDisks)
         return settings
     }
 
@@ -122,7 +125,9 @@ extension Knobs {
             ("losesDisks", losesDisks), ("grows", grows), ("reconfigures", reconfigures),
             ("observerMasters", observerMasters), ("realTimeouts", realTimeouts),
             ("separateLogDisk", separateLogDisk), ("damagesFiles", damagesFiles),
-            ("syncsOften", syncsOften),
+            ("syncsOften", syncsOften), ("foundsWithAllVoters", foundsWithAllVoters),
+            ("joinsOnly", joinsOnly),
+            ("transfersLeader", transfersLeader),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

@@ -70,6 +70,10 @@ package struct Knobs: Sendable {
     var damagesFiles = false
     /// Whether every second client mostly syncs: behind a write, a sync would never reach a deposed leader.
     var syncsOften = false
+    var foundsWithAllVoters = false
+    /// Whether members have `joinOnly` as far as the ensemble can still be founded.
+    var joinsOnly = false
+    var transfersLeader = false
     /// Whether real clients connect, in place of `SimulatedClient`s.
     var hasExternalClients = false
     /// Who observes is only known where that does not change.
@@ -138,8 +142,8 @@ package struct Knobs: Sendable {
         killsProcesses = random.below(4) == 0
         losesDisks = random.below(4) == 0
         grows = random.below(8) == 0
-        // Who decides what is counted for majorities only, and without losses.
-        reconfigures = random.below(4) == 0 && grouping == .majority && !losesDisks && !grows
+        // Who decides what is counted for majorities only.
+        reconfigures = random.below(4) == 0 && grouping == .majority && !grows
         observerMasters =
             random.below(3) == 0 && observers > 0 && !reconfigures && habits.isEmpty
     }
@@ -151,6 +155,9 @@ package struct Knobs: Sendable {
         // A snapshot hides damage to the logs before it.
         if damagesFiles, random.below(2) == 0 { (snapCount, logSizeLimitBytes) = (100_000, 0) }
         syncsOften = random.below(3) == 0
+        foundsWithAllVoters = random.below(2) == 0
+        joinsOnly = random.below(4) == 0
+        transfersLeader = random.below(4) == 0
         guard random.below(3) == 0 else { return }
         useRealTimeouts(tick: [500_000, 2_000_000, 3_000_000][random.below(3)])
         initLimit = [5, 10][random.below(2)]

@@ -67,7 +67,9 @@ extension Knobs {
             "losesDisks": \.losesDisks, "grows": \.grows, "reconfigures": \.reconfigures,
             "observerMasters": \.observerMasters, "realTimeouts": \.realTimeouts,
             "separateLogDisk": \.separateLogDisk, "damagesFiles": \.damagesFiles,
-            "syncsOften": \.syncsOften,
+            "syncsOften": \.syncsOften, "foundsWithAllVoters": \.foundsWithAllVoters,
+            "joinsOnly": \.joinsOnly,
+            "transfersLeader": \.transfersLeader,
         ]
     }
 

@@ -35,7 +35,10 @@ final class SimulatedMember {
     /// Set from damage to its files until the next start: what its lineage still says to be committed.
     var damage: Zxid?
     var wasDamaged = false
-    var beforeDamage = Replica()
+    /// Whether the damage was to its epochs, or to what marks it as recovering.
+    var hasOtherEpochs = false
+    /// Whether its disk is another ensemble's, or a restored one, and it has not served with it.
+    var hasOtherHistory = false
     /// A copy of the disk, and what was on it.
     var backup: (image: SimulatedDisk.Image, replica: Replica)?
 
@@ -123,7 +126,9 @@ final class LiveServer {
     var toldUntil: Int64 = 0
     /// Something failed after which what is in memory is not to be trusted.
     var mustStop = false
-    var repair: Repair?
+    var state: MemberState
+    /// Whether it found the file `recovering`, which a crash may have kept it from removing.
+    var hadRecoveringFile = false
     // The snapshot thread.
     var snapshots: Deque<TreeSnapshot> = []
     var isSnapshotBusy = false
@@ -147,16 +152,8 @@ final class LiveServer {
     var isMaster: Bool { leader != nil }
     var clients: [Wire] = []
 
-    /// It has said that it follows nobody, since others lack what it has.
-    var staysOut = false
-    /// It has been in an epoch, or accepted one, that its leader may never come to.
-    var isAhead = false
-    /// It has said that it sides with none of two histories.
-    var isTorn = false
-    /// Those that it has said to have another history.
-    var strangers: Set<ServerID> = []
-    /// For sabotage: what it would tell of its own history.
-    var summary: LogSummary?
+    /// It has said that it will not follow the leader.
+    var isExcluded = false
 
     // What the checkers know.
     /// Where the tree was when it was last compared.
@@ -180,13 +177,14 @@ final class LiveServer {
     }
 
     init(
-        _ member: SimulatedMember, core: consuming ServerCore,
+        _ member: SimulatedMember, core: consuming ServerCore, state: MemberState,
         log: consuming TransactionLog<SimulatedFiles>,
         store: consuming SnapshotStore<SimulatedFiles>
     ) {
         self.member = member.index
         life = member.life
         self.core = core
+        self.state = state
         self.log = log
         self.store = store
     }

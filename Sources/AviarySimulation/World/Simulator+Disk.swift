@@ -69,7 +69,8 @@ extension Simulator {
     private func isGathered(_ order: StepEffects.Disk) -> Bool {
         switch order {
         case .append, .rollLog, .writeSnapshot, .noteCommitted: true
-        case .quarantine, .saveEpochs, .saveSummary, .saveMembership, .truncate, .installSnapshot:
+        case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveMembership, .truncate,
+            .installSnapshot:
             false
         }
     }
@@ -83,9 +84,9 @@ extension Simulator {
     }
 
     private func write(_ order: StepEffects.Disk, _ server: LiveServer) throws(StorageError) {
+        var files = SimulatedFiles(disk: members[server.member].disk)
         switch order {
         case .append(let proposal):
-            var files = SimulatedFiles(disk: members[server.member].disk)
             try server.log.enterEpoch(of: proposal.zxid, announcingIn: &files)
             server.log.append(
                 zxid: proposal.zxid, payload: proposal.bytes.readableBytesSpan)
@@ -94,28 +95,21 @@ extension Simulator {
         case .writeSnapshot(let snapshot):
             try flush(server)
             begin(snapshot, server)
-        case .quarantine: try server.repair?.begin(in: &server.store)
+        case .quarantine: _ = try server.state.quarantine(in: &server.store)
+        case .finishRecovery:
+            let isRepair = server.state.repair != nil
+            try server.state.finishRecovery(in: &files)
+            if isRepair { statistics[.repairs] += 1 }
         case .saveEpochs(let accepted, let current):
-            var files = SimulatedFiles(disk: members[server.member].disk)
             if sabotage != .losesEpochs {
                 try EpochFiles.save(accepted: accepted, current: current, in: &files)
             }
-            if current > 0, let repair = server.repair {
-                try repair.finish(in: &files)
-                server.repair = nil
-                statistics[.repairs] += 1
-            }
             report(.epochsSaved, to: server)
-        case .saveSummary(let summary):
-            var files = SimulatedFiles(disk: members[server.member].disk)
-            try LineageFile.save(summary, in: &files)
-            server.summary = summary
-            // Even if that epoch is never established, later ones inherit the doubt.
-            if summary.lineage.epochs.last?.beganInDoubt == true { checker.hadBlankVoter = true }
-        case .saveMembership(let membership): members[server.member].membership = membership
-        case .noteCommitted(let zxid):
-            var files = SimulatedFiles(disk: members[server.member].disk)
-            try LineageFile.note(committed: zxid, in: &files)
+        case .saveSummary(let summary): try server.state.save(summary, in: &files)
+        case .saveMembership(let membership):
+            try server.state.save(membership, in: &files)
+            members[server.member].membership = membership
+        case .noteCommitted(let zxid): try LineageFile.note(committed: zxid, in: &files)
         case .truncate(let zxid): try truncate(after: zxid, server)
         case .installSnapshot(let snapshot): try install(snapshot, server)
         }
@@ -134,11 +128,7 @@ extension Simulator {
             ? FileCopies(member.disk, "snapshot.") { $0 > zxid } : nil
         do throws(StorageError) {
             try server.log.truncate(after: zxid, in: &server.store)
-            var settings = Recovery.Settings(hashSeed: 1)
-            settings.extendedTypes = knobs.hasExternalClients
-            settings.keepsOrphans = true
-            var recovery = Recovery(settings)
-            let tree = try server.store.recover(with: &recovery)
+            let tree = try server.state.recoverTree(from: &server.store)
             kept?.putBack(member.disk)
             checker.hasTruncated(server.member)
             report(.truncated(after: zxid, TreeBox(tree)), to: server)

@@ -91,7 +91,7 @@ extension Simulator {
         }
         var reader = JuteReader(frame.readableBytesSpan)
         do throws(WireError) {
-            let vote = mistaken(try Notification(from: &reader), heardBy: server)
+            let vote = try Notification(from: &reader)
             let sender = members[from].id
             note("\(sender) -> \(members[to].id) \(vote.words)")
             step(server) { core, now, effects in

@@ -126,7 +126,7 @@ extension Simulator {
                         + "\(members[server.member].id) \(message.words)")
                 heard(message, on: wire, at: server)
             }
-            let heard = messages.map { mistaken($0, heardBy: server) }
+            let heard = messages
             step(server) { core, now, effects in
                 core.step(
                     .quorum(.receivedFromLearner(heard, wire.leaderLink)), at: now,
@@ -221,7 +221,7 @@ extension Simulator {
                 try packets.takeMessages(packetDecoder, into: &messages)
             }
             let heard = messages.flatMap { sabotaged($0, on: wire) }
-            deliver(heard.map { mistaken($0, heardBy: server) }, wire, link, server)
+            deliver(heard, wire, link, server)
             if wire.snapshot == nil { return }
         }
     }

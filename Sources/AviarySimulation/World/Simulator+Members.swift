@@ -21,9 +21,7 @@ extension Simulator {
             let durable = checker.zxid(checker.replicas[index].durable)
             note("\(member.id) starts with \(server.last), has to have \(durable)")
             judgeDamage(of: server)
-            checker.recovered(
-                server.last, committed: server.summary?.committed ?? .zero,
-                hasEpoch: server.summary?.lineage.epochs.isEmpty == false, by: index)
+            checker.recovered(server.last, committed: server.core.logSummary.committed, by: index)
             step(server) { core, now, effects in core.step(.started, at: now, into: &effects) }
         } catch {
             guard member.disk.operationsLeft != nil, error.code == .failed else {
@@ -39,53 +37,55 @@ extension Simulator {
     /// Whether there is one server, which never elects.
     private var isAlone: Bool { members.count == 1 }
 
-    /// As `DataDirectory` does it.
+    private func startupSettings(of member: SimulatedMember) throws(StorageError)
+        -> MemberStartup.Settings
+    {
+        var recovery = Recovery.Settings(hashSeed: random.next())
+        recovery.historyLimit = knobs.historyLimit
+        recovery.extendedTypes = member.settings.extendedTypes
+        var settings = MemberStartup.Settings(
+            server: member.id, listed: StoredMembership(committed: member.quorum.ensemble),
+            recovery: recovery)
+        settings.former = try FormerMembers(in: SimulatedFiles(disk: member.disk))
+        settings.mayReconfigure = knobs.reconfigures
+        settings.isMeantToBeEmpty = isAlone || sabotage == .createsTreesAtOnce
+        settings.checksLineage = sabotage != .ignoresGaps && sabotage != .ignoresLostTails
+        return settings
+    }
+
     private func recovered(_ member: SimulatedMember) throws(StorageError) -> LiveServer {
         var files = SimulatedFiles(disk: member.disk)
         var logFiles = SimulatedFiles(disk: member.logDisk)
-        var settings = Recovery.Settings(hashSeed: random.next())
-        settings.historyLimit = knobs.historyLimit
-        settings.keepsOrphans = true
-        settings.extendedTypes = member.settings.extendedTypes
-        var start = MemberRecovery(settings, hasPeers: !isAlone)
-        start.checksLineage = sabotage != .ignoresGaps && sabotage != .ignoresLostTails
+        var startup = MemberStartup(try startupSettings(of: member))
+        let hadRecoveringFile = try files.contains(RecoveringFile.name)
         member.logDisk.ignoresSyncs = sabotage == .countsUnsynced
         defer { member.logDisk.ignoresSyncs = false }
-        let tree = try start.recover(snapshots: &files, logs: &logFiles)
+        let tree = try startup.recover(snapshots: &files, logs: &logFiles)
         member.logDisk.ignoresSyncs = false
-        let last = tree.lastProcessedZxid
-        let (recovery, epochs, summary) = (start.recovery, start.epochs, start.summary)
         var store = SnapshotStore(files: files, logFiles: logFiles)
-        if recovery.isNew || sabotage == .keepsSnapshots { try store.write(tree.snapshot) }
+        if startup.recovery.isNew || sabotage == .keepsSnapshots { try store.write(tree.snapshot) }
         let log = TransactionLog(
             files: SimulatedFiles(disk: member.logDisk), preallocateBytes: knobs.preallocateBytes,
-            sizeLimitBytes: knobs.logSizeLimitBytes, lastZxid: last)
-        var recovered = QuorumPeer.Recovered(lastZxid: last)
-        recovered.acceptedEpoch = epochs.accepted
-        recovered.currentEpoch = epochs.current
-        recovered.floor = recovery.floor
-        recovered.summary = summary.map(mistaken(own:))
-        if start.hasDigestMismatch, sabotage != .ignoresGaps { recovered.condition = .suspect }
-        if let repair = start.repair { recovered.condition = .damaged(known: repair.known) }
-        recovered.mayHaveLostData =
-            last <= .zero && epochs.current == 0 && sabotage != .createsTreesAtOnce
-        recovered.history = recovery.history.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
-        var quorum = member.quorum
-        if let membership = member.membership {
-            quorum.ensemble = membership.committed
-            if sabotage != .decidesInOneQuorum { quorum.proposedEnsemble = membership.proposed }
+            sizeLimitBytes: knobs.logSizeLimitBytes, lastZxid: tree.lastProcessedZxid)
+        var recovered = startup.recovered
+        if recovered.condition == .suspect, sabotage == .ignoresGaps {
+            recovered.condition = .complete
         }
-        quorum.epochByClock = Zxid.epochByClock(
-            atMilliseconds: member.now(at: now).wallMilliseconds)
+        var quorum = member.quorum
+        quorum.ensemble = startup.membership.committed
+        quorum.proposedEnsemble = startup.membership.proposed
+        member.membership = quorum.membership
+        if sabotage == .decidesInOneQuorum { quorum.proposedEnsemble = nil }
+        let time = member.now(at: now)
+        quorum.wallClockOffset = time.wallMilliseconds - time.monotonicMilliseconds
         quorum.disabled = sabotage?.safeguards ?? []
-        quorum.incarnation = marks.next()
+        quorum.incarnation = incarnations.next()
         let core = ServerCore(
             settings: member.settings, tree: tree, authentication: Authentication(digest: nil),
             standing: isAlone ? .standalone : .member(quorum, recovered),
-            randomSeed: random.next(), at: member.now(at: now))
-        let server = LiveServer(member, core: core, log: log, store: store)
-        server.summary = summary
-        server.repair = start.repair
+            randomSeed: random.next(), at: time)
+        let server = LiveServer(member, core: core, state: startup.state, log: log, store: store)
+        server.hadRecoveringFile = hadRecoveringFile
         return server
     }
 
@@ -169,6 +169,7 @@ extension Simulator {
             server.touched = []
             note("\(member.id) is \(role), was \(before); its tree is at \(server.last)")
         }
+        server.core.checkProtocolInvariants()
         file(server, wasLeading: before == .leading)
         observe(server, before)
         setTimer(server)

@@ -20,6 +20,23 @@ extension FileSystem where Self: ~Copyable {
         try syncDirectory()
     }
 
+    package func contains(_ name: String) throws(StorageError) -> Bool {
+        try list().contains { $0.name == name }
+    }
+
+    /// At most `limit` bytes of a small file; nil if there is none.
+    func text(of name: String, limit: Int) throws(StorageError) -> String? {
+        guard let entry = try list().first(where: { $0.name == name }) else { return nil }
+        return String(decoding: try read(name, at: 0, count: min(entry.size, limit)), as: UTF8.self)
+    }
+
+    /// Removes those of the files that exist, and returns when that would outlive a crash.
+    package mutating func removeDurably(_ names: [String]) throws(StorageError) {
+        let present = try list().map(\.name).filter(names.contains).sorted()
+        for name in present { try remove(name) }
+        if !present.isEmpty { try syncDirectory() }
+    }
+
     /// What a crash may leave behind.
     static func unfinishedName(of name: String) -> String { name + ".new" }
 }

@@ -102,6 +102,7 @@ package struct Restoration: Sendable {
         let nonce = Lineage.Epoch.nonce(snapshot.digest)
         summary.lineage.append(Lineage.Epoch(number: epoch, nonce: nonce, base: .zero))
         try LineageFile.save(summary, in: &target)
+        try HistoryFile.save(HistoryID(value: nonce), in: &target)
         return EpochFiles.names
     }
 

@@ -1,68 +1,42 @@
 import NIOCore
 
-/// The epochs that a server's transactions come from.
-///
-/// Epoch numbers alone do not identify a history: servers that lost their disks count them from the
-/// beginning again. So each leader of ours draws a nonce for its epoch.
-package struct Lineage: Hashable, Sendable {
-    package struct Epoch: Hashable, Sendable {
-        package let number: Int64
-        /// 0 if its leader draws none, as Apache's.
-        package let nonce: UInt64
-        /// The last transaction of earlier epochs.
-        package let base: Zxid
+/// Identifies the history of one ensemble, from its founding or restoration on.
+package struct HistoryID: Hashable, Sendable {
+    package let value: UInt64
+    /// The epoch whose leader drew it, and which may never have been established; 0 if a tool drew it.
+    package let epoch: Int64
 
-        package init(number: Int64, nonce: UInt64, base: Zxid) {
-            self.number = number
-            self.nonce = nonce
-            self.base = base
-        }
-
-        /// What the nonce of an epoch begins with that began in doubt.
-        private static let doubt: UInt64 = 0xd0b7
-
-        /// Makes a nonce of a drawn number.
-        package static func nonce(_ number: UInt64, inDoubt: Bool = false) -> UInt64 {
-            if inDoubt { return doubt << 48 | number >> 16 }
-            return number >> 48 == doubt ? ~number : max(1, number)
-        }
-
-        /// Whether it needed a voter that has no data: somebody else may then have transactions which
-        /// were committed, and are not in this history.
-        package var beganInDoubt: Bool { nonce >> 48 == Self.doubt }
-    }
-
-    /// In ascending order. What came before the first is known only if nothing did.
-    package private(set) var epochs: [Epoch] = []
-
-    /// The first one tells histories apart for good, and the last ones where they part. Those between
-    /// are forgotten.
-    package static let maximumCount = 64
-    fileprivate static let longestOnTheWire = 64
-
-    /// Whether epochs between the first and the second may have been forgotten.
-    package var hasGap: Bool { epochs.count == Self.maximumCount }
-
-    package init() {}
-
-    /// - Precondition: no epoch is as late.
-    package mutating func append(_ epoch: Epoch) {
-        precondition(epoch.number > (epochs.last?.number ?? -1), "epochs come in their order")
-        epochs.append(epoch)
-        if epochs.count > Self.maximumCount { epochs.remove(at: 1) }
-    }
-
-    /// Forgets this epoch and later ones.
-    package mutating func removeAll(from number: Int64) {
-        epochs.removeAll { $0.number >= number }
+    package init(value: UInt64, epoch: Int64 = 0) {
+        self.value = value
+        self.epoch = epoch
     }
 }
 
-/// What a server has, as it tells others of its ensemble.
+/// What a server has, as it reports to the other members.
 ///
-/// ZooKeeper has nothing like it, and does not read it: it stands behind the fields that ZooKeeper
-/// knows of a record.
+/// It follows the fields that ZooKeeper knows of a record, and ZooKeeper ignores it.
 package struct LogSummary: Hashable, Sendable {
+    /// How far the sender can vouch for its past; see docs/protocol.md.
+    package enum Standing: Int32, Sendable {
+        case complete, recovering
+        /// Recovering, with files that may hold the only copy of something.
+        case damaged
+    }
+
+    package struct Status: Hashable, Sendable {
+        package var standing: Standing
+        /// Whether the sender has no trace of any data.
+        package var isNew: Bool
+        /// Drawn at each start of the sender's process.
+        package var incarnation: UInt64
+
+        package init(_ standing: Standing, isNew: Bool, incarnation: UInt64) {
+            self.standing = standing
+            self.isNew = isNew
+            self.incarnation = incarnation
+        }
+    }
+
     package var lineage: Lineage
     /// The end of the log.
     package var last: Zxid
@@ -71,6 +45,10 @@ package struct LogSummary: Hashable, Sendable {
     /// The sender's `leaderTimeout` in milliseconds. By announcing it, a server promises to stop leading that
     /// soon after it loses its quorum, and that it understands Aviary's own packets. Nil from earlier releases.
     package var leaderTimeout: Int64?
+    /// Nil from releases that know no history ids. Sent only with a `leaderTimeout`.
+    package var status: Status?
+    /// Sent only with a `status`.
+    package var history: HistoryID?
 
     package init(lineage: Lineage = Lineage(), last: Zxid, committed: Zxid) {
         self.lineage = lineage
@@ -82,21 +60,18 @@ package struct LogSummary: Hashable, Sendable {
 // MARK: - On the wire
 
 extension LogSummary {
-    /// Tells it from what a later version of ZooKeeper may put in this place.
+    /// Distinguishes it from what a later version of ZooKeeper may put in this place.
     private static let magic: Int64 = 0x4156_5041_5354_3031
 
     /// Nil if the record ends here, or goes on with something else.
     init?(following reader: inout JuteReader) throws(WireError) {
         guard reader.remaining >= 8, try reader.readLong() == Self.magic else { return nil }
-        last = Zxid(try reader.readLong())
-        committed = Zxid(try reader.readLong())
-        lineage = Lineage()
+        self.init(last: Zxid(try reader.readLong()), committed: Zxid(try reader.readLong()))
         let count = try reader.readInt()
-        guard count >= 0, count <= Lineage.longestOnTheWire else { throw .lengthOutOfBounds(count) }
+        guard count >= 0, count <= Lineage.maximumCount else { throw .lengthOutOfBounds(count) }
         for _ in 0..<count {
             let epoch = Lineage.Epoch(
-                number: try reader.readLong(),
-                nonce: UInt64(bitPattern: try reader.readLong()),
+                number: try reader.readLong(), nonce: UInt64(bitPattern: try reader.readLong()),
                 base: Zxid(try reader.readLong()))
             guard epoch.number > (lineage.epochs.last?.number ?? -1) else {
                 throw .lengthOutOfBounds(Int32(truncatingIfNeeded: epoch.number))
@@ -107,6 +82,14 @@ extension LogSummary {
         let timeout = try reader.readInt()
         guard timeout > 0 else { throw .lengthOutOfBounds(timeout) }
         leaderTimeout = Int64(timeout)
+        guard reader.remaining >= 4 else { return }
+        let code = try reader.readInt()
+        guard let standing = Standing(rawValue: code) else { throw .unknownType(code) }
+        status = Status(
+            standing, isNew: try reader.readBool(),
+            incarnation: UInt64(bitPattern: try reader.readLong()))
+        let (value, epoch) = (UInt64(bitPattern: try reader.readLong()), try reader.readLong())
+        if value != 0 { history = HistoryID(value: value, epoch: epoch) }
     }
 
     func write(to buffer: inout ByteBuffer) {
@@ -115,6 +98,11 @@ extension LogSummary {
         for epoch in lineage.epochs {
             buffer.writeMultipleIntegers(epoch.number, epoch.nonce, epoch.base.rawValue)
         }
-        if let leaderTimeout { buffer.writeInteger(Int32(clamping: leaderTimeout)) }
+        guard let leaderTimeout else { return }
+        buffer.writeInteger(Int32(clamping: leaderTimeout))
+        guard let status else { return }
+        buffer.writeInteger(status.standing.rawValue)
+        buffer.writeBool(status.isNew)
+        buffer.writeMultipleIntegers(status.incarnation, history?.value ?? 0, history?.epoch ?? 0)
     }
 }

@@ -1,18 +1,58 @@
 import AviaryWire
 
-/// What becomes of a vote that counts.
+/// How the votes of other voters are answered and counted.
 extension FastLeaderElection {
+    mutating func receive(
+        _ heard: Notification, from sender: ServerID, at now: Instant, into effects: inout [Effect]
+    ) {
+        if heard.state == .looking, state != .looking || heard.electionEpoch < round {
+            effects.append(.send(notification, to: sender))
+        }
+        guard state == .looking else { return }
+        let cast = CastVote(
+            vote: Vote(heard), electionEpoch: heard.electionEpoch, state: heard.state,
+            version: heard.version)
+        switch verdict(on: heard, from: sender, at: now) {
+        case .counts: break
+        case .notAVoter, .conflict, .obsolete: return
+        case .passedOver, .behind: return withdrawVote(of: sender, for: cast)
+        }
+        if membership.isVoter, heard.state == .looking, heard.electionEpoch == round,
+            vote.isBetter(than: cast.vote, in: membership.verifier)
+        {
+            // It began to look after this vote was sent, and has missed it.
+            effects.append(.send(notification, to: sender))
+        }
+        if finalizeAt != nil {
+            // Apache's servers restart the wait at each vote, and this one keeps step with them.
+            if heard.summary == nil { finalizeAt = now.adding(milliseconds: settings.finalizeWait) }
+            // Only a better vote delays a decision that is as good as made.
+            guard
+                cast.vote.isBetter(than: vote, in: membership.verifier)
+                    || cast.agrees(with: ownCast)
+            else { return }
+        }
+        switch heard.state {
+        case .looking: count(cast, of: sender, at: now, into: &effects)
+        case .observing: break
+        case .following, .leading: join(cast, of: sender, at: now, into: &effects)
+        }
+    }
+
     // MARK: Votes of this round
 
-    mutating func count(
+    private var ownCast: CastVote {
+        CastVote(
+            vote: vote, electionEpoch: round, state: .looking, version: Notification.currentVersion)
+    }
+
+    private mutating func count(
         _ cast: CastVote, of sender: ServerID, at now: Instant, into effects: inout [Effect]
     ) {
-        let hasNoDatabase = initialVote.zxid == .none || cast.vote.zxid == .none
-        guard !hasNoDatabase, cast.electionEpoch >= round else { return }
+        guard !isAbstaining, initialVote.zxid != .none, cast.electionEpoch >= round else { return }
+        if cast.vote.zxid == .none { return withdrawVote(of: sender, for: cast) }
         if cast.electionEpoch > round {
-            round = cast.electionEpoch
-            tally.clear()
-            finalizeAt = nil
+            (round, tally, finalizeAt) = (cast.electionEpoch, VoteTally(), nil)
             let isBetter = cast.vote.isBetter(than: initialVote, in: membership.verifier)
             propose(isBetter ? cast.vote : initialVote, into: &effects)
         } else if cast.vote.isBetter(than: vote, in: membership.verifier) {
@@ -23,8 +63,9 @@ extension FastLeaderElection {
         judge(at: now, into: &effects)
     }
 
-    /// A voter has gone over to a candidate that this server does not back, so its earlier vote no longer counts.
-    mutating func withdrawVote(of sender: ServerID, for cast: CastVote) {
+    /// A voter abstains, or has gone over to a candidate that this server does not back, so its earlier vote no
+    /// longer counts.
+    private mutating func withdrawVote(of sender: ServerID, for cast: CastVote) {
         guard cast.electionEpoch >= round else { return }
         tally.record(cast, of: sender)
         if !membership.verifier.isQuorum(tally.servers(agreeingWith: ownCast)) { finalizeAt = nil }
@@ -37,14 +78,12 @@ extension FastLeaderElection {
     }
 
     mutating func judge(at now: Instant, into effects: inout [Effect]) {
-        // With votes of different weights this server may be a quorum alone.
-        if patience != nil { return }
-        // Those that are to vote soon, and do not know it, agree on nobody.
-        if vote.leader == Vote.nobody.leader { return }
         let agreeing = tally.servers(agreeingWith: ownCast)
-        guard membership.verifier.isQuorum(agreeing) else { return }
+        guard !isAbstaining, vote.leader != Vote.nobody.leader,
+            membership.verifier.isQuorum(agreeing)
+        else { return }
         let isUnanimous = membership.verifier.voters.allSatisfy {
-            agreeing.contains($0) || unreachable.contains($0) || acquaintances.areStrangers($0)
+            agreeing.contains($0) || peers.unreachable.contains($0) || conflicts(with: $0)
                 || passesOver($0, at: now)
         }
         if isUnanimous {
@@ -57,18 +96,15 @@ extension FastLeaderElection {
     // MARK: Votes of those that have a leader
 
     /// Source: FastLeaderElection.receivedFollowingNotification, ZooKeeper 3.9.5.
-    mutating func join(
+    private mutating func join(
         _ cast: CastVote, of sender: ServerID, at now: Instant, into effects: inout [Effect]
     ) {
-        if acquaintances.hasRefused(cast.vote) { return }
+        if refused[cast.vote.leader] == cast.vote.peerEpoch { return }
         if cast.electionEpoch == round {
             var unversioned = cast
             unversioned.version = 0
             tally.record(unversioned, of: sender)
-            if isSettled(cast, by: tally) {
-                decide(cast.vote, into: &effects)
-                return
-            }
+            if isSettled(cast, by: tally) { return decide(cast.vote, into: &effects) }
         }
         established.record(cast, of: sender)
         if isSettled(cast, by: established) || takesLeadersWord(cast, of: sender, at: now) {
@@ -83,8 +119,8 @@ extension FastLeaderElection {
     /// Source: FastLeaderElection.checkLeader, ZooKeeper 3.9.5.
     private func isSettled(_ cast: CastVote, by tally: VoteTally) -> Bool {
         // Those that are only proposed may need this server to decide, which has no leader yet.
-        let verifier = membership.verifier.current
-        guard verifier.isQuorum(tally.servers(agreeingWith: cast)) else { return false }
+        guard membership.verifier.current.isQuorum(tally.servers(agreeingWith: cast))
+        else { return false }
         if cast.vote.leader == settings.server { return cast.electionEpoch == round }
         return tally[cast.vote.leader]?.state == .leading
     }
@@ -94,22 +130,18 @@ extension FastLeaderElection {
     /// It does not wait if it has just spent that time on a rival that never answered.
     private func takesLeadersWord(_ cast: CastVote, of sender: ServerID, at now: Instant) -> Bool {
         cast.state == .leading && cast.vote.leader == sender && membership.isVoter
-            && candidacy.stands && candidacy.own.peerEpoch > 0
-            && !acquaintances.legacy.contains(sender) && !passesOver(sender, at: now)
+            && own.standing == .complete && yieldsUntil == nil && position.peerEpoch > 0
+            && !peers.legacy.contains(sender) && !passesOver(sender, at: now)
             && (startedAt.adding(milliseconds: settings.silenceLimit) <= now
                 || hasFailedToFollow && failed.passedOverUntil > now
                     && !failed.servers.contains(sender))
     }
 
     mutating func decide(_ vote: Vote, into effects: inout [Effect]) {
-        self.vote = vote
-        if vote.leader == settings.server {
-            state = .leading
-        } else {
-            state = membership.isObserver ? .observing : .following
-        }
-        finalizeAt = nil
-        resendAt = nil
+        precondition(state == .looking || isAppointment, "an election is decided once")
+        (self.vote, finalizeAt, resendAt) = (vote, nil, nil)
+        let learning: Notification.State = membership.isObserver ? .observing : .following
+        state = vote.leader == settings.server ? .leading : learning
         effects.append(.decided(vote))
     }
 }

@@ -68,11 +68,15 @@ struct VoteTally: Hashable, Sendable {
         }
     }
 
-    mutating func clear() {
-        entries.removeAll()
-    }
-
     func servers(agreeingWith cast: CastVote) -> [ServerID] {
         entries.filter { cast.agrees(with: $0.cast) }.map(\.server)
     }
+}
+
+extension Vote {
+    init(_ heard: Notification) {
+        self.init(leader: heard.leader, zxid: heard.zxid, peerEpoch: heard.peerEpoch)
+    }
+
+    func isBehind(_ other: Vote) -> Bool { (peerEpoch, zxid) < (other.peerEpoch, other.zxid) }
 }

@@ -1,15 +1,27 @@
 package import AviaryWire
 
-/// How far a member can trust its own data. Unless it is sound, the member does not stand for election, and
-/// serves only after it has taken a leader's data.
+/// How far a member can trust its own data; see docs/protocol.md.
 package enum DataCondition: Hashable, Sendable {
-    case sound
-    /// The log is whole, but the tree does not match its digests. Since the digests may be what is wrong, the
+    /// It has everything that it has acknowledged or promised.
+    case complete
+    /// The log is complete, but the tree does not match its digests. Since the digests may be what is wrong, the
     /// member does stand if nobody else gets elected.
     case suspect
-    /// Files are unreadable or incomplete, so the member starts without data. It backs and follows only a leader
-    /// that has everything it knew to be committed.
+    /// It has started without data, and has not entered an epoch since. `hadData`: it is known not to be new.
+    case recovering(hadData: Bool)
+    /// Recovering, because files are unreadable or incomplete. It follows only a leader that has everything it
+    /// knew to be committed.
     case damaged(known: LogSummary)
+
+    package var standing: LogSummary.Standing {
+        switch self {
+        case .complete, .suspect: .complete
+        case .recovering: .recovering
+        case .damaged: .damaged
+        }
+    }
+
+    package var isRecovering: Bool { standing != .complete }
 
     var lostHistory: LogSummary? {
         if case .damaged(let known) = self { known } else { nil }

@@ -20,6 +20,8 @@ struct DurableState: Sendable {
     private(set) var floor: Zxid
     /// The epochs that the log's entries come from, and the one that is about to be entered.
     private(set) var lineage: Lineage
+    /// Stored with the lineage.
+    private(set) var historyID: HistoryID?
     /// Everything up to here is known to be committed; with a counter of 0, that its epoch is.
     private(set) var committed: Zxid
     /// How much of that the disk was told.
@@ -32,6 +34,7 @@ struct DurableState: Sendable {
     /// The disk is more than a heartbeat behind, so commits do not wait for it.
     private var isDiskLagging = false
     private let leaderTimeout: Int64
+    private let incarnation: UInt64
     /// False in a standalone server, which has no learners.
     var keepsHistory = true
     private var saving: Epochs?
@@ -41,12 +44,16 @@ struct DurableState: Sendable {
     private struct Epochs: Sendable {
         let accepted: Int64
         let current: Int64
+        /// Whether an epoch is entered, and not merely accepted.
+        var isEntry = false
     }
 
     init(_ recovered: QuorumPeer.Recovered, _ settings: QuorumSettings) {
         membership = settings.membership
         condition = recovered.condition
         leaderTimeout = settings.silenceLimit
+        incarnation = settings.incarnation
+        historyID = recovered.history
         appended = recovered.lastZxid
         persisted = recovered.lastZxid
         applied = recovered.lastZxid
@@ -66,31 +73,42 @@ struct DurableState: Sendable {
             lineage = least.lineage
             committed = least.committed
         }
-        if currentEpoch == 0, recovered.lastZxid == .zero, !recovered.mayHaveLostData {
-            lineage.append(.beginning)
-        }
         notedCommitted = committed
         history = ProposalHistory(
-            base: recovered.history.first.map { Zxid($0.zxid.rawValue - 1) }
+            base: recovered.proposals.first.map { Zxid($0.zxid.rawValue - 1) }
                 ?? recovered.lastZxid, limit: settings.historyLimit)
-        for proposal in recovered.history { history.append(proposal) }
+        for proposal in recovered.proposals { history.append(proposal) }
         precondition(history.last == recovered.lastZxid, "the history ends where the log does")
     }
 
+    /// Whether this member has no trace of any data.
+    private var isNew: Bool {
+        max(appended, committed) <= .zero
+            && (condition == .complete || condition == .recovering(hadData: false))
+    }
+
+    /// An interrupted founding or repair leaves nothing that an election may go by.
+    private var hasNoRank: Bool { isNew || condition.standing == .damaged }
+
     /// The epoch whose history the log holds, by which members are ranked. It is ahead of `currentEpoch` if the
     /// leader was lost in the middle of a synchronization, and is what a restart would find.
-    var historyEpoch: Int64 { max(currentEpoch, Self.epoch(of: persisted)) }
+    var historyEpoch: Int64 { hasNoRank ? 0 : max(currentEpoch, Self.epoch(of: persisted)) }
 
-    /// What this member can tell others of its history.
+    /// What this member reports to others.
     var summary: LogSummary {
-        var known = lineage
-        // The log can have a part of an epoch whose leader was lost before this member had entered it.
-        known.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
-        // An entry proves that its epoch was established, even if the synchronization that brought it failed.
-        let established = appended.counter > 0 ? Zxid(epoch: Self.epoch(of: appended)) : .zero
-        var summary = LogSummary(
-            lineage: known, last: appended, committed: max(committed, established))
+        var summary = LogSummary(last: .zero, committed: .zero)
+        if !hasNoRank {
+            summary = LogSummary(lineage: lineage, last: appended, committed: committed)
+            // The log can have a part of an epoch whose leader was lost before this member had entered it.
+            summary.lineage.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
+            // An entry proves that its epoch was established, even if the synchronization that brought it failed.
+            if appended.counter > 0 {
+                summary.committed = max(committed, Zxid(epoch: Self.epoch(of: appended)))
+            }
+        }
+        if condition.standing != .damaged { summary.history = historyID }
         summary.leaderTimeout = leaderTimeout
+        summary.status = .init(condition.standing, isNew: isNew, incarnation: incarnation)
         return summary
     }
 
@@ -106,9 +124,9 @@ struct DurableState: Sendable {
     ) -> Bool {
         isDiskLagging =
             persisted < timeline.position(settings.pingInterval / 2, before: now)
-            && !settings.disabled.contains(.diskBypass)
+            && settings.applies(.diskBypass)
         return persisted >= timeline.position(settings.syncTime, before: now)
-            || settings.disabled.contains(.lagLimit)
+            || !settings.applies(.lagLimit)
     }
 
     private static func epoch(of zxid: Zxid) -> Int64 { zxid == .none ? 0 : Int64(zxid.epoch) }
@@ -148,19 +166,27 @@ struct DurableState: Sendable {
     ) {
         precondition(epoch <= acceptedEpoch, "only an accepted epoch is entered")
         precondition(persisted >= end, "the history is safe before its epoch is named")
-        save(Epochs(accepted: acceptedEpoch, current: epoch), into: &effects)
+        save(Epochs(accepted: acceptedEpoch, current: epoch, isEntry: true), into: &effects)
+        // Rule 1.
+        if condition.isRecovering { effects.append(.finishRecovery) }
     }
 
     /// Takes over the lineage of the history that this member is about to get, or to lead with. It is
     /// on the disk before anything of that history is.
-    mutating func join(_ lineage: Lineage, into effects: inout [QuorumPeer.Effect]) {
+    ///
+    /// - Parameter history: nil keeps the id that this member has.
+    mutating func join(
+        _ lineage: Lineage, history: HistoryID? = nil, into effects: inout [QuorumPeer.Effect]
+    ) {
         self.lineage = lineage
+        historyID = history ?? historyID
         notedCommitted = committed
-        effects.append(
-            .saveSummary(LogSummary(lineage: lineage, last: appended, committed: committed)))
+        var stored = LogSummary(lineage: lineage, last: appended, committed: committed)
+        stored.history = historyID
+        effects.append(.saveSummary(stored))
     }
 
-    /// The same of a leader that does not tell it: only its epoch is known.
+    /// The same for a leader that sends no lineage: only its epoch is known.
     mutating func join(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {
         if lineage.epochs.last?.number == epoch { return }
         var lineage = lineage
@@ -182,11 +208,16 @@ struct DurableState: Sendable {
 
     /// Has the disk note, now and then, what is committed. It need not outlive a crash of the machine.
     mutating func noteCommitted(into effects: inout [QuorumPeer.Effect]) {
-        // A note beyond the end of the log would look like a lost tail.
-        let logged = committed.beginsEpoch ? committed : min(committed, persisted)
-        if logged <= notedCommitted { return }
+        guard let logged = commitPoint, logged > notedCommitted else { return }
         notedCommitted = logged
         effects.append(.noteCommitted(logged))
+    }
+
+    /// What may be noted as committed: a note beyond the end of the log would look like a lost tail. Nil while the
+    /// note is that of damaged files.
+    var commitPoint: Zxid? {
+        if condition.standing == .damaged { return nil }
+        return committed.beginsEpoch ? committed : min(committed, persisted)
     }
 
     private mutating func save(_ epochs: Epochs, into effects: inout [QuorumPeer.Effect]) {
@@ -223,6 +254,16 @@ struct DurableState: Sendable {
         effects.append(.adopt(upTo: appended))
     }
 
+    /// What holds after every event.
+    func checkInvariants() {
+        precondition(
+            persisted <= appended && applied <= appended || applied.beginsEpoch,
+            "the log comes first")
+        precondition(currentEpoch <= acceptedEpoch, "an epoch is accepted before it is entered")
+        precondition(
+            servedEpoch ?? 0 <= acceptedEpoch, "a member serves in an epoch that it accepted")
+    }
+
     // MARK: What is done
 
     mutating func hasPersisted(_ zxid: Zxid) {
@@ -234,7 +275,7 @@ struct DurableState: Sendable {
         guard let saving else { preconditionFailure("no epochs are being saved") }
         acceptedEpoch = saving.accepted
         currentEpoch = saving.current
-        if currentEpoch > 0, condition != .suspect { condition = .sound }
+        if saving.isEntry, condition.isRecovering { condition = .complete }
         self.saving = nil
     }
 
@@ -255,7 +296,7 @@ struct DurableState: Sendable {
         persisted = snapshot
         applied = snapshot
         floor = snapshot
-        if condition == .suspect { condition = .sound }
+        if condition == .suspect { condition = .complete }
         history.reset(to: snapshot)
     }
 }
@@ -275,9 +316,10 @@ extension DurableState {
     /// - Returns: whether it is news.
     @discardableResult
     mutating func activate(
-        _ next: EnsembleConfiguration, into effects: inout [QuorumPeer.Effect]
+        _ next: EnsembleConfiguration, overrules: Bool = false,
+        into effects: inout [QuorumPeer.Effect]
     ) -> Bool {
-        let isNews = membership.commit(next)
+        let isNews = membership.commit(next, overrules: overrules)
         if isNews { announceMembers(into: &effects) }
         return isNews
     }

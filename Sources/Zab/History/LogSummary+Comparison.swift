@@ -8,8 +8,7 @@ extension Lineage {
 
     func contains(_ epoch: UInt32) -> Bool { epochs.contains { $0.number == Int64(epoch) } }
 
-    /// Whether one of another's epochs was led by somebody else here: so it is also known of epochs that
-    /// are forgotten.
+    /// Whether one of another lineage's epochs had a different leader here.
     func contradicts(_ other: Lineage, upTo last: UInt32) -> Bool {
         other.epochs.contains { epoch in
             let nonce = epoch.number <= Int64(last) ? nonce(of: UInt32(epoch.number)) : 0
@@ -17,26 +16,18 @@ extension Lineage {
         }
     }
 
-    /// Enters an epoch that is not there yet.
     mutating func enter(_ epoch: Int64, nonce: UInt64 = 0, after base: Zxid) {
-        removeAll(from: epochs.first == .beginning ? 0 : epoch)
+        removeAll(from: epoch)
         append(Epoch(number: epoch, nonce: nonce, base: base))
     }
 }
 
-extension Lineage.Epoch {
-    /// Where a server is that was told to be new: others see that it has lost nothing. Gives way to the
-    /// first real epoch.
-    static let beginning = Self(number: 0, nonce: 0, base: .zero)
-}
-
 extension LogSummary {
-    /// What a server can have at least that says only where its log ends, and which epoch it is in:
-    /// nothing is proposed in an epoch before a quorum has entered it. A standalone server, whose epoch
-    /// is 0, commits all that it logs.
+    /// The least that a server has if only the end of its log and its epoch are known: nothing is proposed in an
+    /// epoch before a quorum has entered it. A standalone server, whose epoch is 0, commits all that it logs.
     package init(logEndingWith last: Zxid, in currentEpoch: Int64) {
         let logged = Zxid(epoch: Int64(last.epoch))
-        self.init(last: last, committed: last.epoch == 0 ? last : logged)
+        self.init(last: last, committed: last <= .zero ? .zero : last.epoch == 0 ? last : logged)
         if currentEpoch > 0, last >= .zero {
             // Where the log has some of the epoch, it is not known what came before.
             let base = currentEpoch > Int64(last.epoch) ? last : Zxid(logged.rawValue - 1)
@@ -50,29 +41,39 @@ extension LogSummary {
             self = summary
         } else if vote.state == .looking, vote.leader == server {
             self.init(logEndingWith: max(.zero, vote.zxid), in: vote.peerEpoch)
+            if vote.zxid == .none { status = Status(.recovering, isNew: true, incarnation: 0) }
         } else {
             return nil
         }
     }
 
-    var isEmpty: Bool { last <= .zero }
-
-    /// Whether this is a server that is new, or has lost its disk. One that has been in an epoch has no
-    /// transaction because there was none.
-    var isBlank: Bool { isEmpty && lineage.epochs.isEmpty }
-
-    /// Whether a server with this history is to lead one with another, if both are of one ensemble.
-    func isAhead(of other: LogSummary) -> Bool {
-        let epochs = (lineage.epochs.last?.number ?? 0, other.lineage.epochs.last?.number ?? 0)
-        return epochs.0 == epochs.1 ? last > other.last : epochs.0 > epochs.1
+    /// Apache's servers cannot say, and count as complete.
+    var standing: Standing {
+        let isBlank = leaderTimeout != nil && last <= .zero && lineage.epochs.isEmpty
+        return status?.standing ?? (isBlank ? .recovering : .complete)
     }
 
-    /// The last transaction that is surely committed; nil if it came before an epoch of which is not known
-    /// where it began.
+    /// Whether it has a transaction, or has served.
+    var hasData: Bool { max(last, committed) > .zero }
+
+    var isNew: Bool { status?.isNew ?? !hasData }
+
+    /// The id, once a transaction proves that the epoch which drew it was established.
+    var establishedHistory: HistoryID? {
+        history.flatMap { last > .zero && last >= Zxid(epoch: $0.epoch) ? $0 : nil }
+    }
+
+    /// Whether this log would win an election against another.
+    func isAhead(of other: LogSummary) -> Bool {
+        (lineage.epochs.last?.number ?? 0, last)
+            > (other.lineage.epochs.last?.number ?? 0, other.last)
+    }
+
+    /// The last transaction that is surely committed; nil if it came before an epoch whose base is not known.
     var lastCommitted: Zxid? {
         if committed.counter > 0 { return committed }
         let epoch = lineage.epochs.first { $0.number == Int64(committed.epoch) }
-        // The first epoch identifies a history, and a restored one has all its data there.
+        // A restored history has all its data in its first epoch.
         if let epoch, epoch.base == .zero, epoch.nonce != 0 { return committed }
         return epoch?.base.next == committed ? nil : epoch?.base
     }
@@ -90,9 +91,9 @@ extension LogSummary {
         let epoch = epochs[index]
         guard epoch.number == Int64(zxid.epoch) else {
             // An Apache leader's epoch without transactions, which this history has skipped.
-            if zxid.beginsEpoch, nonce == 0, index > 0, !epoch.beganInDoubt { return true }
-            // Before the first epoch that is known, forgotten, or left out between two.
-            let isForgotten = index == 0 ? epoch.base > .zero : index == 1 && lineage.hasGap
+            if zxid.beginsEpoch, nonce == 0, index > 0 { return true }
+            let isForgotten =
+                index == 0 ? epoch.base > .zero : index == 1 && epochs.count == Lineage.maximumCount
             return isForgotten && (zxid.counter == 0 || zxid <= epoch.base)
         }
         if nonce != 0, epoch.nonce != 0, nonce != epoch.nonce { return false }
@@ -100,49 +101,23 @@ extension LogSummary {
         return zxid <= (index + 1 < epochs.count ? min(epochs[index + 1].base, last) : last)
     }
 
-    /// Whether this history went on without the other's last transaction, and it is not known that no
-    /// quorum had that.
-    private func mayLack(_ other: LogSummary) -> Bool {
-        let last = other.last
-        let nonce = other.lineage.nonce(of: last.epoch)
-        if last.counter == 0 || holds(last, nonce: nonce) { return false }
-        let next = lineage.epochs.first { epoch in
-            epoch.number > Int64(last.epoch)
-                || epoch.number == Int64(last.epoch) && nonce != 0 && nonce != epoch.nonce
-        }
-        return next?.beganInDoubt ?? false
-    }
-
-    /// Whether a leader with this history may be followed by a server with another: it has all that
-    /// the other knows to be committed, and all that may have been where nobody can know.
+    /// Whether a server with another log may follow a leader with this one: both are of one history, and this
+    /// one has all that the other knows to be committed.
     package func covers(_ other: LogSummary) -> Bool {
-        // Whoever has no transaction loses none, whatever epochs it has been in.
+        if let own = establishedHistory, let theirs = other.establishedHistory,
+            own.value != theirs.value
+        {
+            return false
+        }
+        // A server without transactions loses none, whatever epochs it has been in.
         if other.last <= .zero { return true }
-        if mayLack(other) { return false }
-        // With the beginning of an epoch is committed what came before, and nothing of it.
         let committed = other.lastCommitted ?? other.committed
         return holds(committed, nonce: other.lineage.nonce(of: committed.epoch))
             && !lineage.contradicts(other.lineage, upTo: other.committed.epoch)
     }
 
-    /// Whether both can be of one ensemble. What is committed is in the log of each server that could
-    /// be elected since, so of two servers one has what the other knows to be committed.
-    func isCompatible(with other: LogSummary) -> Bool {
-        supersedes(other) || other.supersedes(self)
-    }
-
-    /// A server that is ahead may not have noted what it committed, so all its transactions count.
-    private func supersedes(_ other: LogSummary) -> Bool {
-        let last = other.last
-        return covers(other)
-            && (!other.isAhead(of: self) || last.counter == 0
-                || holds(last, nonce: other.lineage.nonce(of: last.epoch)))
-    }
-
-    /// Whether two voters can agree on one of them. If the one that is ahead lacks something of the other, each
-    /// refuses the other's vote, and it takes a third voter or an operator to decide.
-    func canElect(with other: LogSummary) -> Bool {
-        if isAhead(of: other) { return covers(other) }
-        return other.isAhead(of: self) ? other.covers(self) : isCompatible(with: other)
+    /// Rule 8: the server that would lose an election could not follow the winner.
+    package func conflicts(with other: LogSummary) -> Bool {
+        !(isAhead(of: other) || other.covers(self)) || !(other.isAhead(of: self) || covers(other))
     }
 }

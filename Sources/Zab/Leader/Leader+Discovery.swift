@@ -1,276 +1,221 @@
 import AviaryWire
 
+/// How a leader begins an epoch, and whom it invites. docs/protocol.md has the rules.
+///
 /// Source: ZAB paper, phase 1; Leader.getEpochToPropose and waitForEpochAck, ZooKeeper 3.9.5.
 extension Leader {
-    /// What one read of the link has brought. After a message that ends the link the rest is of no
-    /// interest.
-    mutating func receive(
-        _ messages: [LearnerMessage], from link: LinkID, at now: Instant,
+    mutating func introduce(
+        _ index: Int, _ info: LearnerInfo, accepted: Int64, at now: Instant,
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        // Looked at where they are: an iterator would copy each.
-        let messages = messages.span
-        for index in messages.indices where resignation == nil {
-            precondition(
-                index == 0 || messages[index - 1].isAcknowledgement
-                    || !messages[index].isAcknowledgement,
-                "what is asked for comes after what is acknowledged")
-            receive(messages[index], from: link, at: now, &durable, into: &effects)
+        precondition(handlers[index].phase == .connected, "a learner introduces itself once")
+        if let reason = objection(to: info, durable) {
+            return turnAway(index, reason, durable, into: &effects)
         }
-        if let index = index(of: link) { noteAlive(index, at: now) }
-    }
-
-    private mutating func receive(
-        _ message: LearnerMessage, from link: LinkID, at now: Instant,
-        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
-    ) {
-        guard let index = index(of: link) else { return }
-        if case .catchingUp(let progress) = message, handlers[index].hasHeartbeats {
-            if note(progress: progress, of: index, at: now, into: &effects), stage == .synchronizing
-            {
-                prolongSynchronization(at: now)
-            }
-            return
-        }
-        noteHeard(index, at: now)
-        switch handlers[index].phase {
-        case .connected: introduce(index, message, at: now, &durable, into: &effects)
-        case .invited: accept(index, message, at: now, &durable, into: &effects)
-        case .synchronizing, .synchronized:
-            synchronized(index, message, at: now, &durable, into: &effects)
-        case .active: hear(message, from: index, at: now, &durable, into: &effects)
-        // Nothing may be sent until the leader has answered (ZooKeeper closes as well).
-        case .introduced, .accepted: refuse(message, from: index, into: &effects)
-        }
-    }
-
-    private mutating func introduce(
-        _ index: Int, _ message: LearnerMessage, at now: Instant, _ durable: inout DurableState,
-        into effects: inout [QuorumPeer.Effect]
-    ) {
-        let given: LearnerInfo?
-        let accepted: Zxid
-        switch message {
-        case .followerInfo(let info, let zxid):
-            (given, accepted) = (info, zxid)
-        case .observerInfo(let info, let zxid):
-            (given, accepted) = (info, zxid)
-            handlers[index].isObserver = true
-        default: return refuse(message, from: index, into: &effects)
-        }
-        if let reason = objection(to: given, durable) {
-            return turnAway(index, reason, into: &effects)
-        }
-        guard let info = given else { return refuse(message, from: index, into: &effects) }
         handlers[index].server = info.server
+        handlers[index].summary = info.summary
         handlers[index].phase = .introduced
-        handlers[index].hasHeartbeats = info.summary?.leaderTimeout != nil
-        let acceptedEpoch = accepted.rawValue >> 32
-        if acceptedEpoch == 0, !handlers[index].isObserver { hasForgetfulVoter = true }
-        if let summary = info.summary { acquaintances.note(summary, of: info.server) }
         if stage == .gathering {
-            epoch = max(epoch, acceptedEpoch + 1)
-        } else if acceptedEpoch > epoch, !(isBroadcasting && handlers[index].mayIgnoreEpoch) {
+            epoch = max(epoch, accepted + 1)
+        } else if accepted > epoch, !(isBroadcasting && handlers[index].mayIgnoreEpoch) {
             // It will never follow in this epoch, and a new election finds a higher one. ZooKeeper
             // stays, and goes without that server until something else ends its epoch.
-            let voters = durable.membership.verifier.voters
+            let isVoter = durable.membership.verifier.voters.contains(info.server)
             // A follower that is about to be added has to get in, too.
-            guard voters.contains(info.server) || handlers[index].hasHeartbeats,
-                !handlers[index].isObserver
-            else {
-                return turnAway(index, .epochAhead(acceptedEpoch), into: &effects)
+            guard isVoter || handlers[index].hasHeartbeats, !handlers[index].isObserver else {
+                return turnAway(index, .epochAhead(accepted), durable, into: &effects)
             }
-            return resign(.voterAhead(info.server, epoch: acceptedEpoch))
+            return resign(.voterAhead(info.server, epoch: accepted))
         }
+        reportDuplicate(of: index, into: &effects)
         dropOlderLink(than: index, into: &effects)
         advance(&durable, at: now, into: &effects)
     }
 
-    /// Tells a learner which epoch it cannot follow in, so that it does not come again before the next.
+    /// Names the epoch that a learner cannot follow in, so that it does not come again before the next.
     private mutating func turnAway(
-        _ index: Int, _ reason: QuorumPeer.Dismissal, into effects: inout [QuorumPeer.Effect]
+        _ index: Int, _ reason: QuorumPeer.Dismissal, _ durable: borrowing DurableState,
+        into effects: inout [QuorumPeer.Effect]
     ) {
-        if stage > .gathering { send(invitation, to: index, into: &effects) }
+        if stage > .gathering { send(invitation(durable), to: index, into: &effects) }
         disconnect(index, reason, into: &effects)
     }
 
     /// Why a learner cannot follow this leader, if there is a reason.
     private func objection(
-        to info: LearnerInfo?, _ durable: borrowing DurableState
+        to info: LearnerInfo, _ durable: borrowing DurableState
     ) -> QuorumPeer.Dismissal? {
-        guard let info, (info.protocolVersion ?? 1) >= LearnerInfo.currentProtocol else {
-            return .unexpected("an introduction in the form of ZooKeeper 3.3")
-        }
         if info.server == settings.server { return .sameNumber }
-        // It wins the next election, and does not follow in this.
-        if let version = info.configurationVersion, version > durable.membership.committed.version {
-            return .newerConfiguration(version)
+        if let summary = info.summary ?? peers.summaries[info.server],
+            !durable.summary.covers(summary), settings.applies(.learnerCheck)
+        {
+            return .otherHistory
         }
-        let summary = info.summary ?? acquaintances.summary(of: info.server)
-        return summary.map { durable.summary.covers($0) } ?? true ? nil : .otherHistory
+        // It wins the next election, and does not follow in this.
+        let version = info.configurationVersion ?? .zero
+        return version > durable.membership.committed.version ? .newerConfiguration(version) : nil
     }
 
-    private mutating func accept(
-        _ index: Int, _ message: LearnerMessage, at now: Instant, _ durable: inout DurableState,
-        into effects: inout [QuorumPeer.Effect]
+    /// Rules 5 and 6.
+    mutating func accept(
+        _ index: Int, lastZxid: Zxid, currentEpoch: Int64, at now: Instant,
+        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        guard case .ackEpoch(let lastZxid, let currentEpoch) = message else {
-            return refuse(message, from: index, into: &effects)
-        }
-        let hasAcceptedHere = currentEpoch != -1
+        precondition(handlers[index].phase == .invited, "only an invited learner promises")
+        let isFresh = currentEpoch != -1
         // A learner may have entered an epoch before its leader did; with the same log it has nothing more.
         let isAhead =
-            lastZxid != initialZxid && (Int64(currentEpoch), lastZxid) > (initialEpoch, initialZxid)
-        if stage == .inviting && hasAcceptedHere && isAhead,
-            mayHoldCommitted(handlers[index], durable)
-        {
+            lastZxid != initialZxid && (currentEpoch, lastZxid) > (initialEpoch, initialZxid)
+        let heard = peers.summaries.filter { peers.votes[$0.key] != nil }
+        let mayBeExempt =
+            !durable.membership.mayLead(handlers[index].server)
+            && rulesOutProposal(durable, by: heard.map { (id: $0.key, summary: $0.value) })
+        if stage == .inviting, isFresh, isAhead, !mayBeExempt {
             return disconnect(index, .shouldLead(lastZxid), into: &effects)
         }
+        handlers[index].isAhead = isAhead
         handlers[index].lastZxid = lastZxid
-        handlers[index].hasAcceptedHere = hasAcceptedHere && lastZxid != .none
+        handlers[index].hasPromised = isFresh && lastZxid != .none
         handlers[index].phase = .accepted
         advance(&durable, at: now, into: &effects)
     }
 
-    /// A voter that is only proposed cannot lead unless a quorum of both configurations has the proposal. If none can
-    /// have it, nothing after the proposal was committed, and that voter's longer log does not matter.
-    private func mayHoldCommitted(_ learner: LearnerHandler, _ durable: borrowing DurableState)
-        -> Bool
-    {
+    /// Whether so many voters lack the proposed members that no quorum has them. Then nothing after the proposal was
+    /// committed, and the longer log of a voter that is only proposed, which could not lead, does not matter.
+    private func rulesOutProposal(
+        _ durable: borrowing DurableState, by voters: [(id: ServerID, summary: LogSummary?)]
+    ) -> Bool {
+        guard let version = durable.membership.proposed?.version else { return false }
+        let lacking = voters.filter {
+            $0.summary.map { $0.standing == .complete && $0.last < version } == true
+        }
         let verifier = durable.membership.verifier
-        guard let version = durable.membership.proposed?.version,
-            !verifier.current.voters.contains(learner.server)
-        else { return true }
-        return verifier.isQuorum(
-            verifier.voters.filter { voter in
-                guard acquaintances.heard.contains(voter),
-                    let summary = acquaintances.summary(of: voter)
-                else { return true }
-                return summary.isBlank || summary.last >= version
-            })
+        return !verifier.isQuorum(
+            verifier.voters.filter { id in !lacking.contains { $0.id == id } })
     }
 
-    /// Goes on as soon as a quorum has done what is waited for.
+    /// Goes on as soon as enough voters have done what is waited for.
     mutating func advance(
         _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
-        let voters = durable.membership.verifier.current
         if stage == .gathering {
-            guard voters.isQuorum(servers { $0.phase >= .introduced }) else { return }
+            let present = attendance(durable) { $0.phase >= .introduced }
+            guard let basis = present.basis(mayFound: peers.mayFound(at: now)) else { return }
             begin(.inviting, at: now)
-            chooseEpoch(durable)
+            establishment?.basis = basis
+            chooseEpoch(among: present, on: basis, durable, into: &effects)
             chooseConfiguration(&durable, into: &effects)
             durable.accept(epoch, into: &effects)
         }
-        invite(into: &effects)
+        invite(durable, into: &effects)
         if stage == .inviting {
-            // Proposed members may have been committed elsewhere, and start the same epoch among themselves.
-            let accepting = servers { $0.hasAcceptedHere }
-            let all = durable.membership.verifier
-            if !all.isQuorum(accepting), all.isQuorum(servers { $0.phase >= .accepted }) {
-                // A voter that accepted this epoch over an earlier link does not count, but would in a new one.
-                let end = now.adding(milliseconds: startupLimit)
-                stageDeadline = min(stageDeadline ?? end, end)
-            }
-            guard durable.acceptedEpoch == epoch, all.isQuorum(accepting),
-                voters.isQuorum(accepting.filter(mayConsent))
-            else { return }
+            guard hasEnoughPromises(durable, at: now) else { return }
             begin(.synchronizing, at: now)
-            durable.join(lineage, into: &effects)
+            durable.join(lineage, history: history, into: &effects)
             durable.enter(epoch, with: initialZxid, into: &effects)
             durable.adopt(into: &effects)
         }
-        for link in handlers.filter({ $0.phase == .accepted && !$0.isReadingLog }).map(\.link) {
-            if let index = index(of: link) { synchronize(index, at: now, durable, into: &effects) }
-        }
-        if stage == .synchronizing {
-            guard durable.currentEpoch == epoch,
-                durable.membership.verifier.isQuorum(servers { $0.phase >= .synchronized })
-            else { return }
-            establish(&durable, at: now, into: &effects)
-        }
-        activate(into: &effects)
+        synchronizeAccepted(&durable, at: now, into: &effects)
     }
 
-    private mutating func begin(_ stage: Stage, at now: Instant) {
-        self.stage = stage
-        stageDeadline = now.adding(milliseconds: settings.initTime)
-        holdsUpSince = nil
+    /// This server and its learners that meet a condition.
+    private func attendance(
+        _ durable: borrowing DurableState, _ condition: (LearnerHandler) -> Bool
+    ) -> Attendance {
+        let learners = handlers.filter(condition).map { (id: $0.server, summary: $0.summary) }
+        return Attendance(
+            [(settings.server, durable.summary)] + learners, in: durable.membership.verifier)
     }
 
-    /// A learner that the quorum may need is making progress, so the leader and the finished ones wait for it.
-    private mutating func prolongSynchronization(at now: Instant) {
-        stageDeadline = now.adding(milliseconds: settings.initTime)
-        for index in handlers.indices where handlers[index].phase == .synchronized {
-            noteHeard(index, at: now)
+    /// Rules 2, 4 and 6.
+    private mutating func hasEnoughPromises(_ durable: borrowing DurableState, at now: Instant)
+        -> Bool
+    {
+        guard let establishment else { preconditionFailure("promises precede the broadcast") }
+        let isEnough = { (present: Attendance) in
+            let basis = present.basis(mayFound: establishment.basis == .founding)
+            return basis == establishment.basis || basis != nil && establishment.basis == .founding
         }
-    }
-
-    /// The epoch is above all that are known, and has a nonce of its own.
-    ///
-    /// A voter that has no data may have forgotten epochs in which others have written. With a voter
-    /// missing that might remember them, the new epoch is one that none can have come to.
-    private mutating func chooseEpoch(_ durable: borrowing DurableState) {
-        let isForgetful = hasForgetfulVoter || durable.acceptedEpoch == 0
-        let hasHeardAll = durable.membership.verifier.voters.allSatisfy {
-            $0 == settings.server || acquaintances.heard.contains($0)
+        let accepted = attendance(durable) { $0.phase >= .accepted }
+        if isEnough(accepted), !isEnough(attendance(durable, \.hasPromised)) {
+            // A voter that accepted this epoch over an earlier link does not count, but would in a new one.
+            let end = now.adding(milliseconds: establishment.silenceLimit)
+            self.establishment?.deadline = min(establishment.deadline, end)
         }
-        if isForgetful, !hasHeardAll { epoch = max(epoch, settings.epochByClock) }
-        let isInDoubt = judgeWitnesses(durable, hasHeardAll: hasHeardAll)
-        lineage = durable.summary.lineage
-        lineage.enter(
-            epoch, nonce: settings.nonce(of: epoch, inDoubt: isInDoubt), after: initialZxid)
-    }
-
-    /// A voter that has been in an epoch, and has no more than this server, is a witness: this server has
-    /// all that was committed with its help. A quorum of witnesses shows that nothing is missing, and so do
-    /// all voters if none has more.
-    ///
-    /// - Returns: whether there is neither, and the epoch can only begin with blank voters.
-    private mutating func judgeWitnesses(
-        _ durable: borrowing DurableState, hasHeardAll: Bool
-    ) -> Bool {
-        let own = durable.summary
-        var witnesses = own.isBlank ? [] : [settings.server]
-        var hasBlankVoter = own.isBlank
-        var isLongest = true
-        let verifier = durable.membership.verifier
-        let present = acquaintances.heard + servers { $0.phase >= .introduced }
-        for server in verifier.voters where server != settings.server && present.contains(server) {
-            let summary = acquaintances.summary(of: server)
-            // Of an Apache server its accepted epoch is known.
-            if summary?.isBlank ?? hasForgetfulVoter {
-                hasBlankVoter = true
-            } else if summary?.isAhead(of: own) ?? false {
-                isLongest = false
-            } else if !acquaintances.areStrangers(server) {
-                witnesses.append(server)
+        var promised = attendance(durable) { $0.hasPromised && $0.unansweredPing == nil }
+        if !rulesOutProposal(durable, by: promised.present) {
+            promised = attendance(durable) {
+                $0.hasPromised && $0.unansweredPing == nil && !$0.isAhead
             }
         }
-        if hasHeardAll && isLongest { return false }
-        needsWitnesses = !hasBlankVoter || verifier.isQuorum(witnesses)
-        return !needsWitnesses
+        return durable.acceptedEpoch == epoch && isEnough(promised)
     }
 
-    /// Whether a voter's consent counts towards the quorum that accepts this epoch.
-    func mayConsent(_ server: ServerID) -> Bool {
-        !needsWitnesses || server == settings.server
-            || !(acquaintances.summary(of: server)?.isBlank ?? false)
+    /// The epoch is above all that are known. Where a quorum may have written in epochs that nobody here
+    /// remembers, it comes from the clock.
+    private mutating func chooseEpoch(
+        among present: Attendance, on basis: ElectionBasis, _ durable: borrowing DurableState,
+        into effects: inout [QuorumPeer.Effect]
+    ) {
+        // A standalone server's data, which grows into an ensemble here, has been in no epoch.
+        let isLossy = basis == .bestSurvivor && (initialEpoch > 0 || initialZxid <= .zero)
+        if isLossy || basis == .founding { epoch = max(epoch, epochByClock) }
+        if basis == .founding { effects.append(.report(.foundedWithout(present.absent))) }
+        // A tree that was just restored has nothing to lose.
+        if isLossy,
+            !initialZxid.beginsEpoch || initialZxid == .zero || durable.lineage.epochs.count > 1
+        {
+            effects.append(
+                .report(.writesMayBeLost(after: initialZxid, present.voters(.recovering))))
+        }
+        let nonce = settings.nonce(of: epoch)
+        lineage = durable.summary.lineage
+        lineage.enter(epoch, nonce: nonce, after: initialZxid)
+        let knowsIDs = present.present.filter { $0.summary?.status != nil }.map(\.id)
+        history =
+            present.present.lazy.compactMap { $0.summary?.establishedHistory }.first ?? durable
+            .historyID
+            ?? (present.verifier.isQuorum(knowsIDs) ? HistoryID(value: nonce, epoch: epoch) : nil)
     }
 
-    private var invitation: LeaderMessage {
-        var summary = LogSummary(lineage: lineage, last: lastProposed, committed: knownCommitted)
-        summary.leaderTimeout = settings.silenceLimit
+    private func invitation(_ durable: borrowing DurableState) -> LeaderMessage {
+        var summary = durable.summary
+        (summary.lineage, summary.history) = (lineage, history)
+        (summary.last, summary.committed) = (lastProposed, knownCommitted)
         return .leaderInfo(
             epochZxid, protocolVersion: LearnerInfo.currentProtocol, summary: summary)
     }
 
-    private mutating func invite(into effects: inout [QuorumPeer.Effect]) {
-        if !handlers.contains(where: { $0.phase == .introduced }) { return }
-        let message = invitation
-        for index in handlers.indices where handlers[index].phase == .introduced {
+    /// Invites the learners that have introduced themselves, as far as rule 3 allows.
+    mutating func invite(_ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect])
+    {
+        let countsRecovering = stage == .inviting && establishment?.basis != .quorum
+        let invited = handlers.indices.filter { index in
+            guard handlers[index].phase == .introduced else { return false }
+            if !handlers[index].isRecovering || countsRecovering { return true }
+            guard isBroadcasting else { return false }
+            if handlers[index].awaitedRound == nil {
+                handlers[index].awaitedRound = round(
+                    following: [settings.server], durable.membership)
+                if handlers[index].awaitedRound != 0 { requestConfirmation(into: &effects) }
+            }
+            return handlers[index].awaitedRound ?? .max <= rounds.confirmed
+        }
+        if stage == .inviting, !invited.isEmpty { pingInvited(into: &effects) }
+        for index in invited {
             handlers[index].phase = .invited
-            send(message, to: index, into: &effects)
+            send(invitation(durable), to: index, into: &effects)
+        }
+    }
+
+    /// Rule 4: an answer shows that a learner has kept its disk until the newcomers had left their former leader.
+    private mutating func pingInvited(into effects: inout [QuorumPeer.Effect]) {
+        establishment?.pings += 1
+        guard let round = establishment?.pings else { return }
+        for index in handlers.indices
+        where handlers[index].phase >= .invited && handlers[index].summary?.status != nil {
+            handlers[index].unansweredPing = round
+            send(.confirm(round: round), to: index, into: &effects)
         }
     }
 }

@@ -6,7 +6,9 @@ extension Leader {
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         extendQuorumDeadline(durable, at: now)
-        if min(quorumDeadline, stageDeadline ?? quorumDeadline) <= now { return resign(.noQuorum) }
+        if min(quorumDeadline, establishment?.deadline ?? quorumDeadline) <= now {
+            return resign(.noQuorum)
+        }
         guard let nextPing, nextPing <= now else { return }
         self.nextPing = now.adding(milliseconds: settings.pingInterval)
         timeline.record(durable.appended, at: now, horizon: settings.syncTime)
@@ -33,14 +35,14 @@ extension Leader {
             if !handlers[index].hasHeartbeats && handlers[index].received == nil {
                 isBroadcasting ? settings.syncTime : settings.initTime
             } else {
-                isBroadcasting ? settings.silenceLimit : startupLimit
+                establishment?.silenceLimit ?? settings.silenceLimit
             }
         handlers[index].aliveUntil = now.adding(milliseconds: limit)
     }
 
     private mutating func extendQuorumDeadline(_ durable: borrowing DurableState, at now: Instant) {
         let verifier = durable.membership.verifier
-        if verifier.isQuorum([settings.server]) || settings.disabled.contains(.stepDown) {
+        if verifier.isQuorum([settings.server]) || !settings.applies(.stepDown) {
             quorumDeadline = now.adding(milliseconds: settings.silenceLimit)
         }
         for end in handlers.map(\.aliveUntil) where end > quorumDeadline {
@@ -52,8 +54,9 @@ extension Leader {
 
     /// Whether a learner can help to finish the current stage.
     private func isOfUse(_ handler: LearnerHandler) -> Bool {
-        guard stage == .inviting else { return true }
-        return handler.phase < .accepted || handler.hasAcceptedHere
+        // A recovering learner that is still not invited waits for the quorum, and is no part of it.
+        if stage > .gathering, handler.phase == .introduced { return false }
+        return stage != .inviting || handler.phase < .accepted || handler.hasPromised
     }
 
     /// Steps down as for a stalled disk, provided that the followers can elect a leader among themselves.
@@ -73,14 +76,15 @@ extension Leader {
     ) -> Bool {
         let goal: LearnerHandler.Phase = stage == .inviting ? .accepted : .synchronized
         let verifier = durable.membership.verifier
-        guard !isBroadcasting, !durable.isQuiet, verifier.isQuorum(servers { $0.phase >= goal }),
+        guard let startupLimit = establishment?.silenceLimit, !durable.isQuiet,
+            verifier.isQuorum(servers { $0.phase >= goal }),
             othersAreQuorum(verifier.voters, durable)
         else {
-            holdsUpSince = nil
+            establishment?.holdsUpSince = nil
             return false
         }
-        let since = holdsUpSince ?? now
-        holdsUpSince = since
+        let since = establishment?.holdsUpSince ?? now
+        establishment?.holdsUpSince = since
         let isReplaceable = othersAreQuorum(servers { $0.phase >= goal }, durable)
         return since.adding(milliseconds: isReplaceable ? startupLimit / 3 : startupLimit) <= now
     }

@@ -11,11 +11,10 @@ extension Leader {
     }
 
     /// A configuration that was never decided by an ensemble gets its first version, so that it goes
-    /// before any that an operator has only written. What was proposed and is not in this log is gone.
+    /// before any that an operator has only written.
     mutating func chooseConfiguration(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        durable.withdrawLostProposal(into: &effects)
         let membership = durable.membership
         guard membership.mayChange, membership.latest.version == .zero else { return }
         durable.propose(membership.committed.versioned(epochZxid), into: &effects)

@@ -19,7 +19,7 @@ struct ConfirmationRounds: Sendable {
 extension Leader {
     /// The round that a sync has to wait for; 0 if these servers, which follow right now, are a quorum.
     func round(following servers: [ServerID], _ membership: Membership) -> Int64 {
-        membership.verifier.isQuorum(servers) || settings.disabled.contains(.syncConfirmation)
+        membership.verifier.isQuorum(servers) || !settings.applies(.syncConfirmation)
             ? 0 : rounds.started + 1
     }
 
@@ -66,6 +66,7 @@ extension Leader {
         // Releases the syncs of this server's own clients.
         effects.append(.commit(upTo: lastCommitted))
         if rounds.isNextWanted { requestConfirmation(into: &effects) }
+        if handlers.contains(where: { $0.phase == .introduced }) { invite(durable, into: &effects) }
     }
 
     /// - Parameter isConfirmed: a later proposal has a quorum.

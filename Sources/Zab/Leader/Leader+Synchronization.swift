@@ -2,6 +2,33 @@ import AviaryWire
 
 /// Source: ZAB paper, phase 2; LearnerHandler.run and Leader.waitForNewLeaderAck, ZooKeeper 3.9.5.
 extension Leader {
+    /// Sends the history to those that have accepted the epoch, and establishes it once a quorum has entered.
+    mutating func synchronizeAccepted(
+        _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
+    ) {
+        precondition(stage >= .synchronizing, "promises precede the history")
+        for link in handlers.filter({ $0.phase == .accepted && !$0.isReadingLog }).map(\.link) {
+            if let index = index(of: link) { synchronize(index, at: now, durable, into: &effects) }
+        }
+        if stage == .synchronizing {
+            guard durable.currentEpoch == epoch,
+                durable.membership.verifier.isQuorum(servers { $0.phase >= .synchronized })
+            else { return }
+            establish(&durable, at: now, into: &effects)
+        }
+        activate(into: &effects)
+        invite(durable, into: &effects)
+    }
+
+    /// A learner that the quorum may need is making progress, so the leader and the finished ones wait for it.
+    mutating func prolongSynchronization(at now: Instant) {
+        establishment?.deadline = now.adding(milliseconds: settings.initTime)
+        for index in handlers.indices
+        where [.introduced, .synchronized].contains(handlers[index].phase) {
+            noteHeard(index, at: now)
+        }
+    }
+
     /// Sends a learner all of our history that it lacks, and makes it one that hears what is
     /// proposed: in one step, so that nothing falls between.
     mutating func synchronize(
@@ -52,11 +79,10 @@ extension Leader {
     mutating func establish(
         _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
-        stage = .broadcasting
-        stageDeadline = nil
+        begin(.broadcasting, at: now)
         quorumDeadline = now.adding(milliseconds: settings.silenceLimit)
         for index in handlers.indices { noteAlive(index, at: now) }
-        durable.condition = .sound
+        durable.condition = .complete
         lastProposed = epochZxid
         lastCommitted = epochZxid
         durable.hasEstablished(epoch)

@@ -18,9 +18,31 @@ struct Leader: LearnerMaster, Sendable {
         case broadcasting
     }
 
+    /// What matters only until the epoch is established.
+    struct Establishment: Sendable {
+        /// In which election this server was elected.
+        let round: Int64
+        /// By a reconfiguration: then others say for a moment that they follow the leader before.
+        let isAppointed: Bool
+        /// See `QuorumSettings.startupLimit`.
+        let silenceLimit: Int64
+        /// When the stage must be over.
+        var deadline: Instant
+        /// Nil while gathering.
+        var basis: ElectionBasis?
+        /// How often invited learners were pinged.
+        var pings: Int64 = 0
+        /// Since when a quorum of others has finished a stage that the own disk has not.
+        var holdsUpSince: Instant?
+        /// Voters that have voted for another leader since.
+        var dissenters: Set<ServerID> = []
+    }
+
     let settings: QuorumSettings
-    var stage: Stage
-    /// By the time of their coming.
+    private(set) var stage: Stage
+    /// Nil once it broadcasts.
+    var establishment: Establishment?
+    /// In the order of their connections.
     var handlers: [LearnerHandler] = []
     var followers = LearnerAudience { $0.isForwarded && !$0.isObserver }
     var servingFollowers = LearnerAudience { $0.phase == .active && !$0.isObserver }
@@ -49,42 +71,28 @@ struct Leader: LearnerMaster, Sendable {
     var timeline = ZxidTimeline()
     /// When this server steps down, unless it has heard from a quorum since.
     var quorumDeadline = Instant(milliseconds: .max)
-    /// See `QuorumSettings.startupLimit`.
-    var startupLimit: Int64 = 0
-    /// Since when a quorum of others has finished a stage that the own disk has not.
-    var holdsUpSince: Instant?
     /// This server's own tree does not match the digests that it has predicted.
     var hasMismatch = false
-    /// When the stage must be over.
-    var stageDeadline: Instant?
     var nextPing: Instant?
     /// Where this server's history comes from, with the epoch to be when that is known.
     var lineage = Lineage()
-    /// Whether a voter has come that never accepted an epoch, as far as it remembers.
-    var hasForgetfulVoter = false
-    /// Whether this epoch has to be accepted by a quorum without blank voters.
-    var needsWitnesses = false
-    /// What is known of the voters' histories.
-    var acquaintances: Acquaintances
+    var history: HistoryID?
+    /// See `Zxid.epochByClock`; as of the election.
+    let epochByClock: Int64
+    var peers = KnownPeers()
+    /// For each id, the last process whose link was replaced by another process's.
+    var displaced: [ServerID: UInt64] = [:]
+    /// Ids that were reported to be used twice.
+    var duplicates: Set<ServerID> = []
     var acknowledgementTimes = AcknowledgementTimes()
-    /// In which election this server was elected.
-    private let round: Int64
-    /// By a reconfiguration: then others say for a moment that they follow the leader before.
-    private let isAppointed: Bool
-    /// Voters that wish for another leader since.
-    private var disloyal: [ServerID] = []
-    /// Voters without a connection to their election port.
-    private var unreachable: [ServerID] = []
     /// Why this server does not lead any more.
     private(set) var resignation: QuorumPeer.Resignation?
 
     /// A server that is an ensemble by itself: its epoch does not change.
     init(alone settings: QuorumSettings, lastZxid: Zxid) {
         self.settings = settings
-        acquaintances = Acquaintances(of: settings.server)
         stage = .broadcasting
-        round = 0
-        isAppointed = false
+        epochByClock = 0
         epoch = Int64(lastZxid.epoch)
         initialZxid = lastZxid
         initialCommitted = lastZxid
@@ -98,10 +106,8 @@ struct Leader: LearnerMaster, Sendable {
         _ durable: borrowing DurableState, after accepted: Int64, failures: Int, at now: Instant
     ) {
         self.settings = settings
-        round = election.round
-        isAppointed = election.isAppointment
-        acquaintances = election.acquaintances
-        unreachable = election.unreachable
+        peers = election.peers
+        epochByClock = settings.epochByClock(at: now, after: durable.acceptedEpoch)
         stage = .gathering
         epoch = max(durable.acceptedEpoch, accepted) + 1
         initialZxid = durable.persisted
@@ -109,10 +115,12 @@ struct Leader: LearnerMaster, Sendable {
         initialEpoch = durable.historyEpoch
         lastProposed = durable.persisted
         lastCommitted = durable.persisted
-        stageDeadline = now.adding(milliseconds: settings.initTime)
-        startupLimit =
-            election.hasLegacyVoters
+        let startupLimit =
+            election.peers.hasLegacyVoters(in: durable.membership.verifier)
             ? settings.initTime : settings.startupLimit(afterFailures: failures)
+        establishment = Establishment(
+            round: election.round, isAppointed: election.isAppointment, silenceLimit: startupLimit,
+            deadline: now.adding(milliseconds: settings.initTime))
         quorumDeadline = now.adding(milliseconds: startupLimit)
         nextPing = now.adding(milliseconds: settings.pingInterval)
     }
@@ -127,7 +135,15 @@ struct Leader: LearnerMaster, Sendable {
 
     var deadline: Instant? {
         guard let nextPing else { return nil }
-        return min(nextPing, quorumDeadline, stageDeadline ?? nextPing)
+        return min(nextPing, quorumDeadline, establishment?.deadline ?? nextPing)
+    }
+
+    mutating func begin(_ next: Stage, at now: Instant) {
+        precondition(next > stage, "stages are not repeated")
+        stage = next
+        establishment?.deadline = now.adding(milliseconds: settings.initTime)
+        establishment?.holdsUpSince = nil
+        if next == .broadcasting { establishment = nil }
     }
 
     mutating func resign(_ reason: QuorumPeer.Resignation) {
@@ -174,36 +190,61 @@ struct Leader: LearnerMaster, Sendable {
     /// Source: Leader's quitting on a disloyal voter, ZooKeeper 3.9.5, which waits for
     /// `leader.maxTimeToWaitForEpoch` first, and by default for `initLimit`.
     mutating func heard(
-        _ vote: Notification, from server: ServerID, _ durable: borrowing DurableState
+        _ vote: Notification, from server: ServerID, at now: Instant,
+        _ durable: borrowing DurableState
     ) {
-        if let summary = LogSummary(of: server, in: vote) {
-            acquaintances.note(summary, of: server)
+        guard durable.membership.verifier.voters.contains(server) else { return }
+        peers.record(vote, from: server)
+        guard let establishment, vote.electionEpoch >= establishment.round else { return }
+        self.establishment?.dissenters.remove(server)
+        if vote.leader == settings.server || establishment.isAppointed && vote.state != .looking {
+            return
         }
-        guard stage < .broadcasting, vote.electionEpoch >= round,
-            durable.membership.verifier.voters.contains(server)
-        else { return }
-        disloyal.removeAll { $0 == server }
-        if vote.leader == settings.server || isAppointed && vote.state != .looking { return }
-        disloyal.append(server)
-        giveUpWithoutHope(durable)
+        self.establishment?.dissenters.insert(server)
+        resignIfHopeless(durable, at: now)
     }
 
-    mutating func voterLost(_ server: ServerID, _ durable: borrowing DurableState) {
-        if !unreachable.contains(server) { unreachable.append(server) }
-        if stage < .broadcasting { giveUpWithoutHope(durable) }
+    mutating func voterLost(_ server: ServerID, at now: Instant, _ durable: borrowing DurableState)
+    {
+        peers.unreachable.insert(server)
+        resignIfHopeless(durable, at: now)
     }
 
-    mutating func voterFound(_ server: ServerID) { unreachable.removeAll { $0 == server } }
+    mutating func voterFound(_ server: ServerID) { peers.unreachable.remove(server) }
 
-    /// Resigns if those that follow and those that may still come are no quorum.
-    private mutating func giveUpWithoutHope(_ durable: borrowing DurableState) {
+    /// Resigns if those that follow and those that may still come are not enough.
+    private mutating func resignIfHopeless(_ durable: borrowing DurableState, at now: Instant) {
+        guard let establishment else { return }
         let present = servers { $0.phase >= .introduced }
         let verifier = durable.membership.verifier
         let hoped = verifier.voters.filter {
-            (present.contains($0) || !(disloyal.contains($0) || unreachable.contains($0)))
-                && (stage > .inviting || mayConsent($0))
+            present.contains($0)
+                || !(establishment.dissenters.contains($0) || peers.unreachable.contains($0))
         }
-        if !verifier.isQuorum(hoped) { resign(.notWanted) }
+        let attendance = peers.attendance(
+            of: hoped, with: durable.summary, of: settings.server, in: verifier)
+        let isEnough =
+            stage == .synchronizing
+            ? verifier.isQuorum(hoped) : attendance.basis(mayFound: peers.mayFound(at: now)) != nil
+        if !isEnough { resign(.notWanted) }
+    }
+
+    /// What holds after every event.
+    func checkInvariants(_ durable: borrowing DurableState) {
+        precondition(isBroadcasting == (establishment == nil), "each stage has its state")
+        precondition(lastCommitted <= lastProposed, "only what was proposed is committed")
+        precondition(
+            !isBroadcasting || !durable.condition.isRecovering, "a serving leader is complete")
+        precondition(durable.condition.standing != .damaged, "a damaged member does not lead")
+        for handler in handlers {
+            precondition(
+                stage > .gathering || handler.phase <= .introduced, "the epoch comes first")
+            precondition(stage > .inviting || !handler.isForwarded, "promises precede the history")
+            precondition(isBroadcasting || handler.phase < .active, "the leader serves first")
+            guard handler.isRecovering, handler.phase >= .invited, establishment?.basis == .quorum
+            else { continue }
+            preconditionFailure("a recovering learner waits for an established epoch")
+        }
     }
 
     /// This server and its learners that meet a condition. Which of them count, the members say: who is

@@ -18,7 +18,7 @@ struct LearnerHandler: Sendable {
     enum Phase: Comparable, Sendable {
         /// Left when the learner introduces itself.
         case connected
-        /// Left when the new epoch is known and sent.
+        /// Left when the new epoch is known, and may be sent to this learner.
         case introduced
         /// Left when the learner has accepted the epoch.
         case invited
@@ -36,8 +36,16 @@ struct LearnerHandler: Sendable {
     var phase = Phase.connected
     var server = ServerID(-1)
     var isObserver = false
+    /// What it had when it introduced itself; nil if it is Apache's.
+    var summary: LogSummary?
     /// Whether the learner accepted the epoch from this leader, not from another before.
-    var hasAcceptedHere = false
+    var hasPromised = false
+    /// Whether its log ranks above the leader's.
+    var isAhead = false
+    /// The ping that it has to answer before its promise counts.
+    var unansweredPing: Int64?
+    /// The confirmation round that a recovering learner waits for.
+    var awaitedRound: Int64?
     /// Where its log ended when it came.
     var lastZxid = Zxid.none
     /// Everything up to here is in its log.
@@ -52,8 +60,6 @@ struct LearnerHandler: Sendable {
     var deadline: Instant
     /// Until when it counts as following, unless it is heard again.
     var aliveUntil = Instant(milliseconds: .min)
-    /// Whether it announced `LogSummary.leaderTimeout`, and so exchanges heartbeats while it catches up.
-    var hasHeartbeats = false
     var catchUp: CatchUp
     /// Everything up to here has reached it, as its answers to pings show. Nil until the first answer.
     var received: Zxid?
@@ -74,6 +80,12 @@ struct LearnerHandler: Sendable {
 
     /// Whether it is sent what is proposed.
     var isForwarded: Bool { phase >= .synchronizing }
+
+    /// Whether it announced `LogSummary.leaderTimeout`, and so exchanges heartbeats while it catches up.
+    var hasHeartbeats: Bool { summary?.leaderTimeout != nil }
+
+    /// Whether it was recovering when it introduced itself.
+    var isRecovering: Bool { summary?.standing ?? .complete != .complete }
 }
 
 extension LearnerHandler {

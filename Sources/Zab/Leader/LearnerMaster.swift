@@ -6,7 +6,7 @@ import AviaryWire
 /// Source: LearnerMaster, ZooKeeper 3.9.5.
 protocol LearnerMaster {
     var settings: QuorumSettings { get }
-    /// By the time of their coming.
+    /// In the order of their connections.
     var handlers: [LearnerHandler] { get set }
     var timeline: ZxidTimeline { get }
 }
@@ -108,7 +108,7 @@ extension LearnerMaster {
     ) {
         let owedSince = now.adding(milliseconds: -settings.syncTime)
         let due =
-            settings.disabled.contains(.lagLimit)
+            !settings.applies(.lagLimit)
             ? .none : timeline.position(settings.syncTime, before: now)
         for index in handlers.indices.reversed() {
             if let owed = handlers[index].owed, owed.since <= owedSince || owed.zxid <= due {

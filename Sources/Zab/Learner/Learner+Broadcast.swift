@@ -60,7 +60,7 @@ extension Learner {
         case .persisting(let end):
             guard durable.persisted >= end else { return }
             stage = .savingCurrent
-            if durable.currentEpoch < epoch {
+            if durable.currentEpoch < epoch || durable.condition.isRecovering {
                 durable.enter(epoch, with: end, into: &effects)
             } else {
                 acknowledgeHistory(at: now, into: &effects)

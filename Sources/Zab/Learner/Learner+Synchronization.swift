@@ -24,6 +24,10 @@ extension Learner {
     ) {
         defer { heard(at: now) }
         if !isActive, case .ping = message { return }
+        // Rule 4: a leader that is still inviting asks whether this process is still there.
+        if stage == .savingAccepted || stage == .accepted, case .confirm(let round) = message {
+            return send(.ping(Zxid(round: round), touched: []), into: &effects)
+        }
         switch stage {
         case .introduced: receiveEpoch(message, at: now, &durable, into: &effects)
         case .accepted: receivePlan(message, &durable, into: &effects)
@@ -47,26 +51,11 @@ extension Learner {
         leaderTimeout = summary?.leaderTimeout
         if leaderTimeout != nil { nextHeartbeat = now.adding(milliseconds: settings.pingInterval) }
         let lost = durable.condition.lostHistory
-        if let summary {
-            guard summary.covers(durable.summary), lost.map(summary.covers) ?? true else {
-                resign(.committedMissing(disagreement(durable, theirs: summary.last)))
-                return
-            }
-            lineage = summary.lineage
-            committedBefore = summary.committed
-            // Nothing is committed of what is here, and yet its zxids may be in the leader's history too.
-            if summary.lineage.contradicts(durable.lineage, upTo: durable.appended.epoch) {
-                needsSnapshot = true
-            }
-            // With a part of a diff, a member that has lost its disk would pass for one that has forgotten nothing.
-            if durable.summary.isBlank, summary.last > .zero { wantsSnapshot = true }
-            // A tree named after an epoch that the leader does not know may be anything.
-            let last = durable.appended
-            if last > .zero, last.beginsEpoch, !summary.lineage.contains(last.epoch) {
-                wantsSnapshot = true
-            }
+        if let summary, !summary.covers(lost ?? durable.summary), settings.applies(.leaderCheck) {
+            return resign(.committedMissing(conflict(durable, theirs: summary.last)))
         }
-        if durable.condition == .suspect { wantsSnapshot = true }
+        leaderSummary = summary
+        request = max(request, neededRequest(durable))
         // See `LearnerHandler.mayIgnoreEpoch`.
         let oldest =
             isObserver && leaderTimeout != nil ? durable.currentEpoch : durable.acceptedEpoch
@@ -82,16 +71,30 @@ extension Learner {
         }
     }
 
+    private func neededRequest(_ durable: borrowing DurableState) -> SyncRequest {
+        let last = durable.appended
+        guard let summary = leaderSummary else {
+            return durable.condition == .suspect ? .snapshot : .incremental
+        }
+        // Nothing is committed of what is here, and yet its zxids may be in the leader's history too.
+        if summary.lineage.contradicts(durable.summary.lineage, upTo: last.epoch) {
+            return .snapshotWithoutPromise
+        }
+        // A tree named after an epoch that the leader does not know may be anything.
+        let isUnknown = last > .zero && last.beginsEpoch && !summary.lineage.contains(last.epoch)
+        // A leader's log need not have all of its tree.
+        let lacksAll = durable.condition.isRecovering && (last != .zero || summary.last > .zero)
+        return isUnknown || lacksAll || durable.condition == .suspect ? .snapshot : .incremental
+    }
+
     /// The message makes no sense where this learner stands.
     mutating func refuse(_ message: LeaderMessage) {
         resign(.unexpected("\(caseName(message)) while \(caseName(stage))"))
     }
 
-    private func disagreement(
-        _ durable: borrowing DurableState, theirs: Zxid
-    ) -> QuorumPeer.Disagreement {
+    private func conflict(_ durable: borrowing DurableState, theirs: Zxid) -> QuorumPeer.Conflict {
         let committed = durable.condition.lostHistory?.committed ?? durable.committed
-        return QuorumPeer.Disagreement(other: leader, committed: committed, theirs: theirs)
+        return QuorumPeer.Conflict(other: leader, committed: committed, theirs: theirs)
     }
 
     private mutating func acknowledgeEpoch(
@@ -100,16 +103,17 @@ extension Learner {
     ) {
         stage = .accepted
         acknowledgedAt = now
-        // The leader cannot see that a learner without a position is ahead of it, so that one must not count.
-        if wantsSnapshot, (durable.historyEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid) {
-            needsSnapshot = true
-        }
-        let lastZxid = needsSnapshot ? Zxid.none : wantsSnapshot ? .beforeAll : durable.persisted
-        send(
-            .ackEpoch(
-                lastZxid: lastZxid,
-                currentEpoch: needsSnapshot ? -1 : Int32(truncatingIfNeeded: currentEpoch)),
-            into: &effects)
+        // Rule 6: the leader cannot see that a learner without a position is ahead of it, so that one must not count.
+        let isAhead = (durable.historyEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid)
+        if request == .snapshot, isAhead { request = .snapshotWithoutPromise }
+        let epoch = Int32(truncatingIfNeeded: currentEpoch)
+        let promise: LearnerMessage =
+            switch request {
+            case .incremental: .ackEpoch(lastZxid: durable.persisted, currentEpoch: epoch)
+            case .snapshot: .ackEpoch(lastZxid: .beforeAll, currentEpoch: epoch)
+            case .snapshotWithoutPromise: .ackEpoch(lastZxid: .none, currentEpoch: -1)
+            }
+        send(promise, into: &effects)
     }
 
     mutating func epochsSaved(
@@ -163,12 +167,12 @@ extension Learner {
     /// tells its lineage was asked before.
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
         let known = durable.condition.lostHistory ?? durable.summary
-        if lineage != nil || end >= known.lastCommitted ?? .zero { return true }
+        if leaderSummary != nil || end >= known.lastCommitted ?? .zero { return true }
         // An Apache leader sends a commit before it applies it, and goes by its tree for a learner that is back at once.
         let mayLag =
             durable.servedEpoch == epoch && Int64(end.epoch) == epoch
             && failures < Self.attemptsAtLaggingLeader
-        resign(mayLag ? .leaderLost : .committedMissing(disagreement(durable, theirs: end)))
+        resign(mayLag ? .leaderLost : .committedMissing(conflict(durable, theirs: end)))
         return false
     }
 
@@ -177,7 +181,8 @@ extension Learner {
 
     /// Has the disk know whose history comes, before any of it does.
     private func join(_ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]) {
-        if let lineage { durable.join(lineage, into: &effects) }
+        guard let leaderSummary else { return }
+        durable.join(leaderSummary.lineage, history: leaderSummary.history, into: &effects)
     }
 
     // MARK: A log that is replaced
@@ -189,7 +194,8 @@ extension Learner {
         stage = .installingSnapshot
         covered = zxid
         // What was there before says nothing of another leader's snapshot.
-        durable.join(lineage ?? Lineage(), into: &effects)
+        durable.join(
+            leaderSummary?.lineage ?? Lineage(), history: leaderSummary?.history, into: &effects)
         durable.install(zxid, into: &effects)
     }
 
@@ -198,7 +204,7 @@ extension Learner {
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         precondition(stage == .truncating || stage == .installingSnapshot, "it was replaced")
-        durable.hasHeard(committed: committedBefore)
+        durable.hasHeard(committed: leaderSummary?.committed ?? .zero)
         stage = .synchronizing
         committed = durable.appended
         while let message = held.popFirst(), resignation == nil {
@@ -232,7 +238,7 @@ extension Learner {
                 return
             }
             see(configuration, &durable, into: &effects)
-            if lineage == nil { durable.join(epoch, into: &effects) }
+            if leaderSummary == nil { durable.join(epoch, into: &effects) }
             stage = .persisting(durable.appended)
             persistedMore(at: now, &durable, into: &effects)
         case .upToDate:

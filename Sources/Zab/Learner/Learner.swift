@@ -34,6 +34,16 @@ struct Learner: Sendable {
         case active
     }
 
+    /// How this learner asks to be brought up to date. It only rises.
+    enum SyncRequest: Comparable, Sendable {
+        /// As the leader sees fit.
+        case incremental
+        /// By a snapshot, although the log's position is valid.
+        case snapshot
+        /// By a snapshot, and without a promise that counts: the leader cannot compare this log with its own.
+        case snapshotWithoutPromise
+    }
+
     let settings: QuorumSettings
     let leader: ServerID
     /// Another part begins with another introduction.
@@ -53,10 +63,7 @@ struct Learner: Sendable {
     private let connectDeadline: Instant
     /// The leader's epoch, when it is known.
     var epoch: Int64 = 0
-    /// The log cannot be cut as the leader asks, so that it has to send a snapshot instead.
-    var needsSnapshot = false
-    /// The log's position is valid, but the tree has to be replaced.
-    var wantsSnapshot = false
+    var request = SyncRequest.incremental
     /// What came while the log is replaced.
     var held: Deque<LeaderMessage> = []
     /// Proposed, and not known to be committed.
@@ -68,9 +75,8 @@ struct Learner: Sendable {
     /// The leader's snapshot has all up to here. One of Apache may hold some of what its leader sends
     /// behind it.
     var covered = Zxid.zero
-    /// Where the leader's history comes from, if it says so, and what of it was committed before.
-    var lineage: Lineage?
-    var committedBefore = Zxid.zero
+    /// What the leader had when it sent its invitation; nil if it is Apache's.
+    var leaderSummary: LogSummary?
     /// The ensemble's configuration as the leader has it.
     var configuration: EnsembleConfiguration?
     /// After this transaction, which gives this server another part, or another leader.
@@ -112,7 +118,7 @@ struct Learner: Sendable {
             membership.isObserver && settings.usesObserverMasters
             ? membership.committed.voters : [leader]
         round = election.round
-        isLeaderHeard = !election.unreachable.contains(leader)
+        isLeaderHeard = !election.peers.unreachable.contains(leader)
         link = lastLink
         let ticks = settings.connectToLearnerMasterLimit
         connectDeadline = now.adding(
@@ -124,8 +130,8 @@ struct Learner: Sendable {
         let delay = settings.retryDelay(afterFailures: failures)
         promptDeadline = now.adding(milliseconds: delay + settings.silenceLimit)
         silenceDeadline = connectDeadline
-        if masters == [leader], !election.acquaintances.legacy.contains(leader) {
-            leaderTimeout = election.acquaintances.summary(of: leader)?.leaderTimeout
+        if masters == [leader], !election.peers.legacy.contains(leader) {
+            leaderTimeout = election.peers.summaries[leader]?.leaderTimeout
             silenceDeadline = min(connectDeadline, now.adding(milliseconds: startupLimit))
         }
         if delay > 0 { retryAt = now.adding(milliseconds: delay) } else { connect(into: &effects) }
@@ -238,16 +244,16 @@ struct Learner: Sendable {
         guard durable.membership.verifier.voters.contains(server),
             let summary = LogSummary(of: server, in: vote)
         else { return false }
-        return !summary.isBlank && durable.summary.covers(summary)
+        return summary.standing == .complete && durable.summary.covers(summary)
     }
 
     /// Introduces itself anew to the same leader, as one without a log.
     mutating func askForSnapshot(into effects: inout [QuorumPeer.Effect]) {
-        guard !needsSnapshot else {
+        guard request != .snapshotWithoutPromise else {
             resign(.historyRefused)
             return
         }
-        needsSnapshot = true
+        request = .snapshotWithoutPromise
         nextHeartbeat = nil
         held.removeAll()
         pending.removeAll()
@@ -276,7 +282,7 @@ struct Learner: Sendable {
 
     /// A backlog on a slow link keeps delivering the pings of a leader that has long stopped.
     mutating func requestEcho(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
-        guard let leaderTimeout, !settings.disabled.contains(.lagLimit) else { return }
+        guard let leaderTimeout, settings.applies(.lagLimit) else { return }
         let last = echoes ?? (sent: now, returned: acknowledgedAt)
         echoes = last
         guard last.sent.adding(milliseconds: leaderTimeout / 2) <= now else { return }

@@ -96,7 +96,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
         }
         handlers[index].server = info.server
         handlers[index].isObserver = true
-        handlers[index].hasHeartbeats = info.summary?.leaderTimeout != nil
+        handlers[index].summary = info.summary
         handlers[index].phase = .invited
         // Of this epoch the leader has all that an observer can have, even if it is not here yet.
         var summary = durable.summary

@@ -63,11 +63,14 @@ package struct Membership: Hashable, Sendable {
         return true
     }
 
+    /// - Parameter overrules: whether it replaces a later version too.
     /// - Returns: whether it is news.
-    mutating func commit(_ next: EnsembleConfiguration) -> Bool {
-        guard next.version > committed.version, admits(next) else { return false }
+    mutating func commit(_ next: EnsembleConfiguration, overrules: Bool = false) -> Bool {
+        guard next.version > committed.version || overrules && next.version < committed.version,
+            admits(next)
+        else { return false }
         committed = next
-        if let other = proposed, other.version <= next.version { proposed = nil }
+        if let other = proposed, other.version <= next.version || overrules { proposed = nil }
         update()
         return true
     }

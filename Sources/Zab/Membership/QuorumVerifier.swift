@@ -71,7 +71,13 @@ package struct QuorumVerifier: Hashable, Sendable {
 
     package func isQuorum(_ servers: [ServerID]) -> Bool { isQuorum(of: servers.contains) }
 
-    /// The same of the servers that meet a condition. Allocates nothing: each acknowledgement is
+    /// Whether they are a quorum of the committed or of the proposed members.
+    func isQuorumOfEitherList(_ servers: [ServerID]) -> Bool {
+        guard case .joint(let current, let next) = rule else { return isQuorum(servers) }
+        return current.isQuorum(servers) || next.isQuorum(servers)
+    }
+
+    /// Whether the servers that meet a condition are a quorum. Allocates nothing: each acknowledgement is
     /// judged by it.
     private func isQuorum(of isOf: (ServerID) -> Bool) -> Bool {
         switch rule {

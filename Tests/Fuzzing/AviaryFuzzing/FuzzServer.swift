@@ -105,7 +105,8 @@ final class FuzzServer {
                 log.append(Self.reread(proposal.bytes))
             case .rollLog: break
             case .writeSnapshot(let snapshot): snapshots.append(snapshot)
-            case .saveEpochs, .saveSummary, .saveMembership, .quarantine, .noteCommitted, .truncate,
+            case .saveEpochs, .saveSummary, .saveMembership, .quarantine, .finishRecovery,
+                .noteCommitted, .truncate,
                 .installSnapshot:
                 fatalError("a standalone server has no leader")
             }

@@ -12,7 +12,7 @@ package struct Repair: Sendable {
     let acceptedEpoch: Int64
     private var hasBegun = false
 
-    private static let marker = "repairing"
+    package static let marker = "repairing"
 
     /// Nil if the directory has never been a member's: then it may be the only copy.
     init?<Files: FileSystem & ~Copyable>(
@@ -31,10 +31,11 @@ package struct Repair: Sendable {
                 last: .zero,
                 committed: max(logged, SnapshotFile.sorted(entries).last?.zxid ?? .zero))
         known.last = known.committed
+        known.history = try HistoryFile.load(in: files)
         self.cause = cause
         self.known = known
         acceptedEpoch = max(
-            try EpochFiles.epoch(EpochFiles.names[1], in: files) ?? 0,
+            try EpochFiles.epoch(EpochFiles.accepted, in: files) ?? 0,
             known.lineage.epochs.last?.number ?? Int64(known.committed.epoch))
     }
 
@@ -67,14 +68,6 @@ package struct Repair: Sendable {
         try store.write(DataTree(hashSeed: 1, extendedTypes: false).snapshot)
         hasBegun = true
         return replaced
-    }
-
-    /// To be called once the member has entered its leader's epoch.
-    package func finish<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
-        if try files.list().contains(where: { $0.name == Self.marker }) {
-            try files.remove(Self.marker)
-        }
-        try files.syncDirectory()
     }
 }
 

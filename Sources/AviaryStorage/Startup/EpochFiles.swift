@@ -26,7 +26,7 @@ package struct Epochs: Hashable, Sendable {
 /// is why `announce` writes it. Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5.
 package enum EpochFiles {
     private static let current = "currentEpoch"
-    private static let accepted = "acceptedEpoch"
+    static let accepted = "acceptedEpoch"
     /// The epoch of the log, where that is later than the current one.
     private static let announced = "currentEpoch.tmp"
     /// Tells a member's directory, whose epochs must not be missing, from a standalone server's.
@@ -81,6 +81,18 @@ package enum EpochFiles {
                     + StorageError.remedy(joiningWithout: files.directory), file: Self.accepted)
         }
         return epochs
+    }
+
+    /// - Throws: `corrupt` if the lineage shows that the member has served in a later epoch.
+    static func check(_ epochs: Epochs, against summary: LogSummary?, in directory: String)
+        throws(StorageError)
+    {
+        guard let served = summary?.committed, served.beginsEpoch, epochs.current < served.epoch
+        else { return }
+        throw StorageError(
+            .corrupt,
+            "\(directory)/\(current) says \(epochs.current), but this member has served in epoch \(served.epoch)"
+        )
     }
 
     /// A standalone server that becomes a member has no epochs yet, and neither has a copy of some
@@ -189,8 +201,11 @@ package enum EpochFiles {
     private static func removeLeftovers<Files: FileSystem & ~Copyable>(
         enteredEpoch: Int64, _ files: inout Files
     ) throws(StorageError) {
-        var leftovers = [current, accepted, announced, member, LineageFile.name]
-            .map(Files.unfinishedName)
+        var leftovers = [
+            current, accepted, announced, member, LineageFile.name, HistoryFile.name,
+            RecoveringFile.name,
+        ]
+        .map(Files.unfinishedName)
         leftovers.append("\(accepted).tmp")
         if try epoch(announced, in: files) ?? 0 <= enteredEpoch { leftovers.append(announced) }
         for entry in try files.list() where leftovers.contains(entry.name) {

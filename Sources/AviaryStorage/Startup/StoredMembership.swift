@@ -1,6 +1,3 @@
-import AviaryCore
-package import AviaryStorage
-package import AviarySystem
 package import AviaryWire
 package import Zab
 
@@ -10,7 +7,7 @@ package import Zab
 /// The file has four paragraphs: a checksum of the rest, `addresses`, `committed` and `proposed`.
 package struct StoredMembership: Hashable, Sendable {
     /// Where members have ever been listed. A `zoo.cfg` with none of these is for a copy on other hosts.
-    private(set) var addresses: Set<String> = []
+    package private(set) var addresses: Set<String> = []
     package private(set) var committed: EnsembleConfiguration
     package private(set) var proposed: EnsembleConfiguration?
 
@@ -33,13 +30,11 @@ package struct StoredMembership: Hashable, Sendable {
     package var latest: EnsembleConfiguration { proposed ?? committed }
 
     /// Nil if the file is missing or damaged.
-    package static func load(from files: borrowing PosixFiles) throws(StorageError)
-        -> StoredMembership?
-    {
-        guard let entry = try files.list().first(where: { $0.name == name }) else { return nil }
-        let bytes = try files.read(name, at: 0, count: min(entry.size, maximumByteCount))
-        let parts = String(decoding: bytes, as: UTF8.self)
-            .split(separator: separator, omittingEmptySubsequences: false)
+    package static func load<Files: FileSystem & ~Copyable>(
+        from files: borrowing Files, named name: String = name
+    ) throws(StorageError) -> StoredMembership? {
+        guard let text = try files.text(of: name, limit: maximumByteCount) else { return nil }
+        let parts = text.split(separator: separator, omittingEmptySubsequences: false)
         guard parts.count == 4,
             parts[0] == LineageFile.checksum(of: parts[1...].joined(separator: separator)),
             let committed = try? EnsembleConfiguration(received: ByteString(String(parts[2])))
@@ -51,12 +46,14 @@ package struct StoredMembership: Hashable, Sendable {
         return stored
     }
 
-    package func save(to files: inout PosixFiles) throws(StorageError) {
+    package func save<Files: FileSystem & ~Copyable>(
+        to files: inout Files, named name: String = name
+    ) throws(StorageError) {
         let text = [
             addresses.sorted().joined(separator: "\n"), committed.text.description,
             proposed?.text.description ?? "",
         ].joined(separator: Self.separator)
-        try files.replace(Self.name, with: LineageFile.checksum(of: text) + Self.separator + text)
+        try files.replace(name, with: LineageFile.checksum(of: text) + Self.separator + text)
     }
 }
 
@@ -121,23 +118,12 @@ extension StoredMembership {
         return found
     }
 
-    private func isDiscarded(by setting: String?) -> Bool {
+    package func isDiscarded(by setting: String?) -> Bool {
         setting?.lowercased().trimmingPrefix("0x") == latest.version.hexadecimal[...]
     }
 
-    /// A `zoo.cfg` with one voter means a standalone server, which would write beside the ensemble.
-    package func checkStandaloneStart(_ configuration: ServerConfiguration) throws(StorageError) {
-        guard latest.voters.count > 1 else { return }
-        let listed = configuration.listedEnsemble?.electionAddresses ?? []
-        if latest.version.counter > 0, !listed.isDisjoint(with: addresses),
-            !isDiscarded(by: configuration.discardedMembership)
-        {
-            throw StorageError(
-                .failed,
-                "zoo.cfg makes this a standalone server, but its data has membership version "
-                    + "\(latest.version.hexadecimal) with \(latest.voters.count) voters; set standaloneEnabled=false"
-            )
-        }
+    package func sharesAddress(with ensemble: EnsembleConfiguration) -> Bool {
+        !ensemble.electionAddresses.isDisjoint(with: addresses)
     }
 }
 

@@ -1,0 +1,63 @@
+import AviaryCore
+package import AviaryStorage
+import AviarySystem
+import AviaryWire
+import Zab
+
+/// What a configuration means for the start on its data, in the server and in the offline tools.
+extension ServerConfiguration {
+    /// The operator's word that an empty database is meant to be one. It lies in `dataLogDir`, beside `version-2`,
+    /// which may be a symbolic link.
+    ///
+    /// Source: FileTxnSnapLog.restore, ZooKeeper 3.9.5.
+    package var initializeFile: String { "\(dataLogDir)/\(Recovery.initializeFile)" }
+
+    package func recoverySettings() -> Recovery.Settings {
+        var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
+        settings.clock = { Clock.now.monotonicMilliseconds }
+        settings.extendedTypes = core.extendedTypes
+        settings.trustsEmpty = snapshotTrustEmpty
+        if ensemble != nil {
+            settings.historyLimit = quorum.historyLimit
+            settings.trustsEmptyDatabase = databaseAutocreate || Files.exists(initializeFile)
+        }
+        return settings
+    }
+
+    /// Nil for a standalone server.
+    package func startupSettings() throws(StorageError) -> MemberStartup.Settings? {
+        guard let ensemble else { return nil }
+        var settings = MemberStartup.Settings(
+            server: core.server,
+            listed: StoredMembership(committed: ensemble, proposed: proposedEnsemble),
+            recovery: recoverySettings())
+        if Files.exists("\(dataDir)/\(FormerMembers.name)") {
+            settings.former = try FormerMembers(in: PosixFiles(reading: dataDir))
+        }
+        settings.mayReconfigure = core.reconfigEnabled
+        settings.discardedMembership = discardedMembership
+        settings.isMeantToBeEmpty = Files.exists(initializeFile)
+        return settings
+    }
+
+    /// See `MisplacedFiles`.
+    package func checkForMisplacedFiles() throws(StorageError) {
+        let inner = [snapshotDirectory, logDirectory].flatMap { Files.names(in: $0) ?? [] }
+        for directory in [dataDir, dataLogDir] {
+            try MisplacedFiles.check(Files.names(in: directory) ?? [], in: directory, inner: inner)
+        }
+    }
+
+    /// A `zoo.cfg` with one voter means a standalone server, which would write beside the ensemble.
+    package func checkStandaloneStart(on stored: StoredMembership?) throws(StorageError) {
+        guard let stored, stored.latest.voters.count > 1, stored.latest.version.counter > 0,
+            let listedEnsemble, stored.sharesAddress(with: listedEnsemble),
+            !stored.isDiscarded(by: discardedMembership)
+        else { return }
+        throw StorageError(
+            .failed,
+            "zoo.cfg makes this a standalone server, but its data has membership version "
+                + "\(stored.latest.version.hexadecimal) with \(stored.latest.voters.count) voters; set standaloneEnabled=false"
+        )
+    }
+}

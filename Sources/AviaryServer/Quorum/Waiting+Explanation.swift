@@ -1,0 +1,51 @@
+package import AviaryWire
+package import Zab
+
+extension QuorumPeer.Waiting {
+    /// The voters whose start would help.
+    package var absent: [ServerID] {
+        switch self {
+        case .voters(let absent, _), .founding(let absent, _), .ensembleToJoin(let absent): absent
+        case .damaged, .conflict: []
+        }
+    }
+
+    /// For whom a member waits and why, and what an operator can do: for the log, `/readyz` and the doctor.
+    package func explanation(at now: Instant) -> String {
+        let command = "`aviary data recover-quorum`"
+        switch self {
+        case .voters(let absent, let recovering):
+            return
+                "waiting for \(absent.named), which may have the only copy of acknowledged writes: "
+                + "\(recovering.named) cannot vote without a leader's data. Start the absent ones. If their "
+                + "data is lost for good, accept the loss with \(command)"
+        case .founding(let absent, let until?):
+            let seconds = max(0, until.milliseconds - now.milliseconds + 999) / 1000
+            return "no data here; waiting for \(absent.named) before founding an ensemble. "
+                + (seconds > 0
+                    ? "In \(seconds) s a quorum is enough; foundingWait sets that time"
+                    : "A quorum is enough")
+        case .founding(let absent, nil):
+            return
+                "no data here; waiting for \(absent.named), which may have data. A new ensemble needs all "
+                + "its voters once. If data is lost for good, restore a backup, or accept the loss with \(command)"
+        case .ensembleToJoin(let absent):
+            return "no data here, and joinOnly is set; waiting for a voter with data"
+                + (absent.isEmpty ? "" : ", such as \(absent.named)")
+        case .damaged(let damaged):
+            return
+                "the data of \(damaged.named) is corrupt, and may have the only copy of acknowledged writes, "
+                + "so no leader can repair it. Check that the disks are mounted. Otherwise restore a backup, "
+                + "or accept the loss with \(command)"
+        case .conflict:
+            return "no quorum, and the members' histories conflict; see this member's log"
+        }
+    }
+}
+
+extension [ServerID] {
+    /// As in "servers 1, 3".
+    var named: String {
+        (count == 1 ? "server " : "servers ") + map(\.description).joined(separator: ", ")
+    }
+}

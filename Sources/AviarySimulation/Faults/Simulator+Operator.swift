@@ -1,0 +1,134 @@
+import AviaryCore
+import AviaryStorage
+import AviaryWire
+import Zab
+
+/// What servers report, and what an operator does about members that wait.
+extension Simulator {
+    func judge(_ report: QuorumPeer.Report, of server: LiveServer) {
+        let id = members[server.member].id
+        switch report {
+        case .resigned(.unexpected(let what)), .dismissed(_, _, .unexpected(let what)):
+            if knobs.habits.isEmpty {
+                fail(.shouldNotBeTriggered, "\(id) is sent what it does not expect: \(what)")
+            }
+        case .resigned(.voterAhead(let other, let epoch)):
+            if !checker.goTogether(server.member, Int(other.rawValue) - 1), !checker.hadRollback {
+                fail(
+                    .historiesStayApart,
+                    "\(id) leads no more because of epoch \(epoch) of \(other), which has another"
+                        + " history")
+            }
+        case .conflict(let conflict):
+            if !mayHaveTwoHistories, knobs.habits.isEmpty {
+                fail(
+                    .shouldNotBeTriggered,
+                    "\(id) reports a conflict with \(conflict.other), and there is one history")
+            }
+        case .duplicateID(let other):
+            fail(.shouldNotBeTriggered, "\(id) reports that two servers are \(other)")
+        case .excluded, .resigned(.committedMissing): server.isExcluded = true
+        case .resigned(.epochPassed): server.isExcluded = !members[server.member].isVoter
+        default: break
+        }
+    }
+
+    private var mayHaveTwoHistories: Bool { checker.mayHaveForked || hadOtherHistory }
+
+    /// The faults are over, and some members do not serve. If the protocol says that they must wait, an operator
+    /// keeps one history, and sets the data of the others aside.
+    ///
+    /// - Returns: whether there was something to do.
+    func keepsOneHistory() -> Bool {
+        guard mayHaveTwoHistories, statistics[.interventions] < Self.maximumInterventions else {
+            return false
+        }
+        let leader = leader
+        let kept = leader ?? fullest
+        let waiting = members.indices.filter { $0 != kept && members[$0].role == .looking }
+        let others = waiting.filter {
+            leader == nil ? blocks($0, kept) : members[$0].server?.isExcluded == true
+        }
+        if leader == nil, let group = completeQuorum {
+            fail(.liveness, "\(group) have one history and could serve: \(roles)")
+        }
+        for index in others
+        where leader != nil && !checker.mayHaveForked && !isForeign(index, to: kept) {
+            fail(.liveness, "\(members[index].id) stays out of its own history")
+        }
+        let unusable = leader == nil && members[kept].server?.state.repair != nil ? [kept] : []
+        for index in others + unusable {
+            note("the data of \(members[index].id) is set aside")
+            statistics[.dataSetAside] += 1
+            replaceDisk(of: index, by: .setAside)
+        }
+        guard !(others + unusable).isEmpty else { return false }
+        statistics[.interventions] += 1
+        // Servers rightly refuse a client that has seen a later epoch than an old copy knows.
+        if checker.mayHaveForked, let last = members[kept].server?.last {
+            for client in clients where client.lastZxidSeen.epoch > last.epoch {
+                client.beginAnew(self)
+            }
+        }
+        return true
+    }
+
+    /// One to get a leader, one for members that then stay out, and one to spare.
+    private static let maximumInterventions = 3
+
+    private func isForeign(_ index: Int, to kept: Int) -> Bool {
+        members[index].hasOtherHistory || !checker.shareOrigin(index, kept)
+    }
+
+    /// Whether a member keeps the voters from electing another one with all of them.
+    private func blocks(_ index: Int, _ kept: Int) -> Bool {
+        guard let server = members[index].server, let other = members[kept].server else {
+            return false
+        }
+        // A voter without weight cannot lead, whatever it has.
+        let cannotLead = !knobs.mayLead(index) && checker.replicas[index].log != .start
+        return server.state.repair != nil || cannotLead
+            || server.core.logSummary.conflicts(with: other.core.logSummary)
+    }
+
+    /// The undamaged voter that has most of the history that goes on.
+    private var fullest: Int {
+        let ledger = checker.ledger
+        let rank = { [self] (index: Int) in
+            let log = checker.replicas[index].log
+            let isUsable = knobs.mayLead(index) && members[index].server?.state.repair == nil
+            return (
+                isUsable ? 1 : 0, ledger[ledger.common(checker.history.end, log)].count,
+                ledger[log].count
+            )
+        }
+        return checker.voters.max { rank($0) < rank($1) } ?? 0
+    }
+
+    /// A quorum of voters that have served in the history that goes on, and have lost nothing since.
+    private var completeQuorum: [ServerID]? {
+        let group = checker.voters.filter(isCompleteVoter)
+        return checker.isQuorum(group) ? group.map { Knobs.id(of: $0) } : nil
+    }
+
+    /// Goes by what the checker knows, not by what the server says of itself.
+    func isCompleteVoter(_ index: Int) -> Bool {
+        let replica = checker.replicas[index]
+        return !replica.isRecovering && replica.lossesSeen == checker.losses.count
+            && replica.restoredAt == checker.restoredAt
+    }
+
+    /// A client that was served from a history that does not go on is a new client from here on.
+    func beginClientsAnew(after loss: ProtocolChecker.Loss) {
+        note("a history was given up (\(loss)), and its clients begin anew")
+        statistics[.historiesGivenUp] += 1
+        switch loss {
+        case .everyCopy: statistics[.lossesOfEveryCopy] += 1
+        case .otherHistory: statistics[.lossesToOtherHistories] += 1
+        case .founding: statistics[.lossesByFounding] += 1
+        case .rollback: statistics[.lossesByRollback] += 1
+        }
+        contract = ClientChecker()
+        for client in clients { client.beginAnew(self) }
+    }
+}

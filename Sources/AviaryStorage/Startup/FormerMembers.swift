@@ -1,0 +1,30 @@
+import AviaryWire
+import Zab
+
+/// The members that a server knew when its data was set aside or restored. The file lies beside `myid`, in the
+/// format of `membership`. Even an empty one shows that the server had data.
+package struct FormerMembers: Sendable {
+    package static let name = "former-members"
+
+    package let members: StoredMembership?
+
+    /// Nil if there is no such file.
+    package init?<Files: FileSystem & ~Copyable>(in dataDir: borrowing Files) throws(StorageError) {
+        guard try dataDir.contains(Self.name) else { return nil }
+        members = try StoredMembership.load(from: dataDir, named: Self.name)
+    }
+
+    /// The list that stands in for an outdated `zoo.cfg` of the same ensemble; nil if it is current, or another
+    /// ensemble's. It has no version, as if an operator had written it, so any list of a running ensemble overrules it.
+    package func replacing(_ listed: StoredMembership, discarding discarded: String?)
+        -> StoredMembership?
+    {
+        guard let members, members.committed.version.counter > 0,
+            members.committed.version > listed.committed.version,
+            listed.addresses.isSubset(of: members.addresses), !members.isDiscarded(by: discarded)
+        else { return nil }
+        var replacement = members
+        replacement.update(committed: members.committed.versioned(.zero), proposed: nil)
+        return replacement
+    }
+}

@@ -1,0 +1,32 @@
+package import AviaryWire
+
+/// Where a member keeps its history id: one line with the id, the epoch that drew it, and a checksum.
+package enum HistoryFile {
+    package static let name = "history"
+    private static let maximumByteCount = 128
+
+    /// Nil if the file is missing or corrupt: a missing id matches any.
+    package static func load<Files: FileSystem & ~Copyable>(
+        in files: borrowing Files
+    ) throws(StorageError) -> HistoryID? {
+        guard let text = try files.text(of: name, limit: maximumByteCount) else { return nil }
+        let words = text.split(separator: " ")
+        guard words.count == 3, let value = UInt64(words[0], radix: 16), let epoch = Int64(words[1])
+        else { return nil }
+        let id = HistoryID(value: value, epoch: epoch)
+        return text == line(id) ? id : nil
+    }
+
+    /// Returns when it would outlive a crash.
+    package static func save<Files: FileSystem & ~Copyable>(
+        _ id: HistoryID, in files: inout Files
+    ) throws(StorageError) {
+        precondition(id.value != 0, "0 stands for no id")
+        try files.replace(name, with: line(id))
+    }
+
+    private static func line(_ id: HistoryID) -> String {
+        let text = "\(String(id.value, radix: 16)) \(id.epoch)"
+        return "\(text) \(LineageFile.checksum(of: text))\n"
+    }
+}

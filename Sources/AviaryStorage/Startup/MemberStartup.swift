@@ -1,0 +1,244 @@
+package import AviaryCore
+package import AviaryWire
+package import Zab
+
+/// The start of an ensemble's member, as the server, the simulator and the offline tools all run it: its tree,
+/// its epochs, the condition of its data, and the members.
+///
+/// Damaged files do not end it. The member begins without data, and its files stay untouched until it has a leader.
+///
+/// Source: the idea of "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018.
+package struct MemberStartup: Sendable {
+    package struct Settings: Sendable {
+        package var server: ServerID
+        package var recovery: Recovery.Settings
+        /// The members in the configuration files.
+        package var listed: StoredMembership
+        /// What `data set-aside` or `restore` left beside `myid`; nil if they did not.
+        package var former: FormerMembers?
+        /// `reconfigEnabled`.
+        package var mayReconfigure = false
+        /// `discardMembership`.
+        package var discardedMembership: String?
+        /// Whether the file `initialize` says that an empty database is meant to be one.
+        package var isMeantToBeEmpty = false
+        /// Whether the logs are compared with the lineage. Only a simulation turns this off.
+        package var checksLineage = true
+
+        /// The seed of `recovery` is also that of a new history id.
+        package init(server: ServerID, listed: StoredMembership, recovery: Recovery.Settings) {
+            self.server = server
+            self.listed = listed
+            self.recovery = recovery
+            self.recovery.keepsOrphans = true
+        }
+    }
+
+    private let settings: Settings
+    package private(set) var recovery: Recovery
+    package private(set) var recovered = QuorumPeer.Recovered(lastZxid: .zero)
+    /// The members to start with.
+    package private(set) var membership: StoredMembership
+    /// Nil unless the files are damaged.
+    package private(set) var repair: Repair?
+    /// What an operator should know, besides `recovery.notes`.
+    package private(set) var notes: [String] = []
+    /// Whether this member has left its ensemble's history by itself.
+    private var beginsHistory = false
+
+    package init(_ settings: Settings) {
+        self.settings = settings
+        recovery = Recovery(settings.recovery)
+        membership = settings.listed
+    }
+
+    /// What the member's log thread needs from here on.
+    package var state: MemberState {
+        MemberState(
+            membership: membership, history: recovered.history, repair: repair,
+            recovery: settings.recovery)
+    }
+
+    /// Reads the files, puts right what a crash has left, and stores what the start has found.
+    package mutating func recover<Files: FileSystem & ~Copyable>(
+        snapshots files: inout Files, logs logFiles: inout Files
+    ) throws(StorageError) -> DataTree {
+        let hasPeers = try prepare(in: files)
+        do throws(StorageError) {
+            try Repair.checkNoneIsUnfinished(in: files)
+            let tree = try recovery.recover(snapshots: &files, logs: &logFiles)
+            try examine(tree, in: files, hasPeers: hasPeers)
+            guard hasPeers, recovered.acceptedEpoch == 0, tree.lastProcessedZxid > .zero,
+                tree.isUnused
+            else {
+                try store(in: &files)
+                return tree
+            }
+        } catch {
+            return try startDamaged(after: error, in: files, logs: logFiles, hasPeers: hasPeers)
+        }
+        try ReplacedFiles.replaceAll(&files, logs: &logFiles)
+        self = MemberStartup(settings)
+        notes.append(
+            "a standalone server has left sessions here, but no nodes; joining as a new member")
+        return try recover(snapshots: &files, logs: &logFiles)
+    }
+
+    /// Decides as `recover` does, and changes no file.
+    package mutating func dryRun<Files: FileSystem & ~Copyable>(
+        snapshots files: borrowing Files, logs logFiles: borrowing Files
+    ) throws(StorageError) -> DataTree {
+        let hasPeers = try prepare(in: files)
+        do throws(StorageError) {
+            try Repair.checkNoneIsUnfinished(in: files)
+            let tree = try recovery.rehearse(snapshots: files, logs: logFiles)
+            try examine(tree, in: files, hasPeers: hasPeers)
+            return tree
+        } catch {
+            return try startDamaged(after: error, in: files, logs: logFiles, hasPeers: hasPeers)
+        }
+    }
+
+    /// - Returns: whether another voter exists to repair from.
+    private mutating func prepare<Files: FileSystem & ~Copyable>(in files: borrowing Files)
+        throws(StorageError) -> Bool
+    {
+        let lists = [
+            settings.listed, settings.former?.members, try StoredMembership.load(from: files),
+        ]
+        let hasPeers = lists.contains {
+            $0?.committed.voters.contains { $0 != settings.server } == true
+        }
+        recovered.summary = try LineageFile.load(last: .zero, in: files)
+        recovered.history = try HistoryFile.load(in: files)
+        var checked = settings.recovery
+        if hasPeers, settings.checksLineage { checked.summary = recovered.summary }
+        recovery = Recovery(checked)
+        return hasPeers
+    }
+
+    /// Judges files from which a tree was recovered.
+    private mutating func examine<Files: FileSystem & ~Copyable>(
+        _ tree: borrowing DataTree, in files: borrowing Files, hasPeers: Bool
+    ) throws(StorageError) {
+        let last = tree.lastProcessedZxid
+        let epochs = try EpochFiles.load(last: last, in: files)
+        try EpochFiles.check(epochs, against: recovery.settings.summary, in: files.directory)
+        recovered.lastZxid = recovery.isUninitialized ? .none : last
+        (recovered.acceptedEpoch, recovered.currentEpoch) = (epochs.accepted, epochs.current)
+        recovered.floor = recovery.floor
+        recovered.summary?.last = last
+        recovered.proposals = recovery.history.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
+        let isEmpty = last <= .zero && epochs.current == 0 && !settings.isMeantToBeEmpty
+        // Without its lineage, a member cannot tell whether its log has lost its end.
+        let lacksLineage = hasPeers && recovered.summary == nil && recovered.history != nil
+        if lacksLineage {
+            notes.append("the file lineage is missing or corrupt, so this member is recovering")
+        }
+        if try files.contains(RecoveringFile.name) || isEmpty || lacksLineage {
+            recovered.condition = .recovering(hadData: settings.former != nil || lacksLineage)
+        } else if hasPeers, !recovery.digests.notes.isEmpty {
+            recovered.condition = .suspect
+        }
+        let stored = try StoredMembership.load(from: files)
+        resolveMembership(stored, tree)
+        let nonce = Lineage.Epoch.nonce(settings.recovery.hashSeed)
+        if try StandaloneInterlude.hasWritten(upTo: last, in: files) {
+            if let summary = recovered.summary {
+                recovered.summary?.lineage = StandaloneInterlude.lineage(
+                    after: summary, nonce: nonce)
+            }
+            beginsHistory = true
+            notes.append(
+                "a standalone server has written to this data, so it is no longer its former ensemble's history"
+            )
+        } else if stored?.committed.voters.count ?? 0 > 1,
+            membership.latest.voters == [settings.server]
+        {
+            beginsHistory = true
+            notes.append(
+                "as the only voter, this member begins a new history; other members can join it only without their data"
+            )
+        }
+        if beginsHistory { recovered.history = HistoryID(value: nonce) }
+    }
+
+    private mutating func startDamaged<Files: FileSystem & ~Copyable>(
+        after error: StorageError, in files: borrowing Files, logs logFiles: borrowing Files,
+        hasPeers: Bool
+    ) throws(StorageError) -> DataTree {
+        guard hasPeers, error.isDamage,
+            let repair = try Repair(
+                after: error, recorded: recovered.summary, in: files, logs: logFiles)
+        else { throw error }
+        self = MemberStartup(settings)
+        self.repair = repair
+        recovered.acceptedEpoch = repair.acceptedEpoch
+        recovered.history = repair.known.history
+        recovered.condition = .damaged(known: repair.known)
+        notes.append(
+            "the data is corrupt: \(error.finding). This member will repair itself from a leader that has "
+                + "everything up to \(repair.known.committed), and keeps its files. If dataDir or dataLogDir is "
+                + "wrong or not mounted, correct that and restart")
+        let tree = DataTree(
+            hashSeed: settings.recovery.hashSeed, extendedTypes: settings.recovery.extendedTypes)
+        resolveMembership(try StoredMembership.load(from: files), tree)
+        return tree
+    }
+
+    private mutating func resolveMembership(_ stored: StoredMembership?, _ tree: borrowing DataTree)
+    {
+        let text = tree.find(ReservedPath.config).flatMap { tree.data(of: $0) } ?? []
+        var logged = try? EnsembleConfiguration(received: ByteString(text))
+        // A restored tree remembers the members of the ensemble that it was taken from.
+        if let first = recovered.summary?.lineage.epochs.first, first.base == .zero,
+            Int64(logged?.version.epoch ?? 0) < first.number
+        {
+            logged = nil
+        }
+        let former = formerMembers(stored, hasData: tree.lastProcessedZxid > .zero)
+        if let former, stored == nil {
+            notes.append(
+                "zoo.cfg predates the members in the file \(FormerMembers.name); using those: "
+                    + former.committed.members.map(\.id.description).joined(separator: ", "))
+        }
+        membership = StoredMembership.resolve(
+            listed: former ?? settings.listed, stored: stored,
+            logged: settings.mayReconfigure ? logged : nil,
+            committed: max(recovered.summary?.committed ?? .zero, recovery.floor),
+            discarding: settings.discardedMembership, notes: &notes)
+    }
+
+    /// The former members stand in for `zoo.cfg` until an ensemble has named others. They never let a member
+    /// without data serve alone.
+    private func formerMembers(_ stored: StoredMembership?, hasData: Bool) -> StoredMembership? {
+        guard settings.mayReconfigure,
+            let former = settings.former?.replacing(
+                settings.listed, discarding: settings.discardedMembership),
+            stored?.committed.hasSameVotes(as: former.committed) ?? true,
+            hasData || !former.committed.verifier.isQuorum([settings.server])
+        else { return nil }
+        return former
+    }
+
+    /// What ends a condition is removed or overwritten last, so that a start after a crash comes to it again.
+    private func store<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
+        if recovered.condition.isRecovering { try RecoveringFile.write(in: &files) }
+        try EpochFiles.save(
+            accepted: recovered.acceptedEpoch, current: recovered.currentEpoch, in: &files)
+        if beginsHistory, let history = recovered.history {
+            if let summary = recovered.summary { try LineageFile.save(summary, in: &files) }
+            try HistoryFile.save(history, in: &files)
+            if try files.contains(StoredMembership.name) { try membership.save(to: &files) }
+        }
+        try files.removeDurably([StandaloneInterlude.name])
+    }
+}
+
+extension DataTree {
+    /// Whether no node has ever been created or changed: the digest covers the root's versions.
+    fileprivate var isUnused: Bool {
+        let fresh = DataTree(hashSeed: 1, extendedTypes: false)
+        return digest == fresh.digest && nodeCount == fresh.nodeCount
+    }
+}

@@ -1,0 +1,70 @@
+package import AviaryCore
+package import AviaryWire
+package import Zab
+
+/// Carries out a running member's orders for the files beside its snapshots, in the server and in the simulator.
+package struct MemberState: Sendable {
+    private var membership: StoredMembership
+    private var history: HistoryID?
+    /// Nil unless damaged files are being replaced.
+    package private(set) var repair: Repair?
+    private var recovery: Recovery.Settings
+
+    init(
+        membership: StoredMembership, history: HistoryID?, repair: Repair?,
+        recovery: Recovery.Settings
+    ) {
+        self.membership = membership
+        self.history = history
+        self.repair = repair
+        self.recovery = recovery
+        self.recovery.historyLimit = 0
+    }
+
+    /// Moves damaged files out of the way, unless that was done.
+    ///
+    /// - Returns: where they are now.
+    package mutating func quarantine<Files: FileSystem & ~Copyable>(
+        in store: inout SnapshotStore<Files>
+    ) throws(StorageError) -> ReplacedFiles? {
+        try repair?.begin(in: &store)
+    }
+
+    /// To be called once a recovering member has entered its leader's epoch.
+    package mutating func finishRecovery<Files: FileSystem & ~Copyable>(in files: inout Files)
+        throws(StorageError)
+    {
+        try files.removeDurably([StandaloneInterlude.name])
+        try files.removeDurably([RecoveringFile.name, Repair.marker])
+        repair = nil
+    }
+
+    /// The lineage comes first: an id without one shows that it was lost.
+    package mutating func save<Files: FileSystem & ~Copyable>(
+        _ summary: LogSummary, in files: inout Files
+    )
+        throws(StorageError)
+    {
+        try LineageFile.save(summary, in: &files)
+        guard let id = summary.history, id != history else { return }
+        try HistoryFile.save(id, in: &files)
+        history = id
+    }
+
+    package mutating func save<Files: FileSystem & ~Copyable>(
+        _ members: Membership, in files: inout Files
+    )
+        throws(StorageError)
+    {
+        membership.update(committed: members.committed, proposed: members.proposed)
+        try membership.save(to: &files)
+    }
+
+    /// The tree as snapshots and log have it after a truncation.
+    package func recoverTree<Files: FileSystem & ~Copyable>(from store: inout SnapshotStore<Files>)
+        throws(StorageError) -> DataTree
+    {
+        var recovery = Recovery(recovery)
+        return try store.recover(with: &recovery)
+    }
+}

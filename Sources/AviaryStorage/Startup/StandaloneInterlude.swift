@@ -1,0 +1,41 @@
+package import AviaryWire
+
+/// A member's data that a standalone server has used. That server counts on in the member's epoch, so its zxids are
+/// those of other transactions in the ensemble. The file `standalone` holds the last zxid before it began.
+package enum StandaloneInterlude {
+    static let name = "standalone"
+    private static let maximumByteCount = 32
+
+    /// To be called before a standalone server writes.
+    package static func begin<Files: FileSystem & ~Copyable>(
+        after last: Zxid, in files: inout Files, _ notes: inout [String]
+    ) throws(StorageError) {
+        guard try files.contains(EpochFiles.member) else { return }
+        if try !files.contains(name) { try files.replace(name, with: last.hexadecimal) }
+        notes.append(
+            "running standalone on the data of an ensemble's member; after any write it can rejoin only without its data"
+        )
+    }
+
+    /// Whether a standalone server has written since the member last ran.
+    static func hasWritten<Files: FileSystem & ~Copyable>(
+        upTo last: Zxid, in files: borrowing Files
+    )
+        throws(StorageError) -> Bool
+    {
+        try files.text(of: name, limit: maximumByteCount).map { $0 != last.hexadecimal } ?? false
+    }
+
+    /// Gives the epochs that the standalone server wrote in another nonce, so that members without a history id
+    /// do not mistake its writes for their own either.
+    static func lineage(after summary: LogSummary, nonce: UInt64) -> Lineage {
+        let written = Int64(summary.last.epoch)
+        var lineage = summary.lineage
+        lineage.removeAll(from: written)
+        for epoch in summary.lineage.epochs where epoch.number >= max(1, written) {
+            let base = epoch.number > written ? summary.last : epoch.base
+            lineage.append(Lineage.Epoch(number: epoch.number, nonce: nonce, base: base))
+        }
+        return lineage
+    }
+}

@@ -1,0 +1,46 @@
+import AviaryWire
+
+/// Voters that take part in an election or in discovery, and what they can vouch for.
+struct Attendance {
+    let verifier: QuorumVerifier
+    /// With a summary, unless the voter is Apache's.
+    let present: [(id: ServerID, summary: LogSummary?)]
+
+    init(_ servers: [(id: ServerID, summary: LogSummary?)], in verifier: QuorumVerifier) {
+        self.verifier = verifier
+        present = servers.filter { verifier.voters.contains($0.id) }
+    }
+
+    var absent: [ServerID] { verifier.voters.filter { id in !present.contains { $0.id == id } } }
+
+    /// A voter without transactions is recovering too if it has stored another history's id: it has nothing that
+    /// would show a conflict, and cannot vouch for this history.
+    func voters(_ standings: LogSummary.Standing...) -> [ServerID] {
+        let ids = present.compactMap { $0.summary?.establishedHistory?.value }
+        return present.filter { voter in
+            guard let summary = voter.summary else { return standings.contains(.complete) }
+            let isForeign =
+                summary.last <= .zero && ids.contains { $0 != summary.history?.value ?? $0 }
+            return standings.contains(isForeign ? .recovering : summary.standing)
+        }.map(\.id).sorted()
+    }
+
+    var areAllNew: Bool { present.allSatisfy { $0.summary?.isNew ?? true } }
+
+    /// Rules 2 and 7: on what basis these voters may begin an epoch; nil if they must wait.
+    func basis(mayFound: Bool) -> ElectionBasis? {
+        if verifier.isQuorum(voters(.complete)) { return .quorum }
+        if absent.isEmpty {
+            if areAllNew || !verifier.isQuorumOfEitherList(voters(.recovering, .damaged)) {
+                return .everyVoter
+            }
+            return voters(.damaged).isEmpty ? .bestSurvivor : nil
+        }
+        return mayFound && areAllNew && verifier.isQuorum(present.map(\.id)) ? .founding : nil
+    }
+}
+
+/// Why a set of voters is enough to begin an epoch; see docs/protocol.md.
+enum ElectionBasis: Hashable, Sendable {
+    case quorum, everyVoter, bestSurvivor, founding
+}

@@ -1,0 +1,42 @@
+import AviaryWire
+
+/// What a member has heard from the other voters.
+struct KnownPeers: Hashable, Sendable {
+    /// The latest of each, also from earlier elections.
+    private(set) var summaries: [ServerID: LogSummary] = [:]
+    /// The latest vote of each in this election.
+    var votes: [ServerID: Notification] = [:]
+    /// Those that announce no `leaderTimeout`: Apache's, and those of early releases.
+    private(set) var legacy: Set<ServerID> = []
+    /// Those without a connection to their election port.
+    var unreachable: Set<ServerID> = []
+    /// From when on a quorum of new voters may found an ensemble. Nil: never, or a server with data has been seen.
+    var foundingAt: Instant?
+
+    mutating func record(_ vote: Notification, from sender: ServerID) {
+        // Apache's servers show their log only in a vote for themselves.
+        let earlier = legacy.contains(sender) ? summaries[sender] : nil
+        summaries[sender] = LogSummary(of: sender, in: vote) ?? earlier
+        votes[sender] = vote
+        unreachable.remove(sender)
+        if vote.summary?.leaderTimeout == nil {
+            legacy.insert(sender)
+        } else {
+            legacy.remove(sender)
+        }
+    }
+
+    /// The given servers, with this one's own summary.
+    func attendance(
+        of servers: [ServerID], with own: LogSummary, of server: ServerID,
+        in verifier: QuorumVerifier
+    ) -> Attendance {
+        Attendance(servers.map { ($0, $0 == server ? own : summaries[$0]) }, in: verifier)
+    }
+
+    func hasLegacyVoters(in verifier: QuorumVerifier) -> Bool {
+        verifier.voters.contains(where: legacy.contains)
+    }
+
+    func mayFound(at now: Instant) -> Bool { foundingAt.map { $0 <= now } ?? false }
+}

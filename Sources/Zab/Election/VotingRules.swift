@@ -1,0 +1,118 @@
+import AviaryWire
+
+/// What becomes of a vote. Ignoring one is always safe, since the network may lose any.
+enum VoteVerdict: Hashable, Sendable {
+    case counts
+    /// Its sender or its candidate is no voter.
+    case notAVoter
+    /// Its sender or its candidate has another history.
+    case conflict
+    /// It is for this server, with a log that this server has since lost.
+    case obsolete
+    /// Its candidate has just failed this server.
+    case passedOver
+    /// This server yields, but not to a shorter log.
+    case behind
+}
+
+/// Leaders that have failed this voter one after the other. Each would win again with the same log, although
+/// its disk or its quorum port may be the cause.
+struct FailedLeaders: Hashable, Sendable {
+    /// The latest last.
+    var servers: [ServerID] = []
+    var passedOverUntil = Instant(milliseconds: .min)
+}
+
+/// Whose votes count, and what this server votes for by itself; see "Elections" in docs/protocol.md.
+extension FastLeaderElection {
+    func verdict(on heard: Notification, from sender: ServerID, at now: Instant) -> VoteVerdict {
+        let (vote, verifier) = (Vote(heard), membership.verifier)
+        // A server that is to vote soon, and does not know it, has a round all the same.
+        let isForNobody = vote.leader == Vote.nobody.leader
+        guard verifier.voters.contains(sender), isForNobody || verifier.voters.contains(vote.leader)
+        else { return .notAVoter }
+        if conflicts(with: sender) || conflicts(with: vote.leader) { return .conflict }
+        if vote.leader == settings.server {
+            return vote.zxid > initialVote.zxid ? .obsolete : .counts
+        }
+        // A vote that is worse than this server's own is never adopted, so it is answered and counted as usual.
+        guard heard.state == .looking, !isForNobody, vote.isBetter(than: initialVote, in: verifier)
+        else { return .counts }
+        if passesOver(vote.leader, at: now) { return .passedOver }
+        return yieldsUntil != nil && vote.isBehind(position) ? .behind : .counts
+    }
+
+    var ownVote: Vote {
+        guard membership.isVoter, membership.mayLead(settings.server) || mustLeadAsProposedVoter
+        else { return .nobody }
+        if isAbstaining { return Vote(leader: settings.server, zxid: .none, peerEpoch: 0) }
+        return own.standing == .damaged || yieldsUntil != nil ? .nobody : position
+    }
+
+    func mustAbstain(at now: Instant) -> Bool {
+        guard membership.isVoter else { return false }
+        if lacksEnsembleToJoin { return true }
+        if attendance.voters(.complete).contains(settings.server) { return false }
+        let basis = attendance.basis(mayFound: peers.mayFound(at: now))
+        return basis == nil || basis == .quorum || hasConflict
+    }
+
+    /// This server, and the voters that it hears in this election.
+    var attendance: Attendance {
+        let heard = membership.verifier.voters.filter {
+            $0 == settings.server || peers.votes[$0] != nil && !peers.unreachable.contains($0)
+        }
+        return peers.attendance(of: heard, with: own, of: settings.server, in: membership.verifier)
+    }
+
+    var lacksEnsembleToJoin: Bool {
+        settings.joinsOnly && !attendance.present.contains { $0.summary?.hasData ?? true }
+    }
+
+    /// Whether any two of the voters in this election conflict.
+    var hasConflict: Bool {
+        let summaries = attendance.present.compactMap(\.summary)
+        return summaries.contains { one in
+            summaries.contains { one != $0 && one.conflicts(with: $0) }
+        }
+    }
+
+    func conflicts(with server: ServerID) -> Bool {
+        peers.summaries[server]?.conflicts(with: own) == true && settings.applies(.candidateCheck)
+    }
+
+    /// A failed leader is passed over only if the others can do without it.
+    func passesOver(_ server: ServerID, at now: Instant) -> Bool {
+        guard let index = failed.servers.lastIndex(of: server), failed.passedOverUntil > now
+        else { return false }
+        let others = membership.verifier.voters.filter {
+            !peers.unreachable.contains($0) && !failed.servers[index...].contains($0)
+        }
+        return peers.attendance(of: others, with: own, of: settings.server, in: membership.verifier)
+            .basis(mayFound: false) == .quorum
+    }
+
+    /// A voter that is only proposed may be ahead of all current voters, so that it can follow none of
+    /// them. It stands if a quorum of both configurations has the proposal, and so can elect it.
+    private var mustLeadAsProposedVoter: Bool {
+        guard let version = membership.proposed?.version, hasFailedToFollow else { return false }
+        let verifier = membership.verifier
+        let informed = verifier.voters.filter {
+            !peers.unreachable.contains($0) && peers.summaries[$0]?.last ?? .zero >= version
+        }
+        return verifier.isQuorum(informed + [settings.server])
+            && informed.allSatisfy {
+                !membership.mayLead($0) || peers.summaries[$0].map(own.isAhead) == true
+            }
+    }
+
+    /// Whether the preferred candidate cannot lead any more: it abstains, has come back with another disk, or has decided
+    /// for another leader in this round.
+    func hasLostCandidate(_ heard: Notification, from sender: ServerID) -> Bool {
+        guard sender == vote.leader, sender != settings.server else { return false }
+        if heard.state == .following { return heard.electionEpoch == round }
+        let last = LogSummary(of: sender, in: heard)?.last ?? vote.zxid
+        return heard.state == .looking
+            && (conflicts(with: sender) || last < vote.zxid || heard.zxid == .none)
+    }
+}

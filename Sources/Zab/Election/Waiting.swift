@@ -1,0 +1,36 @@
+package import AviaryWire
+
+extension QuorumPeer {
+    /// Why the voters that a member hears may not elect a leader, where their number alone does not explain it.
+    package enum Waiting: Hashable, Sendable {
+        /// Recovering voters do not count, so absent ones are needed.
+        case voters(absent: [ServerID], recovering: [ServerID])
+        /// No voter has data. `until`: when a quorum of them goes on without the absent ones; nil: never.
+        case founding(absent: [ServerID], until: Instant?)
+        /// With `joinOnly`, and no voter has data.
+        case ensembleToJoin(absent: [ServerID])
+        /// All voters are there, and these may have the only copy of a write in their damaged files.
+        case damaged([ServerID])
+        /// The voters have different histories.
+        case conflict
+    }
+}
+
+extension FastLeaderElection {
+    /// Nil if there is a leader or an election can succeed, or if voters are simply missing.
+    var waiting: QuorumPeer.Waiting? {
+        guard state == .looking else { return nil }
+        if hasConflict { return .conflict }
+        let attendance = attendance
+        let absent = attendance.absent
+        if lacksEnsembleToJoin, attendance.voters(.damaged).isEmpty {
+            return .ensembleToJoin(absent: absent)
+        }
+        let recovering = attendance.voters(.recovering, .damaged)
+        guard attendance.basis(mayFound: false) == nil, !recovering.isEmpty else { return nil }
+        if absent.isEmpty { return .damaged(attendance.voters(.damaged)) }
+        return attendance.areAllNew
+            ? .founding(absent: absent, until: peers.foundingAt)
+            : .voters(absent: absent, recovering: recovering)
+    }
+}

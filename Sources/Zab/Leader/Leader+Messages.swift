@@ -1,0 +1,86 @@
+import AviaryWire
+
+/// Passes each message of a learner to the part of the leader that its phase concerns.
+extension Leader {
+    /// What one read of the link has brought. After a message that ends the link the rest is of no
+    /// interest.
+    mutating func receive(
+        _ messages: [LearnerMessage], from link: LinkID, at now: Instant,
+        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        // Looked at where they are: an iterator would copy each.
+        let messages = messages.span
+        for index in messages.indices where resignation == nil {
+            precondition(
+                index == 0 || messages[index - 1].isAcknowledgement
+                    || !messages[index].isAcknowledgement,
+                "what is asked for comes after what is acknowledged")
+            receive(messages[index], from: link, at: now, &durable, into: &effects)
+        }
+        if let index = index(of: link) { noteAlive(index, at: now) }
+    }
+
+    private mutating func receive(
+        _ message: LearnerMessage, from link: LinkID, at now: Instant,
+        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard let index = index(of: link) else { return }
+        if case .catchingUp(let progress) = message, handlers[index].hasHeartbeats {
+            if note(progress: progress, of: index, at: now, into: &effects), stage == .synchronizing
+            {
+                prolongSynchronization(at: now)
+            }
+            return
+        }
+        noteHeard(index, at: now)
+        if handlers[index].phase == .active {
+            hear(message, from: index, at: now, &durable, into: &effects)
+        } else {
+            receive(message, fromJoining: index, at: now, &durable, into: &effects)
+        }
+    }
+
+    private mutating func receive(
+        _ message: LearnerMessage, fromJoining index: Int, at now: Instant,
+        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        switch (handlers[index].phase, message) {
+        case (.connected, .followerInfo(let info, let accepted)),
+            (.connected, .observerInfo(let info, let accepted)):
+            guard let info, (info.protocolVersion ?? 1) >= LearnerInfo.currentProtocol else {
+                let reason = "an introduction in the form of ZooKeeper 3.3"
+                return disconnect(index, .unexpected(reason), into: &effects)
+            }
+            if case .observerInfo = message { handlers[index].isObserver = true }
+            introduce(
+                index, info, accepted: accepted.rawValue >> 32, at: now, &durable, into: &effects)
+        case (.invited, .ackEpoch(let lastZxid, let currentEpoch)):
+            accept(
+                index, lastZxid: lastZxid, currentEpoch: Int64(currentEpoch), at: now, &durable,
+                into: &effects)
+        case (_, .ping(let zxid, _))
+        where zxid.round != nil && handlers[index].unansweredPing != nil:
+            if zxid.round == handlers[index].unansweredPing { handlers[index].unansweredPing = nil }
+            advance(&durable, at: now, into: &effects)
+        case (.synchronizing, _), (.synchronized, _):
+            synchronized(index, message, at: now, &durable, into: &effects)
+        // Nothing else may be sent until the leader has answered (ZooKeeper closes as well).
+        default: refuse(message, from: index, into: &effects)
+        }
+    }
+
+    /// A process that was displaced by another with its id, and comes back, has not merely restarted.
+    mutating func reportDuplicate(of index: Int, into effects: inout [QuorumPeer.Effect]) {
+        let newcomer = handlers[index]
+        guard let incarnation = newcomer.summary?.status?.incarnation,
+            let older = handlers.first(where: {
+                $0.server == newcomer.server && $0.link != newcomer.link
+            })?.summary?.status?.incarnation, older != incarnation
+        else { return }
+        if displaced.updateValue(older, forKey: newcomer.server) == incarnation,
+            duplicates.insert(newcomer.server).inserted
+        {
+            effects.append(.report(.duplicateID(newcomer.server)))
+        }
+    }
+}
