@@ -15,7 +15,7 @@ let strict: [SwiftSetting] = [
     .strictMemorySafety(),
 ]
 
-/// For the targets on the path of every request. Their state is in values, whose exclusive access the compiler checks,
+/// For the targets on the path of every request, and the simulator. Their state is in values, whose exclusive access the compiler checks,
 /// so the only checks at run time would be those in NIO's inlined buffer code.
 let hot: [SwiftSetting] =
     sanitizer != nil
@@ -185,7 +185,7 @@ let package = Package(
             name: "AviarySimulation",
             dependencies: [
                 "AviaryStorage", "AviaryCore", "Zab", "AviaryWire", nioCore, deque,
-            ], swiftSettings: strict),
+            ], swiftSettings: hot),
         .target(
             name: "AviaryClient",
             dependencies: [

@@ -59,7 +59,7 @@ struct DataDirectoryTests {
             try FileManager.default.removeItem(atPath: "\(directory.path)/data/version-2/\(name)")
         }
         let damaged = try DataDirectory(configuration).recovered
-        #expect(damaged.condition != .sound && damaged.lastZxid == .zero)
+        #expect(damaged.condition.standing == .damaged && damaged.lastZxid == .zero)
         configuration.ensemble = nil
         _ = try DataDirectory(configuration)
     }

@@ -89,7 +89,7 @@ struct ApacheHabitsTests {
                 bench.fromLeader(.trunc(zxid(2, 1)), link: next) == [
                     .disconnectLeader(LinkID(next))
                 ])
-            let refusal = QuorumPeer.Disagreement(
+            let refusal = QuorumPeer.Conflict(
                 other: ServerID(3), committed: zxid(2, 2), theirs: zxid(2, 1))
             #expect(
                 bench.peer.lastResignation
@@ -102,7 +102,7 @@ struct ApacheHabitsTests {
         var recovered = QuorumPeer.Recovered(lastZxid: zxid(1, 2))
         recovered.acceptedEpoch = 1
         recovered.currentEpoch = 1
-        recovered.history = [proposal(zxid(1, 1)), proposal(zxid(1, 2))]
+        recovered.proposals = [proposal(zxid(1, 1)), proposal(zxid(1, 2))]
         var bench = PeerBench(3, recovered: recovered)
         bench.step(.started)
         bench.step(.vote(vote(for: 3), from: ServerID(1)))

@@ -21,14 +21,6 @@ struct HistoryTests {
         return lineage
     }
 
-    private func empty(_ id: Int64, _ change: (inout QuorumSettings) -> Void = { _ in })
-        -> PeerBench
-    {
-        var recovered = QuorumPeer.Recovered(lastZxid: .zero)
-        recovered.mayHaveLostData = true
-        return PeerBench(id, recovered: recovered, change)
-    }
-
     /// Server 3 with transactions up to 5:7, all committed.
     private func old() -> PeerBench {
         var recovered = QuorumPeer.Recovered(lastZxid: zxid(5, 7))
@@ -44,54 +36,6 @@ struct HistoryTests {
             if case .vote(let vote, _) = $0 { return vote.zxid }
             return nil
         }
-    }
-
-    // MARK: Members without data
-
-    @Test func `a voter without data holds its vote back until it has heard all others`() {
-        var bench = empty(1)
-        bench.step(.started)
-        #expect(votes(bench) == [.none, .none])
-        bench.step(.vote(vote(2, .none), from: ServerID(2)))
-        #expect(votes(bench) == [])
-        // The one that has the data comes last, and is elected.
-        bench.step(.vote(vote(3, zxid(5, 7), epoch: 5), from: ServerID(3)))
-        #expect(votes(bench).last == zxid(5, 7))
-        bench.time += 200
-        #expect(bench.step(.deadlinePassed) == [.connect(to: ServerID(3), LinkID(1))])
-    }
-
-    @Test func `an ensemble that is new begins with epoch 1 as soon as all have met`() {
-        var bench = empty(3) { $0.epochByClock = 3_000_000 }
-        bench.step(.started)
-        bench.step(.vote(vote(1, .none), from: ServerID(1)))
-        bench.step(.vote(vote(2, .none), from: ServerID(2)))
-        bench.step(.vote(vote(3, .zero), from: ServerID(1)))
-        bench.step(.vote(vote(3, .zero), from: ServerID(2)))
-        #expect(bench.effects.contains(.listen))
-        #expect(bench.meet(1, link: 10).first == .saveEpochs(accepted: 1, current: 0))
-    }
-
-    /// Whoever was not heard may have data of any epoch, and clients that have seen it.
-    @Test
-    func `after initLimit it votes all the same, and the epoch is one nobody can have come to`() {
-        var bench = empty(3) { $0.epochByClock = 3_000_000 }
-        bench.step(.started)
-        bench.step(.vote(vote(1, .none), from: ServerID(1)))
-        #expect(bench.pass(999) == [])
-        #expect(votes(bench) != [.zero, .zero])
-        _ = bench.pass(1)
-        #expect(votes(bench).contains(.zero))
-        #expect(bench.ordered.contains(.report(.awaitedInVain([ServerID(2)]))))
-        bench.step(.vote(vote(3, .zero), from: ServerID(1)))
-        _ = bench.pass(200)
-        #expect(bench.meet(1, link: 10).first == .saveEpochs(accepted: 3_000_000, current: 0))
-    }
-
-    @Test func `a voter that was told to be new votes at once`() {
-        var bench = PeerBench(1)
-        bench.step(.started)
-        #expect(votes(bench) == [.zero, .zero])
     }
 
     // MARK: Members of two histories
@@ -118,9 +62,9 @@ struct HistoryTests {
         var bench = old()
         bench.step(.started)
         bench.step(.vote(vote(2, other.last, epoch: 6, summary: other), from: ServerID(2)))
-        let conflict = QuorumPeer.Disagreement(
+        let conflict = QuorumPeer.Conflict(
             other: ServerID(2), committed: zxid(5, 7), theirs: other.last)
-        #expect(bench.ordered.contains(.report(.stranger(conflict))))
+        #expect(bench.ordered.contains(.report(.conflict(conflict))))
     }
 
     @Test func `a member with another history does not join those that serve`() {
@@ -133,7 +77,7 @@ struct HistoryTests {
         #expect(
             bench.ordered.contains(
                 .report(
-                    .stranger(
+                    .conflict(
                         .init(other: ServerID(1), committed: zxid(5, 7), theirs: last)))))
         bench.step(
             .vote(vote(2, last, epoch: 900, state: .leading, summary: other), from: ServerID(2)))
@@ -155,9 +99,8 @@ struct HistoryTests {
     }
 
     @Test(arguments: [true, false])
-    func `a learner that may have lost its disk catches up in one step`(mayHaveLostData: Bool) {
-        var bench = mayHaveLostData ? empty(1) : PeerBench(1)
-        bench.step(.started)
+    func `a recovering learner asks for a snapshot`(isRecovering: Bool) {
+        var bench = PeerBench(1, with: .empty, isRecovering ? nil : .complete)
         let last = zxid(5, 7)
         let summary = LogSummary(lineage: lineage(5, 99), last: last, committed: last)
         bench.step(
@@ -166,7 +109,7 @@ struct HistoryTests {
             .vote(vote(2, last, epoch: 5, state: .leading, summary: summary), from: ServerID(2)))
         bench.step(.leaderConnected(LinkID(1)))
         _ = bench.fromLeader(.leaderInfo(zxid(5, 0), protocolVersion: 0x1_0000, summary: summary))
-        let position: Zxid = mayHaveLostData ? .beforeAll : .zero
+        let position: Zxid = isRecovering ? .beforeAll : .zero
         #expect(
             bench.step(.epochsSaved) == [
                 .sendToLeader(.ackEpoch(lastZxid: position, currentEpoch: 0), LinkID(1))
@@ -194,9 +137,9 @@ struct HistoryTests {
 
         var next = vote(2, zxid(5, 9), epoch: 5)
         next.electionEpoch = 2
-        bench.step(.vote(next, from: ServerID(2)))
-        bench.time += 200
-        #expect(bench.step(.deadlinePassed) == [.connect(to: ServerID(2), LinkID(2))])
+        bench.step(.voterLost(ServerID(3)))
+        #expect(
+            bench.step(.vote(next, from: ServerID(2))) == [.connect(to: ServerID(2), LinkID(2))])
         bench.step(.leaderConnected(LinkID(2)))
         let other = LogSummary(lineage: lineage(5, 99), last: zxid(5, 9), committed: zxid(5, 9))
         bench.step(
@@ -255,24 +198,6 @@ struct HistoryTests {
         bench.step(.epochsSaved)
         _ = bench.fromLearner(.ack(zxid(1, 0)), link: 10)
         return bench
-    }
-
-    /// Server 2 is not heard, and may have what server 1 lost.
-    @Test(arguments: [(Zxid.zero, true), (zxid(5, 6), false)])
-    func `an epoch is in doubt if it needs a voter without data`(last: Zxid, isInDoubt: Bool) {
-        var bench = old()
-        bench.step(.started)
-        let summary = LogSummary(logEndingWith: last, in: Int64(last.epoch))
-        bench.step(.vote(vote(3, zxid(5, 7), epoch: 5, summary: summary), from: ServerID(1)))
-        _ = bench.pass(200)
-        _ = bench.meet(1, link: 10)
-        let invitations = bench.ordered.compactMap { effect -> LogSummary? in
-            guard case .sendToLearner(.leaderInfo(_, _, let summary), _) = effect else {
-                return nil
-            }
-            return summary
-        }
-        #expect(invitations.last?.lineage.epochs.last?.beganInDoubt == isInDoubt)
     }
 
     @Test func `a leader is not deposed by a voter whose history is another`() {

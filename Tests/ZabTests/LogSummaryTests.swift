@@ -56,9 +56,9 @@ struct LogSummaryTests {
         let anew = LogSummary(
             lineage: Self.lineage((1, 99, .zero)), last: zxid(1, 2), committed: zxid(1, 2))
         let empty = LogSummary(last: .zero, committed: .zero)
-        #expect(own.isCompatible(with: behind) && behind.isCompatible(with: own))
-        #expect(!own.isCompatible(with: anew) && !anew.isCompatible(with: own))
-        #expect(own.isCompatible(with: empty) && empty.isCompatible(with: own))
+        #expect(!own.conflicts(with: behind) && !behind.conflicts(with: own))
+        #expect(own.conflicts(with: anew) && anew.conflicts(with: own))
+        #expect(!own.conflicts(with: empty) && !empty.conflicts(with: own))
         #expect(own.covers(behind) && !behind.covers(own))
     }
 
@@ -79,11 +79,11 @@ struct LogSummaryTests {
             committed: zxid(3_000_000, 8))
         for last in [zxid(0, 200), zxid(1, 200), zxid(9, 0)] {
             let summary = LogSummary(logEndingWith: last, in: Int64(last.epoch))
-            #expect(!ensemble.isCompatible(with: summary))
+            #expect(ensemble.conflicts(with: summary))
         }
         let grown = LogSummary(
             lineage: Self.lineage((1, 5, zxid(0, 200))), last: zxid(1, 8), committed: zxid(1, 8))
-        #expect(grown.isCompatible(with: LogSummary(logEndingWith: zxid(0, 200), in: 0)))
+        #expect(!grown.conflicts(with: LogSummary(logEndingWith: zxid(0, 200), in: 0)))
     }
 
     /// A server that served in epoch 7 before anything was written there, and a leader that knows no
@@ -94,7 +94,7 @@ struct LogSummaryTests {
         let leader = LogSummary(
             lineage: Self.lineage((8, 2, zxid(5, 9))), last: zxid(8, 0), committed: zxid(8, 0))
         #expect(leader.covers(served))
-        #expect(LogSummary(logEndingWith: zxid(5, 9), in: 7).isCompatible(with: served))
+        #expect(!LogSummary(logEndingWith: zxid(5, 9), in: 7).conflicts(with: served))
         // Nobody has an epoch 7 here, but everything that it had committed.
         let other = LogSummary(
             lineage: Self.lineage((5, 0, .zero), (6, 3, zxid(5, 9))), last: zxid(6, 4),
@@ -115,35 +115,25 @@ struct LogSummaryTests {
         #expect(late.lastCommitted == nil)
     }
 
-    /// 1:4 to 1:9 were committed by two servers, of which one lost its disk and the other is late.
-    @Test func `what may have been committed before an epoch in doubt is not given up`() {
-        let late = LogSummary(
-            lineage: Self.lineage((1, 7, .zero)), last: zxid(1, 9), committed: zxid(1, 2))
-        let doubt = Lineage.Epoch.nonce(8, inDoubt: true)
-        let inDoubt = LogSummary(
-            lineage: Self.lineage((1, 7, .zero), (2, doubt, zxid(1, 3))), last: zxid(2, 5),
-            committed: zxid(2, 5))
-        #expect(!inDoubt.covers(late) && !inDoubt.isCompatible(with: late))
-        let short = LogSummary(lineage: late.lineage, last: zxid(1, 3), committed: zxid(1, 2))
-        #expect(inDoubt.covers(short))
-        // A quorum that remembered everything came in between: the rest was not committed.
-        let sure = LogSummary(
-            lineage: Self.lineage((1, 7, .zero), (2, 8, zxid(1, 3)), (3, doubt, zxid(2, 5))),
-            last: zxid(3, 5), committed: zxid(3, 5))
-        #expect(sure.covers(late))
+    /// The later epoch was begun by a member whose disk was rolled back.
+    @Test func `a better log that lacks a committed transaction is a conflict`() {
+        var late = LogSummary(
+            lineage: Self.lineage((1, 7, .zero)), last: zxid(1, 9), committed: zxid(1, 4))
+        let later = LogSummary(
+            lineage: Self.lineage((1, 7, .zero), (2, 8, zxid(1, 3))), last: zxid(2, 5),
+            committed: zxid(2, 0))
+        #expect(later.conflicts(with: late) && late.conflicts(with: later))
+        late.committed = zxid(1, 3)
+        #expect(!later.conflicts(with: late) && !late.conflicts(with: later))
     }
 
-    /// A power failure has kept the later history from noting that its own transactions were committed.
-    @Test func `two tails that may both be committed are a conflict`() {
-        let late = LogSummary(
-            lineage: Self.lineage((1, 7, .zero)), last: zxid(1, 9), committed: zxid(1, 2))
-        let doubt = Lineage.Epoch.nonce(8, inDoubt: true)
-        var later = LogSummary(
-            lineage: Self.lineage((1, 7, .zero), (2, doubt, zxid(1, 3))), last: zxid(2, 5),
-            committed: zxid(2, 0))
-        #expect(!later.isCompatible(with: late) && !late.isCompatible(with: later))
-        later.last = zxid(1, 3)
-        #expect(later.isCompatible(with: late) && late.isCompatible(with: later))
+    @Test(arguments: [LogSummary.complete(), .complete(id: nil), .empty, .damaged])
+    func `a summary is read as it was written`(summary: LogSummary) throws {
+        var bytes = ByteBuffer()
+        LearnerInfo(server: ServerID(1), configurationVersion: .zero, summary: summary).write(
+            to: &bytes)
+        var reader = JuteReader(bytes.readableBytesSpan)
+        #expect(try LearnerInfo(from: &reader).summary == summary)
     }
 
     @Test func `the first epoch is never forgotten`() {

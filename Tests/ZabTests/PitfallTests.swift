@@ -11,7 +11,7 @@ struct PitfallTests {
         var recovered = QuorumPeer.Recovered(lastZxid: zxid(1, 2))
         recovered.acceptedEpoch = 1
         recovered.currentEpoch = 1
-        recovered.history = [proposal(zxid(1, 1)), proposal(zxid(1, 2))]
+        recovered.proposals = [proposal(zxid(1, 1)), proposal(zxid(1, 2))]
         var bench = PeerBench(3, recovered: recovered)
         bench.step(.started)
         let vote = Notification(

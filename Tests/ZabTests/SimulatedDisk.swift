@@ -106,7 +106,7 @@ struct SimulatedDisk {
         recovered.acceptedEpoch = acceptedEpoch
         recovered.currentEpoch = currentEpoch
         recovered.floor = snapshotZxid
-        recovered.history = log.suffix(historyLength).map(\.proposal)
+        recovered.proposals = log.suffix(historyLength).map(\.proposal)
         return recovered
     }
 }

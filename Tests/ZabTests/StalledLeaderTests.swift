@@ -41,7 +41,7 @@ struct StalledLeaderTests {
     }
 
     private func hearLooking(_ server: Int64, _ bench: inout PeerBench, isBlank: Bool = false) {
-        let summary = LogSummary(logEndingWith: .zero, in: isBlank ? 0 : 1)
+        let summary = isBlank ? .empty : LogSummary(logEndingWith: .zero, in: 1)
         let vote = Notification(
             state: .looking, leader: ServerID(server), zxid: .zero, electionEpoch: 2, peerEpoch: 1,
             configuration: nil, summary: summary)

@@ -7,7 +7,7 @@ import Testing
 
 /// A server of a recording: a row of the table, with what its disk held and what it had done before.
 struct RecordedRole: CustomTestStringConvertible {
-    enum LogSummary {
+    enum Past {
         /// It starts within the recording, at this time.
         case none(startsAt: Int64)
         /// It leads, since it was elected with another's vote.
@@ -20,7 +20,7 @@ struct RecordedRole: CustomTestStringConvertible {
     let recording: String
     let server: Int64
     let text: String
-    var summary = LogSummary.none(startsAt: 0)
+    var past = Past.none(startsAt: 0)
     /// The log's end, and the epochs that were accepted and current.
     var disk: (last: Zxid, accepted: Int64, current: Int64) = (.zero, 0, 0)
     var isObserver = false
@@ -64,7 +64,7 @@ struct RecordedRole: CustomTestStringConvertible {
         recovered.acceptedEpoch = disk.accepted
         recovered.currentEpoch = disk.current
         if disk.last.counter > 0 {
-            recovered.history = (1...Int64(disk.last.counter)).map {
+            recovered.proposals = (1...Int64(disk.last.counter)).map {
                 Self.proposal(Zxid(epoch: Int64(disk.last.epoch)).rawValue + $0)
             }
         }
@@ -78,7 +78,7 @@ struct RecordedRole: CustomTestStringConvertible {
 
     /// Brings it to where it was when the recording begins.
     func prepare(_ understudy: inout Understudy, _ recording: Recording) {
-        switch summary {
+        switch past {
         case .none: break
         case .led(let other, let vote, let epoch):
             understudy.lead(with: ServerID(other), vote, epoch: epoch, history(recording, epoch))
@@ -109,7 +109,7 @@ struct RecordedRole: CustomTestStringConvertible {
     /// - Returns: how much was heard.
     func play(_ recording: Recording, _ understudy: inout Understudy) -> Int {
         var start = Int64.min
-        if case .none(let time) = summary { start = time }
+        if case .none(let time) = past { start = time }
         var isStarted = start == .min
         var toOpen = recording.connections.sorted { $0.opened < $1.opened }
         var heard = 0

@@ -1,0 +1,163 @@
+import AviaryWire
+import TestSupport
+import Testing
+import Zab
+
+@testable import AviaryCore
+@testable import AviaryStorage
+
+/// What server 1 of three makes of its files.
+struct MemberStartupTests {
+    private let disk = MemoryDisk()
+    private static let id = HistoryID(value: 55, epoch: 1)
+
+    private static func members(_ ids: Int64..., version: Int64 = 0) -> StoredMembership {
+        let voters = ids.map { ServerID($0) }
+        return StoredMembership(
+            committed: EnsembleConfiguration(voters: voters).versioned(Zxid(version)))
+    }
+
+    private func start(
+        listed: StoredMembership = members(1, 2, 3), isDry: Bool = false,
+        _ change: (inout MemberStartup.Settings) -> Void = { _ in }
+    ) throws(StorageError) -> MemberStartup {
+        var (files, logs) = (MemoryFiles(disk: disk), MemoryFiles(disk: disk))
+        var settings = MemberStartup.Settings(
+            server: ServerID(1), listed: listed, recovery: .init(hashSeed: 7))
+        settings.former = try FormerMembers(in: files)
+        settings.mayReconfigure = true
+        change(&settings)
+        var startup = MemberStartup(settings)
+        _ =
+            isDry
+            ? try startup.dryRun(snapshots: files, logs: logs)
+            : try startup.recover(snapshots: &files, logs: &logs)
+        return startup
+    }
+
+    /// What a learner stores of a leader of epoch 1, in that order.
+    private func follow(_ startup: MemberStartup) throws(StorageError) {
+        var (state, files) = (startup.state, MemoryFiles(disk: disk))
+        try EpochFiles.save(accepted: 1, current: 0, in: &files)
+        var summary = LogSummary(last: .zero, committed: .zero)
+        summary.lineage.append(Lineage.Epoch(number: 1, nonce: 55, base: .zero))
+        summary.history = Self.id
+        try state.save(summary, in: &files)
+        var tree = DataTree(hashSeed: 1, extendedTypes: false)
+        tree.beginEpoch(1)
+        var store = SnapshotStore(files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+        try store.write(tree.snapshot)
+        try EpochFiles.save(accepted: 1, current: 1, in: &files)
+        try state.finishRecovery(in: &files)
+    }
+
+    @Test func `an empty member is recovering, unless it was told to be new`() throws {
+        #expect(
+            try start(isDry: true) { $0.isMeantToBeEmpty = true }.recovered.condition == .complete)
+        #expect(try start(isDry: true).recovered.condition == .recovering(hadData: false))
+        #expect(disk.sizes.isEmpty)
+    }
+
+    /// With a snapshot and without the marker, it would pass for a member that has entered the epoch.
+    @Test
+    func `a crash at any point of a first synchronization leaves a member recovering or done`()
+        throws
+    {
+        var sawPartialData = false
+        for operations in 0..<80 {
+            let test = MemberStartupTests()
+            test.disk.operationsLeft = operations
+            try? test.follow(test.start())
+            var random = SeededRandom(seed: UInt64(operations))
+            test.disk.crash(&random)
+            let hasEntered =
+                try EpochFiles.epoch("currentEpoch", in: MemoryFiles(disk: test.disk)) == 1
+            let recovered = try test.start().recovered
+            #expect(
+                hasEntered || recovered.condition.standing == .recovering, "after \(operations)")
+            sawPartialData = sawPartialData || !hasEntered && recovered.lastZxid > .zero
+            if operations == 79 {
+                #expect(recovered.condition == .complete && recovered.history == Self.id)
+            }
+        }
+        #expect(sawPartialData)
+    }
+
+    @Test func `a member that has lost its lineage is recovering, and keeps its log`() throws {
+        try follow(start())
+        var files = MemoryFiles(disk: disk)
+        try files.remove(LineageFile.name)
+        let recovered = try start().recovered
+        #expect(
+            recovered.condition == .recovering(hadData: true)
+                && recovered.lastZxid == Zxid(epoch: 1))
+    }
+
+    @Test func `a damaged member changes no file, and keeps its history id`() throws {
+        try follow(start())
+        var files = MemoryFiles(disk: disk)
+        try files.truncate("snapshot.100000000", to: 30)
+        let before = disk.sizes
+        let startup = try start()
+        #expect(startup.recovered.condition.standing == .damaged && disk.sizes == before)
+        #expect(startup.repair?.known.history == Self.id)
+    }
+
+    @Test func `a corrupt history id counts as missing`() throws {
+        var files = MemoryFiles(disk: disk)
+        try HistoryFile.save(Self.id, in: &files)
+        let bytes = try files.read(HistoryFile.name, at: 0, count: 100)
+        for offset in bytes.indices {
+            var changed = bytes
+            changed[offset] ^= 1
+            try files.write(changed.span.bytes, to: HistoryFile.name, at: 0)
+            #expect(try HistoryFile.load(in: files) == nil)
+        }
+    }
+
+    @Test func `a zoo.cfg that makes one of three the only voter begins a history, once`() throws {
+        try follow(start())
+        var files = MemoryFiles(disk: disk)
+        try Self.members(1, 2, 3, version: 1 << 32).save(to: &files)
+        let id = try start(listed: Self.members(1)).recovered.history
+        #expect(id != nil && id != Self.id)
+        #expect(
+            try start(listed: Self.members(1)) { $0.recovery.hashSeed = 8 }.recovered.history == id)
+    }
+
+    @Test(arguments: [([1, 2, 3], [1, 4, 5]), ([1, 2, 9], [1, 2, 9])] as [([Int64], [Int64])])
+    func `former members replace an old zoo.cfg of their ensemble, and no other`(
+        listed: [Int64], used: [Int64]
+    )
+        throws
+    {
+        var former = Self.members(1, 2, 3)
+        former.update(
+            committed: Self.members(1, 4, 5, version: 1 << 32 | 9).committed, proposed: nil)
+        var files = MemoryFiles(disk: disk)
+        try former.save(to: &files, named: FormerMembers.name)
+        let voters = listed.map { ServerID($0) }
+        let startup = try start(
+            listed: StoredMembership(committed: EnsembleConfiguration(voters: voters)))
+        #expect(startup.membership.committed.voters.map(\.rawValue) == used)
+        #expect(startup.recovered.condition == .recovering(hadData: true))
+    }
+
+    @Test func `former members never let an empty member serve alone`() throws {
+        var former = Self.members(1, 2, 3)
+        former.update(committed: Self.members(1, version: 1 << 32 | 9).committed, proposed: nil)
+        var files = MemoryFiles(disk: disk)
+        try former.save(to: &files, named: FormerMembers.name)
+        #expect(try start().membership.committed.voters.count == 3)
+    }
+
+    @Test(
+        arguments: [([], true), (["snapshot.0"], true), (["snapshot.0", "log.1"], false)]
+            as [([String], Bool)])
+    func `files beside version-2 stop a start without data`(inner: [String], isRefused: Bool) {
+        let result = Result {
+            try MisplacedFiles.check(["myid", "log.1"], in: "data", inner: inner)
+        }
+        #expect(((try? result.get()) == nil) == isRefused)
+    }
+}

@@ -1,0 +1,187 @@
+import AviaryWire
+import Testing
+
+@testable import Zab
+
+/// Ensembles that begin, history ids, and what a leader does about voters that are absent or there twice.
+struct FoundingTests {
+    private let candidate = Vote(leader: ServerID(3), zxid: .zero, peerEpoch: 0)
+
+    @Test func `all voters found an ensemble at once, in epoch 1 and with an id`() {
+        var bench = PeerBench(3, with: .empty) { $0.foundsWithAllVoters = true }
+        bench.hear(1, .empty)
+        #expect(bench.vote != candidate)
+        bench.hear(2, .empty)
+        #expect(bench.vote == candidate)
+        bench.win(as: 3, with: [1: .empty, 2: .empty])
+        bench.introduce(1, .empty)
+        bench.introduce(2, .empty)
+        #expect(bench.savedEpochs?.accepted == 1 && bench.reports == [])
+        bench.step(.epochsSaved)
+        for link in [1, 2] as [UInt64] { bench.promise(link: link, .empty) }
+        #expect(bench.savedSummary?.history?.epoch == 1)
+    }
+
+    /// The absent voter may have data of any epoch, and clients that have seen it.
+    @Test func `a majority founds one after a short wait, whatever initLimit is`() {
+        var bench = PeerBench(3, with: .empty) { $0.initLimit = 30_000 }
+        bench.hear(1, .empty)
+        _ = bench.pass(9800)
+        #expect(bench.vote?.zxid == Zxid.none)
+        #expect(
+            bench.peer.waiting
+                == .founding(absent: servers(2), until: Instant(milliseconds: 10_000)))
+        _ = bench.pass(200)
+        #expect(bench.vote == candidate)
+        bench.win(as: 3, with: [1: .empty])
+        bench.introduce(1, .empty)
+        #expect(bench.savedEpochs?.accepted == PeerBench.clockEpoch)
+        #expect(bench.reports == [.foundedWithout(servers(2))])
+    }
+
+    enum Obstacle: CaseIterable {
+        case allVoters, joinOnly, setAside, dataWasSeen
+    }
+
+    @Test(arguments: Obstacle.allCases)
+    func `a majority does not found one`(obstacle: Obstacle) {
+        var bench = PeerBench(3, with: .empty, .recovering(hadData: obstacle == .setAside)) {
+            $0.foundsWithAllVoters = obstacle == .allVoters
+            $0.joinsOnly = obstacle == .joinOnly
+        }
+        if obstacle == .dataWasSeen {
+            bench.hear(2, .complete())
+            bench.step(.voterLost(ServerID(2)))
+        }
+        bench.hear(1, .empty)
+        _ = bench.pass(1_000_000)
+        #expect(bench.vote?.zxid == Zxid.none && bench.peer.waiting != nil)
+    }
+
+    @Test func `voters with joinOnly back a candidate with data, and no other`() {
+        var bench = PeerBench(3, with: .empty) { $0.joinsOnly = true }
+        bench.hear(1, .empty)
+        bench.hear(2, .empty)
+        #expect(bench.vote != candidate && bench.peer.waiting == .ensembleToJoin(absent: []))
+        bench.hear(1, .complete())
+        #expect(bench.vote?.leader == ServerID(1))
+    }
+
+    /// Server 3 had entered the first epoch, and server 1 had not, when the power failed.
+    @Test func `an interrupted founding resumes`() {
+        var entered = LogSummary.complete(upTo: zxid(5, 0))
+        (entered.last, entered.committed) = (.zero, .zero)
+        var bench = PeerBench(3, with: entered)
+        #expect(bench.peer.summary.isNew)
+        _ = bench.pass(1000)
+        bench.win(as: 3, with: [1: .empty])
+        bench.introduce(1, .empty)
+        #expect(bench.invited == [1])
+    }
+
+    @Test func `a voter that was told to be new votes at once`() {
+        var bench = PeerBench(3)
+        bench.step(.started)
+        #expect(bench.vote == candidate)
+    }
+
+    @Test func `a voter whose weight is a quorum waits for the others all the same`() {
+        var bench = PeerBench(1, with: .empty) {
+            $0.ensemble = EnsembleConfiguration(
+                voters: servers(1, 2, 3), groups: [.init(id: 1, servers: servers(1, 2, 3))],
+                weights: [ServerID(1): 3])
+        }
+        #expect(bench.pass(200) == [])
+        bench.hear(3, .complete())
+        bench.hear(2, .complete(), for: (3, .complete()))
+        #expect(bench.effects.contains(.connect(to: ServerID(3), LinkID(1))))
+    }
+
+    @Test func `a voter abstains again when one that it needs is lost`() {
+        var bench = PeerBench(1, of: 5, with: .empty)
+        for server in 2...4 as ClosedRange<Int64> { bench.hear(server, .empty) }
+        bench.hear(5, .complete())
+        #expect(bench.vote?.leader == ServerID(5))
+        bench.step(.voterLost(ServerID(5)))
+        #expect(bench.vote?.zxid == Zxid.none)
+    }
+
+    // MARK: History ids
+
+    @Test(
+        arguments: [(LogSummary.complete(), 5), (.complete(id: nil), 6), (nil, nil)]
+            as [(LogSummary?, Int64?)])
+    func `a leader takes a learner's id, or draws one unless its quorum is Apache's`(
+        learner: LogSummary?, epochOfID: Int64?
+    ) {
+        var bench = PeerBench(3, with: .complete(id: nil))
+        bench.win(as: 3, with: [1: .complete(id: nil)])
+        bench.introduce(1, learner)
+        bench.step(.epochsSaved)
+        bench.promise(link: 1)
+        #expect(bench.savedSummary != nil && bench.savedSummary?.history?.epoch == epochOfID)
+    }
+
+    @Test func `an id that no transaction has confirmed conflicts with none`() {
+        var tentative = LogSummary.complete()
+        tentative.history = HistoryID(value: 66, epoch: 6)
+        #expect(!tentative.conflicts(with: .complete()))
+    }
+
+    // MARK: Absent and duplicate voters
+
+    @Test func `a leader sends its vote to a voter that is absent`() {
+        var bench = PeerBench.serving()
+        var contacted: [ServerID] = []
+        for _ in 0..<12 {
+            _ = bench.fromLearner(.ping(zxid(6, 0), touched: []), link: 2)
+            _ = bench.pass(100)
+            for case .vote(let vote, let server) in bench.ordered where vote.state == .leading {
+                contacted.append(server)
+            }
+        }
+        #expect(contacted == servers(1, 1))
+    }
+
+    @Test func `a leader reports two servers with one id once, and a restart never`() {
+        var bench = PeerBench.serving()
+        var duplicates: [Int] = []
+        for (step, incarnation) in ([7, 8, 9, 8, 9, 8] as [UInt64]).enumerated() {
+            bench.introduce(1, .complete(incarnation: incarnation), link: UInt64(10 + step))
+            if bench.reports.contains(.duplicateID(ServerID(1))) { duplicates.append(step) }
+        }
+        #expect(duplicates == [3])
+    }
+
+    // MARK: Candidates whose disk has changed
+
+    @Test func `a voter gives up its vote for one that comes back with another disk`() {
+        var bench = PeerBench(1, of: 5, with: .complete())
+        bench.hear(5, .complete())
+        #expect(bench.vote?.leader == ServerID(5))
+        bench.hear(5, .foreign)
+        #expect(
+            bench.ordered.contains {
+                if case .vote(let vote, _) = $0 { vote.electionEpoch == 2 } else { false }
+            })
+        #expect(bench.vote?.leader == ServerID(1))
+    }
+
+    @Test func `a voter whose weight is a quorum leads once its candidate turns out to conflict`() {
+        var bench = PeerBench(1, with: .complete()) {
+            $0.ensemble = EnsembleConfiguration(
+                voters: servers(1, 2, 3), groups: [.init(id: 1, servers: servers(1, 2, 3))],
+                weights: [ServerID(1): 3])
+        }
+        bench.hear(3, .empty, for: (2, .foreign))
+        bench.hear(2, .foreign)
+        #expect(bench.pass(200).contains(.listen))
+    }
+
+    @Test func `votes for a log that a server has lost do not make it the leader`() {
+        var bench = PeerBench(1)
+        bench.step(.started)
+        for server in [2, 3] as [Int64] { bench.hear(server, .complete(), for: (1, .complete())) }
+        #expect(!bench.pass(200).contains(.listen))
+    }
+}

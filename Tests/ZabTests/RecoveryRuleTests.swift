@@ -1,0 +1,291 @@
+import AviaryWire
+import Testing
+
+@testable import Zab
+
+/// The safety rules of docs/protocol.md. Each test replays, from one member's side, the counterexample that the model
+/// in Tests/Protocol finds without the rule.
+struct RecoveryRuleTests {
+    // MARK: Rule 1: recovering is durable
+
+    /// It has installed a snapshot, and its leader died before either had entered the epoch. As a voter, it would
+    /// help server 2 to go on without what only server 3 has.
+    @Test func `a member with a part of a leader's log still abstains`() {
+        var bench = PeerBench(1, with: .complete(upTo: zxid(5, 3)), .recovering(hadData: false))
+        bench.hear(2, .complete(upTo: zxid(5, 3)))
+        _ = bench.pass(200)
+        #expect(bench.vote?.zxid == Zxid.none)
+    }
+
+    @Test func `only entering an epoch ends a recovery, and not accepting one`() {
+        var bench = PeerBench(1, with: .complete(upTo: zxid(5, 3)), .recovering(hadData: false))
+        bench.hear(2, .complete(), for: (3, .complete()), .following)
+        bench.hear(3, .complete(), for: (3, .complete()), .leading)
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.fromLeader(
+            .leaderInfo(zxid(6, 0), protocolVersion: 0x1_0000, summary: .complete()))
+        #expect(!bench.ordered.contains(.finishRecovery))
+        #expect(
+            bench.step(.epochsSaved) == [
+                .sendToLeader(.ackEpoch(lastZxid: .beforeAll, currentEpoch: 5), LinkID(1))
+            ])
+        _ = bench.fromLeader(.snap(zxid(5, 7)))
+        bench.step(.snapshotReceived(zxid(5, 7), LinkID(1)))
+        bench.step(.snapshotInstalled(zxid(5, 7)))
+        #expect(bench.peer.condition == .recovering(hadData: false))
+        _ = bench.fromLeader(.newLeader(zxid(6, 0), configuration: PeerBench.configuration))
+        #expect(bench.ordered == [.saveEpochs(accepted: 6, current: 6), .finishRecovery])
+        bench.step(.epochsSaved)
+        #expect(bench.peer.condition == .complete)
+    }
+
+    // MARK: Rule 2: an epoch needs a basis
+
+    /// Servers 1 and 3 acknowledged a write that server 2 lacks. Server 3 is slow to boot.
+    @Test(arguments: [DataCondition.recovering(hadData: false), .damaged(known: .complete())])
+    func `no timeout makes a recovering voter vote`(condition: DataCondition) {
+        var bench = PeerBench(1, with: .empty, condition)
+        bench.hear(2, .complete(upTo: zxid(5, 3)))
+        for _ in 0..<100 {
+            #expect(bench.pass(60_000) == [])
+            #expect(bench.vote?.zxid == Zxid.none)
+        }
+        #expect(bench.peer.waiting == .voters(absent: servers(3), recovering: servers(1)))
+    }
+
+    /// Server 1 voted, and lost its disk before it connected.
+    @Test func `a leader begins no epoch with a recovering voter, and does not invite it`() {
+        var bench = PeerBench(3, with: .complete())
+        bench.win(as: 3, with: [1: .complete()])
+        bench.introduce(1, .empty)
+        #expect(bench.ordered == [])
+        bench.introduce(2, .complete())
+        #expect(bench.savedEpochs?.accepted == 6 && bench.invited == [2])
+    }
+
+    @Test func `a recovering voter of an earlier release does not count either`() {
+        var blank = LogSummary.empty
+        blank.status = nil
+        var bench = PeerBench(3, with: .complete())
+        bench.win(as: 3, with: [1: blank])
+        bench.introduce(1, blank)
+        #expect(bench.ordered == [])
+    }
+
+    @Test func `the best survivor leads once every voter has promised, in an epoch from the clock`()
+    {
+        var bench = PeerBench(3, with: .complete())
+        bench.win(as: 3, with: [1: .empty, 2: .empty])
+        bench.introduce(1, .empty)
+        #expect(bench.savedEpochs == nil)
+        bench.introduce(2, .empty)
+        #expect(bench.savedEpochs?.accepted == PeerBench.clockEpoch)
+        #expect(bench.reports == [.writesMayBeLost(after: zxid(5, 7), servers(1, 2))])
+        bench.step(.epochsSaved)
+        bench.promise(link: 1, .empty)
+        #expect(bench.savedSummary == nil)
+        bench.promise(link: 2, .empty)
+        #expect(bench.savedSummary?.history == LogSummary.ownID)
+    }
+
+    /// The epoch was chosen while server 1 counted as complete, so it is not from the clock, and may have had a leader.
+    @Test func `the basis cannot get weaker while a leader invites`() {
+        var bench = PeerBench(4, of: 4, with: .complete())
+        bench.win(as: 4, with: [1: .complete(), 2: .empty, 3: .empty])
+        for (server, summary) in [(1, LogSummary.complete()), (2, .empty), (3, .empty)]
+            as [(Int64, LogSummary)]
+        {
+            bench.introduce(server, summary)
+        }
+        #expect(bench.savedEpochs?.accepted == 6)
+        bench.step(.epochsSaved)
+        bench.introduce(1, .empty, link: 11)
+        for link in [2, 3] as [UInt64] { bench.answerPing(2, link: link) }
+        for link in [2, 3, 11] as [UInt64] {
+            bench.promise(link: link, .empty)
+            #expect(bench.savedSummary == nil)
+        }
+    }
+
+    @Test func `one of two voters repairs itself without an operator`() {
+        var bench = PeerBench(2, of: 2, with: .complete())
+        bench.win(as: 2, with: [1: .damaged])
+        bench.introduce(1, .damaged)
+        #expect(bench.savedEpochs?.accepted == 6 && bench.invited == [1] && bench.reports == [])
+    }
+
+    // MARK: Rule 3: recovery needs a confirmed leader
+
+    /// Servers 1 and 2 may have elected another leader and written, before server 1 lost its disk.
+    @Test func `a recovering learner is invited only after a later ping has a quorum`() {
+        var bench = PeerBench.serving()
+        bench.step(.confirmLeadership)
+        bench.introduce(1, .empty)
+        #expect(bench.invited == [])
+        // This round began before the learner came.
+        bench.answerPing(1, link: 2)
+        #expect(bench.invited == [])
+        bench.answerPing(2, link: 2)
+        #expect(bench.invited == [1])
+    }
+
+    @Test func `a recovering learner does not keep a leader without a quorum in place`() {
+        var bench = PeerBench.serving()
+        bench.step(.learnerLost(LinkID(2)))
+        bench.introduce(1, .empty)
+        _ = bench.pass(100)
+        #expect(bench.peer.lastResignation == .noQuorum)
+    }
+
+    // MARK: Rule 4: promises count together
+
+    /// Server 1 promises, loses its disk, recovers from the old leader, and acknowledges a write there. Its broken
+    /// link goes unnoticed. With the promise of server 3, this leader would enter an epoch without that write.
+    @Test func `a promise does not count with a later learner's until it is confirmed`() {
+        var bench = PeerBench(5, of: 5, with: .complete())
+        bench.win(as: 5, with: [1: .complete(), 2: .complete()])
+        bench.introduce(1, .complete())
+        bench.introduce(2, .complete())
+        bench.step(.epochsSaved)
+        bench.promise(link: 1)
+        bench.introduce(3, .complete())
+        #expect(bench.effects.contains(.sendToLearner(.confirm(round: 2), LinkID(1))))
+        bench.promise(link: 3)
+        #expect(bench.savedSummary == nil)
+        bench.answerPing(2, link: 1)
+        #expect(bench.savedSummary != nil)
+    }
+
+    @Test func `a learner answers that ping while its disk is busy`() {
+        var bench = PeerBench(1, with: .complete())
+        bench.hear(3, .complete())
+        _ = bench.pass(200)
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.fromLeader(
+            .leaderInfo(zxid(6, 0), protocolVersion: 0x1_0000, summary: .complete()))
+        #expect(
+            bench.fromLeader(.confirm(round: 2)) == [
+                .sendToLeader(.ping(Zxid(round: 2), touched: []), LinkID(1))
+            ])
+    }
+
+    // MARK: Rules 5 and 6: a fresh promise, and the best log
+
+    /// Server 1 has accepted epoch 6 from another candidate.
+    @Test func `a promise that another candidate got first does not count`() {
+        var bench = PeerBench(3, with: .complete())
+        bench.win(as: 3, with: [1: .complete()])
+        bench.introduce(1, .complete())
+        bench.step(.epochsSaved)
+        _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(5, 7), currentEpoch: -1), link: 1)
+        #expect(bench.savedSummary == nil)
+    }
+
+    /// Server 1 went back to the old leader after it had voted, and acknowledged a write.
+    @Test func `a learner with a better log does not count`() {
+        var bench = PeerBench(3, with: .complete())
+        bench.win(as: 3, with: [1: .complete()])
+        bench.introduce(1, .complete(upTo: zxid(5, 8)))
+        bench.step(.epochsSaved)
+        bench.promise(link: 1, .complete(upTo: zxid(5, 8)))
+        #expect(bench.reports == [.dismissed(ServerID(1), LinkID(1), .shouldLead(zxid(5, 8)))])
+        #expect(bench.savedSummary == nil)
+    }
+
+    /// The members change from 1, 2, 3 to 1, 4, 5 at 5:7. In the election, servers 1 and 5 lacked that. Since then they
+    /// may have gone back to the old leader, and committed what server 4 has.
+    @Test func `only promises show that a proposed voter's longer log was not committed`() {
+        let (behind, ahead) = (
+            LogSummary.complete(upTo: zxid(5, 6)), LogSummary.complete(upTo: zxid(5, 8))
+        )
+        var bench = PeerBench(3, with: .complete()) {
+            $0.mayReconfigure = true
+            $0.proposedEnsemble = EnsembleConfiguration(voters: servers(1, 4, 5)).versioned(
+                zxid(5, 7))
+        }
+        bench.win(as: 3, with: [1: behind, 5: behind])
+        bench.introduce(1, behind)
+        bench.introduce(4, ahead)
+        bench.step(.epochsSaved)
+        bench.promise(link: 1, behind)
+        bench.promise(link: 4, ahead)
+        #expect(bench.savedSummary == nil)
+    }
+
+    // MARK: Rule 7: damage blocks a lossy election
+
+    /// The files of server 1 may hold what it acknowledged with server 2.
+    @Test func `with a recovering quorum, damage takes an operator`() {
+        var voter = PeerBench(2, with: .empty)
+        voter.hear(1, .damaged)
+        voter.hear(3, .complete())
+        _ = voter.pass(200)
+        #expect(voter.vote?.zxid == Zxid.none && voter.peer.waiting == .damaged(servers(1)))
+        var leader = PeerBench(3, with: .complete())
+        leader.win(as: 3, with: [1: .empty, 2: .empty])
+        leader.introduce(1, .damaged)
+        leader.introduce(2, .empty)
+        #expect(leader.ordered == [])
+    }
+
+    // MARK: Rule 8: histories stay apart
+
+    /// Both were restored from one backup, so only their ids differ.
+    @Test func `a leader turns away a learner with another history id`() {
+        var twin = LogSummary.complete()
+        twin.history = HistoryID(value: 56)
+        var bench = PeerBench.serving()
+        bench.introduce(1, twin)
+        #expect(bench.reports == [.dismissed(nil, LinkID(1), .otherHistory)])
+        twin.history = nil
+        bench.introduce(1, twin, link: 11)
+        #expect(bench.reports == [] && bench.invited == [11])
+    }
+
+    /// An empty member may have taken its list from an old machine.
+    @Test(arguments: [
+        (LogSummary.foreign, false), (.empty, false), (.complete(upTo: zxid(5, 9)), true),
+    ])
+    func `a member with data takes a list only from its own history`(
+        sender: LogSummary, isAdopted: Bool
+    ) {
+        let list = EnsembleConfiguration(voters: servers(2, 3, 4)).versioned(zxid(5, 9))
+        var bench = PeerBench(1, with: .complete()) { $0.mayReconfigure = true }
+        bench.hear(4, sender, members: list)
+        #expect((bench.peer.membership.committed.voters == list.voters) == isAdopted)
+    }
+
+    @Test func `a leader's list replaces one that an empty member took from an old machine`() {
+        let old = EnsembleConfiguration(voters: servers(1, 4, 5)).versioned(zxid(9, 2))
+        let current = EnsembleConfiguration(voters: servers(1, 2, 3)).versioned(zxid(5, 0))
+        var bench = PeerBench(1, with: .empty) { $0.mayReconfigure = true }
+        bench.hear(4, .foreign, members: old)
+        bench.hear(3, .complete(), for: (3, .complete()), .leading, members: current)
+        #expect(bench.peer.membership.committed.voters == current.voters)
+    }
+
+    /// Server 1 entered the first epoch, and has missed all writes. Server 3 has them, and is down.
+    @Test func `a voter without transactions does not help another history to a quorum`() {
+        var bench = PeerBench(1, with: .complete(upTo: .init(epoch: 5)).withoutTransactions)
+        bench.hear(2, .foreign)
+        _ = bench.pass(200)
+        #expect(bench.vote?.zxid == Zxid.none)
+    }
+
+    @Test func `an empty voter backs neither of two histories`() {
+        var bench = PeerBench(1, of: 4, with: .empty)
+        bench.hear(2, .complete())
+        bench.hear(3, .foreign)
+        bench.hear(4, .empty)
+        _ = bench.pass(200)
+        #expect(bench.vote?.zxid == Zxid.none && bench.peer.waiting == .conflict)
+    }
+}
+
+extension LogSummary {
+    fileprivate var withoutTransactions: LogSummary {
+        var summary = self
+        summary.last = .zero
+        return summary
+    }
+}
