@@ -1,0 +1,181 @@
+/* The safety rules and the assumptions of docs/protocol.md. Each WITHOUT_ switch removes a rule, or a part of one. */
+
+#define isMajority(set, all) (2 * size((set) & (all)) > size(all))
+#ifdef NEW_LIST
+#define isQuorum(l, set) (isMajority(set, oldVoters[l]) && isMajority(set, newVoters[l]))
+/* A write from before the proposed list needs only the old voters. */
+#define mayCommit(l, w) \
+    (isMajority(ackers[w], oldVoters[l]) && (w < proposal(history[l]) || isMajority(ackers[w], newVoters[l])))
+#else
+#define isQuorum(l, set) isMajority(set, oldVoters[l])
+#define mayCommit(l, w) isQuorum(l, ackers[w])
+#endif
+
+/* Rule 1: recovering is durable. A member knows of its loss from the marker, or from having no data at all. */
+#define isBlank(m) (log[m] == 0 && current[m] == 0)
+#define condition(m) (marker[m] || isBlank(m) -> loss[m] : COMPLETE)
+#define isNew(m) (log[m] == 0 && loss[m] != DAMAGED)
+
+/* Rule 8: histories stay apart. An id counts once the log has a transaction. */
+#if defined(FOREIGN) && !defined(WITHOUT_RULE_8)
+#define countingId(m) (leader[m] == m -> (history[m] -> leaderId[m] : 0) : (log[m] | oldFiles[m] -> id[m] : 0))
+#define conflict(a, b) (countingId(a) && countingId(b) && countingId(a) != countingId(b))
+#else
+#define conflict(a, b) false
+#endif
+
+/* A log with transactions never gets another id, even from a leader whose own id does not count yet. */
+#if defined(FOREIGN) && !defined(WITHOUT_RULE_8) && !defined(WITHOUT_RULE_8_RELABEL)
+#define wouldRelabel(m, l) (countingId(m) && id[m] != (leader[l] == l -> leaderId[l] : (id[l] -> id[l] : drawnId(l))))
+#else
+#define wouldRelabel(m, l) false
+#endif
+
+/* A member is complete only in the history whose id it has stored, even if that id does not count yet. */
+#if defined(FOREIGN) && !defined(WITHOUT_RULE_8) && !defined(WITHOUT_RULE_8_STORED_ID)
+#define vouches(m, l) (condition(m) == COMPLETE && id[m] == leaderId[l])
+#else
+#define vouches(m, l) (condition(m) == COMPLETE)
+#endif
+
+/* A member without data conflicts with nobody, so it may have its list from another history. Members with data do not
+   adopt that list, and a serving leader's list replaces it. */
+#define hasData(m) (log[m] | oldFiles[m])
+#if defined(WITHOUT_RULE_8) || defined(WITHOUT_RULE_8_LISTS)
+#define trusts(p) true
+#else
+#define trusts(p) (!hasData(me) || hasData(p))
+#endif
+#define isOverruled(p) (!hasData(me) && stage[p] == BROADCASTING && hasData(p) && list[p] != list[me])
+#define mayAdopt(p) (boss == NOBODY && !conflict(me, p) && trusts(p) && (isNewer(list[p], list[me]) || isOverruled(p)))
+
+/* A leader turns away a learner whose committed list is newer than its own. */
+#ifdef WITHOUT_NEWER_LIST
+#define hasNewerList(other) false
+#else
+#define hasNewerList(other) isNewer(list[me], other)
+#endif
+
+/* Empty members that found an ensemble with a foreign list are not this ensemble. */
+#ifdef FOREIGN_LIST
+#define drawnId(l) (list[l] -> ALIEN : NATIVE)
+#else
+#define drawnId(l) NATIVE
+#endif
+
+/* Rule 7: damage blocks a lossy election. A quorum of either list may have acknowledged writes on its own. */
+#if defined(NEW_LIST) && !defined(WITHOUT_RULE_7_EITHER_LIST)
+#define isLossy(l) (isMajority(recovering[l], oldVoters[l]) || isMajority(recovering[l], newVoters[l]))
+#else
+#define isLossy(l) isQuorum(l, recovering[l])
+#endif
+#ifdef WITHOUT_RULE_7
+#define damageBlocks(l) false
+#else
+#define damageBlocks(l) (damaged[l] & voters(l) && isLossy(l))
+#endif
+
+/* Rule 2: an epoch needs a basis. */
+#ifdef WITHOUT_RULE_2
+#define hasQuorum(l, set) isQuorum(l, set)
+#else
+#define hasQuorum(l, set) isQuorum(l, (set) & ~recovering[l])
+#endif
+#define hasEveryVoter(l, set) ((voters(l) & ~(set)) == 0 && !damageBlocks(l))
+#define hasFounders(l, set) (isQuorum(l, (set) & newcomers[l]) && ((set) & voters(l) & ~newcomers[l]) == 0)
+#define bestBasis(l) \
+    (hasQuorum(l, came[l]) -> quorum : \
+    (hasEveryVoter(l, came[l]) -> everyVoter : (hasFounders(l, came[l]) -> founding : 0)))
+#define hasBasis(l, kind, set) \
+    (kind != everyVoter && hasQuorum(l, set) || kind != quorum && hasEveryVoter(l, set) || \
+    kind == founding && hasFounders(l, set))
+
+/* The clock gives an epoch above all earlier ones. If every voter is new, a new history begins without it. */
+#define areAllNew(l) ((voters(l) & ~newcomers[l]) == 0)
+#ifdef WITHOUT_CLOCK
+#define needsClock(l, kind) false
+#else
+#define needsClock(l, kind) (kind == founding || kind == everyVoter && isLossy(l) && !areAllNew(l))
+#endif
+/* Learners may come back without their disks after the epoch was chosen. */
+#ifdef WITHOUT_RULE_2_CLOCK
+#define missesClock(l) false
+#else
+#define missesClock(l) (needsClock(l, basis[l]) && !byClock[l])
+#endif
+
+/* Rule 3: recovery needs a confirmed leader. */
+#ifdef WITHOUT_RULE_3
+#define isConfirmed(l, m) (stage[l] == BROADCASTING)
+#else
+#define isConfirmed(l, m) (confirmers[m] == EVERYONE)
+#endif
+#ifdef WITHOUT_RULE_2
+#define invitesAll(l) (stage[l] == INVITING)
+#else
+#define invitesAll(l) (stage[l] == INVITING && basis[l] != quorum)
+#endif
+#define mayInvite(l, m) (stage[l] >= INVITING && (vouches(m, l) || invitesAll(l) || isConfirmed(l, m)))
+
+/* Rule 4, that promises count together, is in `invite`. */
+
+/* Rule 5: a promise is fresh, and a member follows no leader of an earlier epoch. */
+#ifdef WITHOUT_RULE_5
+#define isFresh(m, l) true
+#else
+#define isFresh(m, l) (accepted[m] < epoch[l])
+#endif
+#ifdef WITHOUT_RULE_5_ORDER
+#define mayFollow(m, l) true
+#else
+#define mayFollow(m, l) (accepted[m] <= epoch[l])
+#endif
+
+/* Rule 6: the leader has the best log. A damaged member has lost its position. */
+#define rank(m) (max(current[m], epochOf[last(log[m])]) * 256 + zxid(last(log[m])))
+#ifdef WITHOUT_RULE_6
+#define outranks(m, l) false
+#else
+#define outranks(m, l) (condition(m) != DAMAGED && rank(m) > rank(l))
+#endif
+/* The exception: a voter that is only proposed may be ahead, if no quorum can have the proposal. Only a
+   promise shows that a voter lacks it, since a voter that has not promised can still get it from the old leader. */
+#ifdef NEW_LIST
+#define lacksProposal(m, l) (condition(m) == COMPLETE && isNewer(proposal(history[l]), last(log[m])))
+#define counted(l) (promised[l] & ~(isQuorum(l, ~behind[l]) -> ahead[l] : 0))
+#else
+#define counted(l) promised[l]
+#endif
+
+/* The assumptions. The search leaves out a run only where a candidate would end gathering or inviting against one
+   of the first two.
+   "Damage leaves a trace" is in the faults: none of them rolls a disk back, and damage spares the history id unless
+   WITHOUT_ASSUMPTION_ID is set. There are no Apache members. */
+#define forAll(set, test) ((!has(set, 0) || test(0)) && (!has(set, 1) || test(1 % MEMBERS)) && \
+    (!has(set, 2) || test(2 % MEMBERS)) && (!has(set, 3) || test(3 % MEMBERS)) && (!has(set, 4) || test(4 % MEMBERS)))
+
+/* Founding: the absent voters have no data, and none of them is serving. Once a disk has been lost, and a promise with
+   it, none of them has got to a later epoch either. */
+#define isLater(m) (stage[me] == INVITING && max(epoch[m], accepted[m]) > epoch[me])
+#define isUnused(m) (isNew(m) && stage[m] != BROADCASTING && !(losses && isLater(m)))
+#ifdef WITHOUT_ASSUMPTION_FOUNDING
+#define foundsOverData(l, set) false
+#else
+#define foundsOverData(l, set) (!hasQuorum(l, set) && !forAll(voters(l) & ~(set), isUnused))
+#endif
+
+/* A member list survives: it does not happen that a quorum of an outdated list lose their disks, and its other voters
+   have all missed the change. If they are all new, that goes for a proposed change as well. */
+#ifdef NEW_LIST
+#define missedChange(m) (list[m] == 0 && ((log[m] | history[m]) & changes) == 0)
+#else
+#define missedChange(m) true
+#endif
+#if defined(NEW_LIST) && !defined(WITHOUT_ASSUMPTION_LIST)
+#define isOutdated(l) (voters(l) == OLD_LIST && (isChanged || areAllNew(l) && !forAll(EVERYONE, missedChange)))
+#define revivesOldList(l) (isOutdated(l) && isLossy(l) && (informed[l] & OLD_LIST) == 0)
+#else
+#define revivesOldList(l) false
+#endif
+
+#define assumptionsHold(l, set) (!foundsOverData(l, set) && !revivesOldList(l))
