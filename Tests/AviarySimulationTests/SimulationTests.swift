@@ -15,6 +15,9 @@ struct SimulationTests {
         for count in SimulationStatistics.Count.allCases where !Self.isRare(count) {
             #expect(statistics[count] > 0, "\(count.name)")
         }
+        // What the checkers excuse stays the exception.
+        #expect(statistics[.historiesGivenUp] * 20 < statistics[.epochs])
+        #expect(statistics[.lossesByRollback] <= statistics[.rollbacks])
         #expect(statistics[.commits] > 10_000)
         #expect(statistics[.epochs] > 200)
         #expect(statistics[.crashes] > 200)
@@ -29,7 +32,8 @@ struct SimulationTests {
     private static func isRare(_ count: SimulationStatistics.Count) -> Bool {
         let rare: [SimulationStatistics.Count] = [
             .readOnlySessions, .diskFaults, .endsWithoutList, .foreignDisks, .dataSetAside,
-            .historiesGivenUp, .repairs,
+            .historiesGivenUp, .repairs, .interventions, .rollbacks, .lossesOfEveryCopy,
+            .lossesToOtherHistories, .lossesByFounding, .lossesByRollback,
         ]
         return rare.contains(count)
     }

@@ -125,6 +125,16 @@ struct MemberStartupTests {
             try start(listed: Self.members(1)) { $0.recovery.hashSeed = 8 }.recovered.history == id)
     }
 
+    @Test func `a proposal to go on alone begins no history`() throws {
+        try follow(start())
+        var files = MemoryFiles(disk: disk)
+        let (all, alone) = (
+            Self.members(1, 2, 3, version: 1 << 32), Self.members(1, version: 1 << 32 | 5)
+        )
+        try StoredMembership(committed: all.committed, proposed: alone.committed).save(to: &files)
+        #expect(try start().recovered.history == Self.id)
+    }
+
     @Test(arguments: [([1, 2, 3], [1, 4, 5]), ([1, 2, 9], [1, 2, 9])] as [([Int64], [Int64])])
     func `former members replace an old zoo.cfg of their ensemble, and no other`(
         listed: [Int64], used: [Int64]

@@ -235,7 +235,7 @@ inline findDamage() {
 #ifdef WITHOUT_RULE_1
 #define needsMarker false
 #else
-#define needsMarker (!marker[me] && !vouches(me, boss))
+#define needsMarker (!marker[me] && condition(me) != COMPLETE)
 #endif
 #define mayStore (phase[me] == PROMISED && stage[boss] >= SYNCHRONIZING || phase[me] == COPYING && boss == me)
 #ifdef FOREIGN

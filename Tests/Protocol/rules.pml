@@ -31,7 +31,7 @@
 #define wouldRelabel(m, l) false
 #endif
 
-/* A member is complete only in the history whose id it has stored, even if that id does not count yet. */
+/* A member counts as complete only in the history whose id it has stored, even if that id does not count yet. */
 #if defined(FOREIGN) && !defined(WITHOUT_RULE_8) && !defined(WITHOUT_RULE_8_STORED_ID)
 #define vouches(m, l) (condition(m) == COMPLETE && id[m] == leaderId[l])
 #else
@@ -115,7 +115,7 @@
 #else
 #define invitesAll(l) (stage[l] == INVITING && basis[l] != quorum)
 #endif
-#define mayInvite(l, m) (stage[l] >= INVITING && (vouches(m, l) || invitesAll(l) || isConfirmed(l, m)))
+#define mayInvite(l, m) (stage[l] >= INVITING && (condition(m) == COMPLETE || invitesAll(l) || isConfirmed(l, m)))
 
 /* Rule 4, that promises count together, is in `invite`. */
 

@@ -153,6 +153,24 @@ struct FoundingTests {
         #expect(duplicates == [3])
     }
 
+    /// They were recovering when they last voted, in the election that founded the ensemble.
+    @Test func `what voters said in an earlier election does not make them recovering`() {
+        var peers = KnownPeers()
+        let vote = Notification(
+            state: .looking, leader: ServerID(2), zxid: .none, electionEpoch: 1, peerEpoch: 0,
+            configuration: nil, summary: .empty)
+        peers.record(vote, from: ServerID(2))
+        let basis = { (peers: KnownPeers) in
+            peers.attendance(
+                of: servers(1, 2), with: .complete(), of: ServerID(1),
+                in: .init(majorityOf: servers(1, 2, 3))
+            ).basis(mayFound: false)
+        }
+        #expect(basis(peers) == nil)
+        peers.votes = [:]
+        #expect(basis(peers) == .quorum)
+    }
+
     // MARK: Candidates whose disk has changed
 
     @Test func `a voter gives up its vote for one that comes back with another disk`() {

@@ -107,6 +107,16 @@ struct RecoveryRuleTests {
         }
     }
 
+    /// Server 2 has the proposal to remove server 1, so it needs server 3, which has lost that proposal.
+    @Test func `a recovering voter votes when all voters are looking, and only then`() {
+        var bench = PeerBench(3, with: .empty)
+        bench.hear(1, .complete(upTo: zxid(5, 6)), for: (2, .complete()), .following)
+        bench.hear(2, .complete())
+        #expect(bench.vote?.zxid == Zxid.none)
+        bench.hear(1, .complete(upTo: zxid(5, 6)))
+        #expect(bench.vote?.leader == ServerID(2))
+    }
+
     @Test func `one of two voters repairs itself without an operator`() {
         var bench = PeerBench(2, of: 2, with: .complete())
         bench.win(as: 2, with: [1: .damaged])

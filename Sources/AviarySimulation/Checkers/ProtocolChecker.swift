@@ -88,7 +88,7 @@ struct ProtocolChecker {
         let log = replicas[member].log
         let isLate = epoch < history.last.epoch && ledger.holds(history.end, log)
         let earlier = mayHaveForked ? history.end : history.end(before: epoch)
-        if !ledger.holds(log, earlier), !(mayHaveForked && isLate), !givesUpHistory(for: member) {
+        if !ledger.holds(log, earlier), !givesUpHistory(for: member), !(mayHaveForked && isLate) {
             fail(
                 .primaryIntegrity,
                 "\(Knobs.id(of: member)) leads epoch \(epoch) with a history up to"

@@ -152,8 +152,10 @@ package struct MemberStartup: Sendable {
             notes.append(
                 "a standalone server has written to this data, so it is no longer its former ensemble's history"
             )
-        } else if stored?.committed.voters.count ?? 0 > 1,
-            membership.latest.voters == [settings.server]
+        } else if stored?.latest.voters.count ?? 0 > 1,
+            [settings.listed, membership].allSatisfy({
+                $0.committed.voters == [settings.server] && $0.proposed == nil
+            })
         {
             beginsHistory = true
             notes.append(

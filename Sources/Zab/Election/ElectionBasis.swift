@@ -16,7 +16,7 @@ struct Attendance {
     /// A voter without transactions is recovering too if it has stored another history's id: it has nothing that
     /// would show a conflict, and cannot vouch for this history.
     func voters(_ standings: LogSummary.Standing...) -> [ServerID] {
-        let ids = present.compactMap { $0.summary?.establishedHistory?.value }
+        let ids = present.compactMap { $0.summary?.history?.value }
         return present.filter { voter in
             guard let summary = voter.summary else { return standings.contains(.complete) }
             let isForeign =

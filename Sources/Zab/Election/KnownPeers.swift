@@ -26,12 +26,14 @@ struct KnownPeers: Hashable, Sendable {
         }
     }
 
-    /// The given servers, with this one's own summary.
+    /// The given servers, with this one's own summary. One that was not heard in this election may be complete by now.
     func attendance(
         of servers: [ServerID], with own: LogSummary, of server: ServerID,
         in verifier: QuorumVerifier
     ) -> Attendance {
-        Attendance(servers.map { ($0, $0 == server ? own : summaries[$0]) }, in: verifier)
+        Attendance(
+            servers.map { ($0, $0 == server ? own : votes[$0] == nil ? nil : summaries[$0]) },
+            in: verifier)
     }
 
     func hasLegacyVoters(in verifier: QuorumVerifier) -> Bool {

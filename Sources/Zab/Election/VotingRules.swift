@@ -52,9 +52,13 @@ extension FastLeaderElection {
     func mustAbstain(at now: Instant) -> Bool {
         guard membership.isVoter else { return false }
         if lacksEnsembleToJoin { return true }
+        let attendance = attendance
         if attendance.voters(.complete).contains(settings.server) { return false }
         let basis = attendance.basis(mayFound: peers.mayFound(at: now))
-        return basis == nil || basis == .quorum || hasConflict
+        // The others may have a proposed member list in which they are no quorum.
+        let areAllLooking =
+            attendance.absent.isEmpty && peers.votes.values.allSatisfy { $0.state == .looking }
+        return basis == nil || basis == .quorum && !areAllLooking || hasConflict
     }
 
     /// This server, and the voters that it hears in this election.
