@@ -1,24 +1,14 @@
 """Committed membership against configuration files that are stale, regenerated or copied."""
 
 import re
-import struct
 
 import harness
 from harness import rawclient
-from harness.deployment import RECONFIG, DeploymentCase
+from harness.deployment import DeploymentCase
+from harness.secured import members, reconfigure
 
 SETTINGS = ("reconfigEnabled=true", "standaloneEnabled=false", "skipACL=yes")
 BAD_ARGUMENTS = -8
-
-
-def reconfigure(host, joining=None, leaving=None):
-    fields = [struct.pack(">i", -1) if text is None else rawclient.text(text) for text in (joining, leaving, None)]
-    return host.client().call(RECONFIG, b"".join(fields) + struct.pack(">q", -1)).error
-
-
-def members(host):
-    reply = host.client().call(rawclient.GET_DATA, rawclient.watch_record("/zookeeper/config"))
-    return re.findall(r"server\.(\d+)=", reply.body.text())
 
 
 class Membership(DeploymentCase):
@@ -117,9 +107,9 @@ class Membership(DeploymentCase):
             host.configure(self.hosts, "joinOnly=true", "initLimit=1")
             host.spawn()
         for host in others:
-            host.wait_for_log("without having heard from all voters")
+            host.wait_for_log("joinOnly is set; waiting for a voter with data")
         with self.assertRaises(harness.TooLong):
-            harness.wait_until(others[0].mode, 2)
+            harness.wait_until(others[0].mode, 3)
         first.kill()
         first.configure(self.hosts)
         self.start(first)
@@ -127,7 +117,7 @@ class Membership(DeploymentCase):
 
     def test_an_ensemble_founded_without_one_voter_has_zxids_that_fit_a_double(self):
         for host in self.hosts:
-            host.configure(self.hosts, "initLimit=1")
+            host.configure(self.hosts, "foundingWait=500")
         leader, _ = self.start(*self.hosts[:2])
         self.assertIn(leader.epoch(), range(1000, 1 << 21))
 

@@ -30,7 +30,7 @@ class Repair(DeploymentCase):
         kill_when_noted(victim)
         intact = shutil.copytree(victim.directory, self.folder / "intact")
         files = sorted(victim.directory.glob("*/version-2/*"))
-        self.assertGreaterEqual(len(files), 9)
+        self.assertGreaterEqual(len(files), 10)
         bystander = leader.client(timeout_milliseconds=40_000)
         for path in files:
             for damage in (flip_bit, truncate, empty, delete):
@@ -58,9 +58,10 @@ class Repair(DeploymentCase):
         damaged.log.unlink()
         damaged.spawn()
         behind.spawn()
-        damaged.wait_for_log("without having heard from all voters")
+        for host in (damaged, behind):
+            host.wait_for_log(f"waiting for server {intact.number}, which may have the only copy")
         with self.assertRaises(harness.TooLong):
-            harness.wait_until(behind.mode, 2)
+            harness.wait_until(behind.mode, 3)
         self.assertEqual(files, sorted(damaged.data.rglob("*")))
         self.start(intact)
         for host in self.serving():
