@@ -6,8 +6,7 @@ KINDS = (GROWTH, LOSS)
 SIZES = (100, 1_000, 10_000, 100_000, 1_000_000)
 TICK_MILLISECONDS = 100
 SYNC_LIMIT = 50
-# `initLimit` is how long a member without data waits for the others, and also the time in which a
-# follower has to receive its snapshot.
+# Both `foundingWait`, which a majority without data waits for the others, and `initLimit`.
 INIT_SECONDS = 1.5
 INIT_SECONDS_PER_NODE = 5e-6
 # A run with this many nodes takes about twice as long, and is drawn half as often.
@@ -30,6 +29,7 @@ class Choices:
         self.late = draw.choice(full) if len(full) > 1 and draw.random() < 0.5 else None
         # Every third ensemble is stopped after its first start, and started again with the data it has then.
         self.starts = [self.draw_starts(draw) for _ in range(draw.choice((1, 1, 2)))]
+        self.founds_with_all = draw.random() < 0.5
 
     def draw_starts(self, draw):
         """(seconds after the first start, identity) for each member. The next member may start at the same
@@ -44,7 +44,9 @@ class Choices:
     @property
     def settings(self):
         return (f'tickTime={TICK_MILLISECONDS}', f'syncLimit={SYNC_LIMIT}',
-                f'initLimit={round(self.init_seconds * 1000 / TICK_MILLISECONDS)}')
+                f'initLimit={round(self.init_seconds * 1000 / TICK_MILLISECONDS)}',
+                f'foundingWait={round(self.init_seconds * 1000)}',
+                f'foundWithAllVoters={str(self.founds_with_all).lower()}')
 
     def __str__(self):
         notes = {identity: f'{identity} (empty)' for identity in self.empty} | {self.late: f'{self.late} (late)'}
@@ -52,4 +54,6 @@ class Choices:
         line = ', '.join(f'{notes.get(identity, identity)} at {at} s' for at, identity in first)
         for starts in again:
             line += '; again ' + ', '.join(f'{identity} at {at} s' for at, identity in starts)
+        if self.founds_with_all:
+            line += '; foundWithAllVoters'
         return f'{self.kind} {self.seed}: {self.nodes} nodes; {line}'

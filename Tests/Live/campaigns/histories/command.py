@@ -1,20 +1,23 @@
 """Starts ensembles whose members have different data, and checks that none of it is lost silently.
 
 Each run starts real servers in random order and at random intervals: together, while the others start,
-while they wait, or after `initLimit`, when they have stopped waiting. A client writes all the time and
-records what was acknowledged.
+while they wait, or after `foundingWait` and `initLimit`. Half of the ensembles have `foundWithAllVoters`. A
+client writes all the time and records what was acknowledged.
 
   growth   one member has data and the others are empty: a standalone server becomes an ensemble
   loss     all members have data, then some disks are emptied while the ensemble is down
 
 Every third ensemble is stopped and started again. After that,
 
+  - no leader was elected before a majority with data, or all members, had started, unless a majority without
+    data was alone for `foundingWait` and may found an ensemble
+  - unless it did, all members serve everything that was acknowledged
   - each member serves, or logs why it stays out and what to do, and has changed none of its files
   - everything acknowledged is served, or is on the disk of a member that stays out
   - no member stays out if everything it has is served
   - all members that serve have the same tree
-  - a leader was elected soon after a majority could vote
-  - a history that began without the existing data has a different kind of epoch
+  - a leader was elected soon after that was possible
+  - after a majority has lost its disks, or founded an ensemble, the epoch comes from the clock
 
 The seed determines a run's choices, but not its exact timing. On a violation the exit status is 1 and the
 directory with each member's data, log and zoo.cfg is kept; events.log in it has the sequence of events.

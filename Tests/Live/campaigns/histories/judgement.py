@@ -1,13 +1,17 @@
 """What Scripts/histories checks once each member serves or has logged why it doesn't."""
+import re
+
 import harness
+from campaigns.histories.choices import LOSS
 from campaigns.histories.run import checksums
 from harness import ensembles
 
-# A history that begins while a voter isn't heard has an epoch derived from the clock.
+# An epoch that begins while a voter isn't heard, or after a majority has lost its disks, comes from the clock.
 FIRST_LARGE_EPOCH = 10_000
 # An election that fails and is repeated after `initLimit` takes less. Only a member that never votes takes more.
 LONGEST_ELECTION_SECONDS = 10.0
 REMEDY = 'aviary data set-aside'
+WARNINGS = re.compile('acknowledged writes after it are lost|founding an ensemble without having heard')
 LONGEST_ADVICE_SECONDS = 5.0
 MOST_SHOWN = 5
 
@@ -22,7 +26,7 @@ def judge(run):
         run.complain(f'no majority serves: {run.states()}')
         return
     if max(run.leader_after) > LONGEST_ELECTION_SECONDS:
-        run.complain(f'a leader came {max(run.leader_after):.1f} s after a majority could vote')
+        run.complain(f'a leader came {max(run.leader_after):.1f} s after one was possible')
     run.write_some()
     run.writer.stop()
     for member in out:
@@ -65,6 +69,10 @@ def judge_losses(run, out):
              f'{"is" if has_base else "is not"}')
     if not has_base and epoch < FIRST_LARGE_EPOCH:
         run.complain(f'a history without the existing data began with epoch {epoch}')
+    if run.choices.kind == LOSS and len(run.choices.empty) > len(run.ensemble.members) // 2:
+        judge_lost_majority(run, epoch)
+    if (lost or not has_base or out) and not run.may_have_founded:
+        run.complain('data is not served, though no majority could found an ensemble without it')
     if not lost and has_base:
         for member in out:
             run.complain(f'member {member.identity} stays out, though all its data is served')
@@ -77,6 +85,13 @@ def judge_losses(run, out):
                      f'out: {", ".join(sorted(lost, key=int)[:MOST_SHOWN])}')
     if not has_base:
         run.complain('the existing data is neither served nor on the disk of a member that stays out')
+
+
+def judge_lost_majority(run, epoch):
+    if epoch < FIRST_LARGE_EPOCH:
+        run.complain(f'a majority had lost its disks, and the ensemble went on with epoch {epoch}')
+    if not any(WARNINGS.search(member.log_text()) for member in run.ensemble.members):
+        run.complain('a majority had lost its disks, and no log says that writes may be lost')
 
 
 def kept_by(run, member):

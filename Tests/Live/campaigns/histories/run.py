@@ -1,4 +1,5 @@
 """One run of Scripts/histories: starts an ensemble whose members have different data."""
+import math
 import re
 import time
 import zlib
@@ -13,6 +14,8 @@ LONGEST_WAIT_SECONDS = 30.0
 BETWEEN_POLLS_SECONDS = 0.01
 # A member that doesn't serve after this time and twice `initLimit`, while the others do, stays out.
 SETTLING_SECONDS = 3.0
+# A member that answers clients has reached the other members after this time.
+HEARING_SECONDS = 1.0
 
 
 class Run:
@@ -27,15 +30,17 @@ class Run:
                                            settings=choices.settings, directory=directory)
         self.writer = SteadyWriter(self.ensemble.members, choices.seed)
         self.complaints = []
-        # State of the current start, by member: when it first answered, checksums of its files before,
-        # the length of its log before, and its mode.
-        self.ready, self.files, self.log_at, self.modes = {}, {}, {}, {}
+        # State of the current start, by member: when it started and first answered, checksums of its files
+        # before, the length of its log before, and its mode.
+        self.started, self.ready, self.files, self.log_at, self.modes = {}, {}, {}, {}, {}
         # When the last of them changed.
         self.changed = self.began
         # Identities of members without data, and of those that stayed out at the last start.
         self.empty, self.out = set(choices.empty), set()
-        # For each start, the seconds between the first moment at which a majority could vote and a leader.
+        # For each start, the seconds between the first moment at which a leader was possible and a leader.
         self.leader_after = []
+        # Whether members without data were allowed to found an ensemble, which alone excuses a loss.
+        self.may_have_founded = False
         self.note(choices)
 
     def note(self, what):
@@ -101,7 +106,7 @@ class Run:
     def start_all(self, starts):
         """Returns when each member serves or stays out."""
         waiting, first, led = list(starts), time.monotonic(), len(self.leader_after)
-        self.ready, self.modes = {}, dict.fromkeys(self.ensemble.members)
+        self.started, self.ready, self.modes = {}, {}, dict.fromkeys(self.ensemble.members)
         end = first + waiting[-1][0] + self.choices.init_seconds + LONGEST_WAIT_SECONDS
         while waiting or not self.is_settled():
             if waiting and time.monotonic() >= first + waiting[0][0]:
@@ -109,7 +114,7 @@ class Run:
             for member in self.ensemble.running:
                 self.poll(member)
             if len(self.leader_after) == led and 'leader' in self.modes.values():
-                self.leader_after.append(max(0.0, time.monotonic() - self.leader_possible()))
+                self.note_leader()
             if time.monotonic() > end:
                 self.complain('no majority serves: ' + self.states())
                 return
@@ -120,8 +125,8 @@ class Run:
     def start(self, member):
         self.files[member] = checksums(member)
         self.log_at[member] = len(member.log_text())
+        self.changed = self.started[member] = time.monotonic()
         member.spawn()
-        self.changed = time.monotonic()
         self.note(f'member {member.identity} started')
 
     def poll(self, member):
@@ -134,14 +139,30 @@ class Run:
             self.changed = time.monotonic()
             self.note(f'member {member.identity}: {mode or "not serving"}')
 
-    def leader_possible(self):
-        """The first moment at which a majority could vote. A member with data votes as soon as it answers,
-        one without when all answer or after `initLimit`, and one that stayed out before never."""
-        never = float('inf')
-        ready = {member.identity: self.ready.get(member, never) for member in self.ensemble.members}
-        votes = [min(max(ready.values()), at + self.choices.init_seconds) if identity in self.empty else at
-                 for identity, at in ready.items() if identity not in self.out]
-        return min(sorted(votes)[len(ready) // 2], time.monotonic())
+    def leader_possible(self, since):
+        """The first moment at which docs/protocol.md allows a leader, if each member took part from its time in
+        `since`. One that stayed out before does not count."""
+        times = {member.identity: since.get(member, math.inf) for member in self.ensemble.members}
+        complete = [at for identity, at in times.items() if identity not in self.empty | self.out]
+        return min(self.majority_at(complete), max(times.values()), self.founding_possible(since))
+
+    def founding_possible(self, since):
+        """When a majority without data has waited for `foundingWait`; never if it has heard a member with data."""
+        empty = [at for member, at in since.items() if member.identity in self.empty]
+        at = self.majority_at(empty) + self.choices.init_seconds
+        heard = min((at for member, at in self.ready.items() if member.identity not in self.empty), default=math.inf)
+        return math.inf if self.choices.founds_with_all or heard + HEARING_SECONDS < at else at
+
+    def majority_at(self, times):
+        count = len(self.ensemble.members)
+        return sorted([*times, *[math.inf] * count])[count // 2]
+
+    def note_leader(self):
+        now = time.monotonic()
+        if now < self.leader_possible(self.started):
+            self.complain('a leader was elected while a member that may have the only copy was absent')
+        self.may_have_founded |= self.founding_possible(self.started) <= now
+        self.leader_after.append(max(0.0, now - self.leader_possible(self.ready)))
 
     def is_settled(self):
         out = [member for member, mode in self.modes.items() if not mode]
