@@ -49,7 +49,8 @@ groups:
           summary: "{{ $labels.instance }} runs, but has no quorum, and is not serving clients."
           description: >-
             A majority of the voters must run and reach each other on the election port. Check their logs, myid files
-            and host names.
+            and host names. An Aviary member that has lost data does not count: /readyz names the servers that it is
+            waiting for. See "An ensemble that waits" in operate.md before you delete any file.
 
       - alert: ZooKeeperTwoLeaders
         expr: count by (job) (leader_uptime) > 1
@@ -102,7 +103,7 @@ groups:
           finding: trees-differ
           summary: "{{ $labels.instance }} finds that its tree differs from its leader's."
           description: >-
-            Stop it, set its data aside, and start it empty: it copies the leader's.
+            While all other members serve, stop it, set its data aside, and start it empty: it copies the leader's.
 
       # Disks
 
