@@ -67,6 +67,18 @@ struct FoundingTests {
         #expect(bench.vote?.leader == ServerID(1))
     }
 
+    /// Server 1 has `joinOnly`, and joins once it hears that the others have a leader.
+    @Test func `a founder waits for a voter that abstains`() {
+        var bench = PeerBench(3, with: .empty) { $0.foundsWithAllVoters = true }
+        bench.hear(1, .empty)
+        bench.win(as: 3, with: [2: .empty])
+        bench.hear(1, .empty)
+        #expect(bench.peer.lastResignation == nil)
+        bench.introduce(2, .empty)
+        bench.introduce(1, .empty)
+        #expect(bench.invited == [2, 1])
+    }
+
     /// Server 3 had entered the first epoch, and server 1 had not, when the power failed.
     @Test func `an interrupted founding resumes`() {
         var entered = LogSummary.complete(upTo: zxid(5, 0))

@@ -114,20 +114,23 @@ extension Simulator {
         }
     }
 
-    /// Voters of the current history, without faults and connected to each other, that are a quorum in every
-    /// configuration that one of them goes by.
+    /// Voters of the current history, without faults and connected to each other, that are a quorum.
     private var healthyMajority: [Int]? {
         let healthy = checker.voters.filter { !faults(of: members[$0]).contains(true) }
         return healthy.lazy.map { center in healthy.filter { self.areConnected(center, $0) } }.first
         { group in
-            let ids = group.map { Knobs.id(of: $0) }
-            return checker.isQuorum(group)
-                && group.allSatisfy { one in
-                    group.allSatisfy { areConnected(one, $0) }
-                        && (members[one].membership ?? members[one].quorum.membership).verifier
-                            .isQuorum(ids)
-                }
+            isQuorumOfEachList(group)
+                && group.allSatisfy { one in group.allSatisfy { areConnected(one, $0) } }
         }
+    }
+
+    /// Whether these voters are a quorum in every configuration that one of them goes by.
+    func isQuorumOfEachList(_ group: [Int]) -> Bool {
+        let ids = group.map { Knobs.id(of: $0) }
+        return checker.isQuorum(group)
+            && group.allSatisfy {
+                (members[$0].membership ?? members[$0].quorum.membership).verifier.isQuorum(ids)
+            }
     }
 
     /// No member serves a tree that lacks what was committed `syncLimit` and two leader timeouts ago.

@@ -84,7 +84,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .leadsWithoutQuorum: "a leader that has lost its quorum serves until syncLimit"
         case .expiresWithoutGrace: "a new leader expires sessions that the old one may still serve"
         case .skipsSyncConfirmation: "a leader answers syncs without asking a quorum"
-        case .backsAnyCandidate: "voters back a candidate of another history for its epoch"
+        case .backsAnyCandidate: "voters take restored data for none, and back it for its epoch"
         case .ignoresGaps: "a member serves though the middle of its log is missing"
         case .ignoresLostTails: "a member votes though its log ends before what it has committed"
         case .waitsForOwnDisk: "a leader commits nothing while its own disk hangs"

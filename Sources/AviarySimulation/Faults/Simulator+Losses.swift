@@ -77,6 +77,8 @@ extension Simulator {
                 !knobs.reconfigures || !couldServe(image, at: index)
             else { return }
             statistics[.foreignDisks] += 1
+            // If that history is the one that goes on by now, this is an old copy.
+            if checker.ledger.common(checker.history.end, end) != .start { rollBack() }
             exchangeDisk(of: index, for: image, Replica(at: end))
             (member.hasOtherHistory, hadOtherHistory) = (true, true)
         }

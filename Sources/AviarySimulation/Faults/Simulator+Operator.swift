@@ -108,7 +108,7 @@ extension Simulator {
     /// A quorum of voters that have served in the history that goes on, and have lost nothing since.
     private var completeQuorum: [ServerID]? {
         let group = checker.voters.filter(isCompleteVoter)
-        return checker.isQuorum(group) ? group.map { Knobs.id(of: $0) } : nil
+        return isQuorumOfEachList(group) ? group.map { Knobs.id(of: $0) } : nil
     }
 
     /// Goes by what the checker knows, not by what the server says of itself.

@@ -56,6 +56,24 @@ extension Simulator {
     /// The cxid of a `check` that is handed on: no client comes to it.
     static let foreignCheckXid = Int32.max
 
+    /// What a server makes of its files.
+    func mistaken(_ recovered: QuorumPeer.Recovered) -> QuorumPeer.Recovered {
+        var recovered = recovered
+        if recovered.condition == .suspect, sabotage == .ignoresGaps {
+            recovered.condition = .complete
+        }
+        // Without its id and nonce, a restored history looks like one that has nothing to lose.
+        if sabotage == .backsAnyCandidate, recovered.history?.epoch == 0,
+            recovered.lastZxid.beginsEpoch
+        {
+            var lineage = Lineage()
+            lineage.append(Lineage.Epoch(number: recovered.currentEpoch, nonce: 0, base: .zero))
+            recovered.summary?.lineage = lineage
+            recovered.history = nil
+        }
+        return recovered
+    }
+
     /// What a leader without a repair proposes in place of this, to its disk and its learners.
     func mistaken(_ proposal: Proposal, by server: LiveServer) -> Proposal {
         var reader = JuteReader(proposal.bytes.readableBytesSpan)

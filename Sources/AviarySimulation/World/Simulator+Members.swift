@@ -67,10 +67,7 @@ extension Simulator {
         let log = TransactionLog(
             files: SimulatedFiles(disk: member.logDisk), preallocateBytes: knobs.preallocateBytes,
             sizeLimitBytes: knobs.logSizeLimitBytes, lastZxid: tree.lastProcessedZxid)
-        var recovered = startup.recovered
-        if recovered.condition == .suspect, sabotage == .ignoresGaps {
-            recovered.condition = .complete
-        }
+        let recovered = mistaken(startup.recovered)
         var quorum = member.quorum
         quorum.ensemble = startup.membership.committed
         quorum.proposedEnsemble = startup.membership.proposed

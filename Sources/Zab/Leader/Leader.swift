@@ -197,7 +197,9 @@ struct Leader: LearnerMaster, Sendable {
         peers.record(vote, from: server)
         guard let establishment, vote.electionEpoch >= establishment.round else { return }
         self.establishment?.dissenters.remove(server)
-        if vote.leader == settings.server || establishment.isAppointed && vote.state != .looking {
+        // A voter that abstains joins once it hears that a quorum follows.
+        if vote.leader == settings.server || vote.zxid == .none { return }
+        if establishment.isAppointed && vote.state != .looking {
             return
         }
         self.establishment?.dissenters.insert(server)
