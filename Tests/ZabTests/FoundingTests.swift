@@ -183,6 +183,20 @@ struct FoundingTests {
         #expect(basis(peers) == .quorum)
     }
 
+    /// After a reconfiguration has named the leader, the first vote opens the first election link to it.
+    @Test(arguments: [false, true])
+    func `a failed leader is passed over until it has been away`(wasLost: Bool) {
+        var bench = PeerBench(1, with: .complete())
+        bench.hear(3, .complete())
+        _ = bench.pass(200)
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.pass(600)
+        if wasLost { bench.step(.voterLost(ServerID(3))) }
+        bench.step(.voterFound(ServerID(3)))
+        bench.hear(3, .complete(), round: 2)
+        #expect((bench.vote?.leader == ServerID(3)) == wasLost)
+    }
+
     // MARK: Candidates whose disk has changed
 
     @Test func `a voter gives up its vote for one that comes back with another disk`() {

@@ -124,9 +124,8 @@ package struct FastLeaderElection: Hashable, Sendable {
                 receive(heard, from: sender, at: now, into: &effects)
             }
         case .found(let server):
-            peers.unreachable.remove(server)
-            // It has restarted, or the network is back.
-            failed.servers.removeAll { $0 == server }
+            // It has restarted, or the network is back. A first connection says neither.
+            if peers.unreachable.remove(server) != nil { failed.servers.removeAll { $0 == server } }
         case .lost(let server):
             peers.unreachable.insert(server)
             reconsiderAbstaining(at: now, into: &effects)
