@@ -1,5 +1,5 @@
 # Thin names for the scripts; each can be run by itself.
-.PHONY: build run check format test test-all crash torture fuzz simulate bench
+.PHONY: build run check format test test-all sanitize crash torture fuzz simulate bench
 
 build:
 	Scripts/build
@@ -18,6 +18,10 @@ test:
 
 test-all:
 	Scripts/test --all
+
+sanitize:
+	Scripts/sanitize address
+	Scripts/sanitize thread
 
 crash:
 	Scripts/crash-test

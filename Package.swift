@@ -404,6 +404,18 @@ if let sanitizer {
     }
 }
 
+// Without this, ThreadSanitizer reports a race under each contended `Mutex`.
+if sanitizer == "thread" {
+    let wrapped = ["9_lockSlowyys6UInt32VF", "11_unlockSlowyyF"].flatMap {
+        ["-Xlinker", "--wrap=$s15Synchronization12_MutexHandleV" + $0]
+    }
+    package.targets.append(
+        .target(
+            name: "CSanitizedMutex", path: "Tests/Support/CSanitizedMutex",
+            linkerSettings: [.unsafeFlags(wrapped)]))
+    package.targets.first { $0.name == "aviary" }?.dependencies.append("CSanitizedMutex")
+}
+
 // Set by .ci/run. A newer compiler or dependency may add a warning, which must not break a user's build.
 if Context.environment["AVIARY_STRICT"] != nil {
     for target in package.targets { target.swiftSettings?.append(.treatAllWarnings(as: .error)) }
