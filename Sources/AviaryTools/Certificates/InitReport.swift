@@ -100,6 +100,11 @@ struct InitReport {
         output.line("\(root) has certificates for \(counts.joined(separator: " and ")).")
         output.line("")
         kind == .new ? printStart(output) : printRestarts(output)
+        if kind == .new, servers.count > 1 {
+            output.line(
+                "The ensemble serves once all \(servers.count) servers have started; after that, a majority is enough."
+            )
+        }
         output.line("")
         if kind == .new { printPages(output) }
         printClients(output)

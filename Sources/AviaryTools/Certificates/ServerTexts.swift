@@ -118,6 +118,9 @@ struct ServerTexts {
         ssl.quorum.trustStore.location=\(place)members-ca.pem
         ssl.quorum.crlFile=\(place)members-crl.pem
 
+        # A new ensemble starts only when all voters run, so that members with new disks never found a second one.
+        foundWithAllVoters=true
+
         # The administrator can change the members with aviary ensemble.
         reconfigEnabled=true
         standaloneEnabled=false
