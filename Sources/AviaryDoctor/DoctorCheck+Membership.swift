@@ -49,36 +49,58 @@ extension DoctorCheck {
 
     private static let leaderless = DoctorCheck("no-leader") { facts in
         // A member that has left because of its disk has its own finding.
-        let names = facts.members
+        let members = facts.members
             .filter { $0.now.isLeaderless && $0.before.isLeaderless && $0.now.isLogWritable }
-            .map(\.name)
-        if names.isEmpty { return .nothing }
+        if members.isEmpty { return .nothing }
+        let names = members.map(\.name)
         let (list, verb) = (names.joined(separator: ", "), names.count == 1 ? "runs" : "run")
         return .all([
             (
                 .serious,
                 "\(list) \(verb), but \(names.count == 1 ? "has" : "have") no quorum.",
-                "A quorum of voters must run and reach each other on the election port. Check their logs, "
-                    + "myid files and host names. Aviary's /readyz says whether its disk or data is the cause. "
-                    + "After a restore or a lost disk, see \"A member that does not join\" in operate.md. "
-                    + "If a majority is lost for good, see aviary data recover-quorum --help."
+                explanations(of: members) ?? adviceWithoutExplanation
             )
         ])
     }
 
+    /// What the members say that they wait for, each text once; nil if none says.
+    private static func explanations(of members: [MemberFacts]) -> String? {
+        let texts = members.compactMap(\.now.waiting)
+        let sentences = texts.indices.filter { texts.firstIndex(of: texts[$0]) == $0 }.map {
+            index in
+            let names = members.filter { $0.now.waiting == texts[index] }.map(\.name)
+            return "\(names.joined(separator: ", ")): \(texts[index])."
+        }
+        return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    }
+
+    private static let adviceWithoutExplanation =
+        "A quorum of voters must run and reach each other on the election port. Check their logs, "
+        + "myid files and host names. Aviary's /readyz says whether its disk or data is the cause. "
+        + "After a restore or a lost disk, see \"A member that does not join\" in operate.md. "
+        + "If a majority is lost for good, see aviary data recover-quorum --help."
+
     private static let twoWorlds = DoctorCheck("two-trees", comparesMembers: true) { facts in
         let alone = facts.serving.filter { $0.now.mode == "standalone" }.map(\.name)
-        let leaders = facts.serving.filter { $0.now.mode == "leader" }.map(\.name)
+        let leaders = facts.members.distinctLeaders.map(\.name)
+        let advice =
+            "Give all the same server.N lines. Save every tree before you restart the wrong one."
         let isSplit = !alone.isEmpty && facts.serving.count > 1 || leaders.count > 1
-        guard isSplit else { return .nothing }
+        guard isSplit else {
+            // During an election, one sample may have followers of the old leader and the new one.
+            guard let split = facts.view?.split, facts.earlier.view?.split == split else {
+                return .nothing
+            }
+            return .all([
+                (
+                    .serious, "The ensemble is split, as \(split): clients see different trees.",
+                    advice
+                )
+            ])
+        }
         let names = (alone + (leaders.count > 1 || !alone.isEmpty ? leaders : []))
             .joined(separator: " and ")
-        return .all([
-            (
-                .serious, "\(names) each serve alone: clients see different trees.",
-                "Give all the same server.N lines. Save every tree before you restart the wrong one."
-            )
-        ])
+        return .all([(.serious, "\(names) each serve alone: clients see different trees.", advice)])
     }
 
     private static let noSpare = DoctorCheck("no-spare") { facts in

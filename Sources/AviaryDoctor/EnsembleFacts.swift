@@ -35,6 +35,13 @@ package struct EnsembleFacts: Sendable {
         configuration.map { EnsembleView($0, servers: members, unresponsive: unresponsive) }
     }
 
+    /// The facts as of the first sample.
+    var earlier: EnsembleFacts {
+        var facts = self
+        for index in members.indices { facts.members[index].now = members[index].before }
+        return facts
+    }
+
     /// Whether a named server is known not to be a member: it says so, or all members were found elsewhere.
     func isOutsider(_ server: MemberFacts) -> Bool {
         guard let view, server.listedAs == nil, server.now.mode != "standalone",
@@ -50,7 +57,10 @@ package struct EnsembleFacts: Sendable {
     /// Whether nothing is known of the other members.
     var isOfOneMember: Bool { members.count == 1 && configuration?.members.count ?? 1 > 1 }
     var serving: [MemberFacts] { members.filter { $0.now.mode != nil } }
-    var leader: MemberFacts? { members.first { $0.now.mode == "leader" } }
+    var leader: MemberFacts? {
+        let leaders = members.distinctLeaders
+        return leaders.first { $0.id != nil && $0.id == view?.leader } ?? leaders.first
+    }
 
     /// Whether any server has answered a four letter word.
     func hasAnswer(to word: String) -> Bool { serving.contains { $0.now.hasAnswer(to: word) } }
@@ -160,6 +170,8 @@ package struct MemberSample: Sendable {
     package var digests: [String: String]?
     /// Whether it said that it serves nobody.
     package var isWithoutQuorum = false
+    /// Of Aviary's `wait`: what a member without a leader is waiting for, and the remedy.
+    package var waiting: String?
     /// Words that got neither an answer nor a refusal by the whitelist.
     package var failedWords: [String] = []
 
@@ -168,6 +180,9 @@ package struct MemberSample: Sendable {
     package var mode: String? { server["Mode"] }
 
     package var serverID: ServerID? { setting("serverId").map { ServerID(Int64($0)) } }
+
+    /// The leader that a follower names; only Aviary's do.
+    var leaderID: ServerID? { values?["leader_id"].flatMap { Int64($0) }.map { ServerID($0) } }
 
     /// False if the disk is full or hung. Apache's servers do not report that.
     package var isLogWritable: Bool { server["Log"] == nil && value("log_writable") != 0 }
@@ -180,7 +195,7 @@ package struct MemberSample: Sendable {
     }
 
     /// Whether it runs, but can decide nothing.
-    var isLeaderless: Bool { isWithoutQuorum || mode == "read-only" }
+    package var isLeaderless: Bool { isWithoutQuorum || mode == "read-only" }
 
     package var zxid: Zxid? {
         guard let text = server["Zxid"], text.hasPrefix("0x") else { return nil }

@@ -5,7 +5,10 @@ package import Zab
 /// A member that neither reports on is unknown, and never counts as healthy.
 package struct EnsembleView: Sendable {
     package enum State: String, Sendable {
+        /// It leads, or follows the view's leader.
         case inSync = "in-sync"
+        /// It serves, but as a second leader or under one.
+        case otherLeader = "other-leader"
         /// Its disk is full or hangs. It serves reads until it leaves the quorum.
         case logNotWritable = "log-not-writable"
         /// It runs, but is not part of the quorum.
@@ -30,6 +33,8 @@ package struct EnsembleView: Sendable {
 
     package let configuration: EnsembleConfiguration
     private var statuses: [ServerID: Status]
+    /// The names of the servers that lead, members or not.
+    private var leaders: [String] = []
 
     package init(_ configuration: EnsembleConfiguration, statuses: [ServerID: Status]) {
         self.configuration = configuration
@@ -43,11 +48,22 @@ package struct EnsembleView: Sendable {
         unresponsive: [ServerID] = []
     ) {
         self.init(configuration, statuses: [:])
+        let leading = servers.distinctLeaders
+        let leader = leading.max { rank(of: $0) < rank(of: $1) }
+        leaders = leading.map(\.name)
+        let named = servers.compactMap(\.now.leaderID)
+        let leaderID =
+            leader.map(\.id)
+            ?? named.max { one, other in named.count { $0 == one } < named.count { $0 == other } }
         for member in configuration.members {
             let own = servers.filter { $0.id == member.id }
-            statuses[member.id] = (own.first { $0.now.mode != nil } ?? own.first).map(Status.init)
+            guard let facts = own.first(where: { $0.now.mode != nil }) ?? own.first else {
+                continue
+            }
+            var status = Status(facts)
+            if facts.isUnderAnotherLeader(than: leader, leaderID) { status.state = .otherLeader }
+            statuses[member.id] = status
         }
-        let leader = servers.first { $0.now.mode == "leader" }
         if let count = leader?.now.syncedVotingFollowers {
             inferVoters(syncedFollowers: count, unresponsive: unresponsive)
         }
@@ -55,7 +71,19 @@ package struct EnsembleView: Sendable {
 
     package subscript(id: ServerID) -> Status { statuses[id] ?? Status(.unknown) }
 
-    package var leader: ServerID? { configuration.voters.first { self[$0].mode == "leader" } }
+    package var leader: ServerID? {
+        configuration.voters.first { self[$0].mode == "leader" && self[$0].state != .otherLeader }
+    }
+
+    /// The evidence for more than one leader, as a clause; nil if there is none.
+    package var split: String? {
+        if leaders.count > 1 { return "\(leaders.joined(separator: " and ")) each lead" }
+        let ids = members(.otherLeader).map(\.description)
+        if ids.isEmpty { return nil }
+        return ids.count == 1
+            ? "server \(ids[0]) follows another leader"
+            : "servers \(ids.joined(separator: ", ")) follow another leader"
+    }
 
     package func members(_ state: State) -> [ServerID] {
         configuration.members.map(\.id).filter { self[$0].state == state }
@@ -68,11 +96,24 @@ package struct EnsembleView: Sendable {
         return voters.count { self[$0].state == .inSync } - (voters.count / 2 + 1)
     }
 
+    /// Among several leaders, the view's is the one that has its member list, and the most followers.
+    private func rank(of leader: MemberFacts) -> (Int, Int, Int, Zxid) {
+        let list = leader.now.memberList
+        let hasList =
+            list?.version == configuration.version && list?.hasSameVotes(as: configuration) == true
+        let isVoter = leader.id.map(configuration.voters.contains) ?? false
+        return (
+            hasList ? 1 : 0, isVoter ? 1 : 0, leader.now.syncedVotingFollowers ?? 0,
+            leader.now.zxid ?? .zero
+        )
+    }
+
     /// The leader only counts its followers, which settles the unknown ones if it has none of them,
     /// or all.
     private mutating func inferVoters(syncedFollowers: Int, unresponsive: [ServerID]) {
         let voters = configuration.voters
-        let unseen = syncedFollowers - voters.count { self[$0].mode == "follower" }
+        let seen = voters.count { self[$0].mode == "follower" && self[$0].state != .otherLeader }
+        let unseen = syncedFollowers - seen
         let candidates = voters.count { self[$0].mode == nil }
         for id in voters where statuses[id] == nil {
             if unseen <= 0 {
@@ -81,6 +122,40 @@ package struct EnsembleView: Sendable {
                 statuses[id] = Status(.inSync, mode: "follower")
             }
         }
+    }
+}
+
+extension [MemberFacts] {
+    /// The servers that lead. One that was asked at two addresses counts once, as far as that can be told.
+    package var distinctLeaders: [MemberFacts] {
+        (filter { $0.id != nil } + filter { $0.id == nil }).reduce(into: []) { leaders, server in
+            if server.now.mode == "leader", !leaders.contains(where: server.isSameLeader) {
+                leaders.append(server)
+            }
+        }
+    }
+}
+
+extension MemberFacts {
+    fileprivate func isSameLeader(as other: MemberFacts) -> Bool {
+        if name == other.name { return true }
+        guard now.zxid?.epoch == other.now.zxid?.epoch, now.memberList == other.now.memberList
+        else { return false }
+        // Without `conf`, a tunnel or a load balancer hides which member answers.
+        if id == nil || other.id == nil { return id != other.id }
+        return id == other.id
+    }
+
+    /// Aviary's followers name their leader. Other learners show only the epoch of their last
+    /// transaction, which is an earlier one until the leader has committed something.
+    fileprivate func isUnderAnotherLeader(than leader: MemberFacts?, _ leaderID: ServerID?) -> Bool
+    {
+        guard reach == .answers else { return false }
+        if now.mode == "leader" { return leader.map(isSameLeader) == false }
+        guard now.mode == "follower" || now.mode == "observer" else { return false }
+        if let named = now.leaderID, let leaderID { return named != leaderID }
+        guard let own = now.zxid, let leading = leader?.now.zxid else { return false }
+        return own.epoch > leading.epoch || own.epoch < leading.epoch && leading.counter > 0
     }
 }
 

@@ -29,6 +29,7 @@ extension MemberSample {
         case "conf":
             settings = Self.fields(lines, "=")
             memberList = Self.memberList(in: lines)
+        case "wait": waiting = Self.fields(lines, ": ")["Waiting"]
         case "cons": connections = lines.compactMap { ConnectionLine($0) }
         case "dump": ephemerals = Self.ephemerals(in: lines)
         case "dirs":

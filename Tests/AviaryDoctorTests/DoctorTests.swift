@@ -94,6 +94,63 @@ import Zab
         #expect(Self.checks { $0.members[1].now.values?["synced_followers"] = "1" } == ["no-spare"])
     }
 
+    @Test func `a second leader and its follower are not in sync`() {
+        var facts = Self.healthy
+        facts.members[0].now.values?["leader_id"] = "3"
+        facts.members[2].now.server["Mode"] = "leader"
+        #expect(facts.view?.members(.otherLeader) == [ServerID(1), ServerID(3)])
+        #expect(facts.view?.leader == ServerID(2))
+        #expect(facts.view?.split == "zk2:2181 and zk3:2181 each lead")
+        #expect(facts.view?.spareVoters == -1)
+    }
+
+    @Test(
+        arguments: [
+            ("2", "0x400000007", "0x500000100", true), ("7", "0x500000100", "0x500000100", false),
+            (nil, "0x5000000ff", "0x500000100", true), (nil, "0x400000007", "0x500000000", true),
+            (nil, "0x400000007", "0x500000100", false), (nil, "0x600000001", "0x500000000", false),
+        ] as [(String?, String, String, Bool)])
+    func `a follower is in sync only if it names this leader, or else has its epoch`(
+        named: String?, zxid: String, leading: String, isInSync: Bool
+    ) {
+        var facts = Self.healthy
+        facts.members[0].now.values?["leader_id"] = named
+        facts.members[0].now.server["Zxid"] = zxid
+        facts.members[1].now.server["Zxid"] = leading
+        facts.members[2].now.server["Zxid"] = leading
+        #expect(facts.view?[ServerID(1)].state == (isInSync ? .inSync : .otherLeader))
+        #expect(!Self.findings(facts).contains { $0.check == "two-trees" })
+        for index in facts.members.indices {
+            facts.members[index].before = facts.members[index].now
+        }
+        #expect(Self.findings(facts).contains { $0.check == "two-trees" } == !isInSync)
+    }
+
+    @Test(arguments: [true, false])
+    func `a leader that answers at two addresses is one leader`(allowsConf: Bool) {
+        var facts = Self.healthy
+        if !allowsConf { facts.members[1].now.settings = nil }
+        let sample = facts.members[1].now
+        facts.members.insert(
+            MemberFacts("localhost:2181", reach: .answers, before: sample, now: sample), at: 0)
+        #expect(facts.view?.split == nil)
+        #expect(facts.view?.members(.inSync).count == 3)
+    }
+
+    @Test func `members without a leader say what they wait for`() {
+        var facts = Self.healthy
+        for (index, text) in ["for 3", "for 3", "for a repair"].enumerated() {
+            var sample = MemberSample()
+            sample.take("This ZooKeeper instance is not currently serving requests\n", to: "srvr")
+            sample.take("Waiting: \(text)\n", to: "wait")
+            (facts.members[index].before, facts.members[index].now) = (sample, sample)
+        }
+        #expect(
+            Self.findings(facts).map(\.advice) == [
+                "zk1:2181, zk2:2181: for 3. zk3:2181: for a repair."
+            ])
+    }
+
     @Test func `a removed member that still follows is no spare`() {
         #expect(
             Self.checks { $0.members[1].now.values?["synced_non_voting_followers"] = "1" } == [

@@ -57,6 +57,13 @@ struct EnsemblePlanTests {
         #expect(steps == (isAllowed ? [(1...count).filter { $0 != removed }] : nil))
     }
 
+    @Test func `nothing is planned while a member is under another leader`() throws {
+        let view = try Self.view(voters: 5, up: [1, 2, 3, 4], others: .otherLeader)
+        for change in [EnsembleChange.remove(ServerID(5)), .apply(view.configuration.members)] {
+            #expect(refusal(of: change, view).hasPrefix("server 5 follows another leader"))
+        }
+    }
+
     @Test func `a new server catches up as an observer before it votes`() throws {
         let change = EnsembleChange.add(try Self.member(4), isObserver: false)
         #expect(

@@ -44,7 +44,7 @@ struct EnsembleReport: Sendable {
             ("id", .string("\(member.id)")), ("observer", .bool(member.isObserver)),
             ("address", .string(member.addresses.first?.electionText ?? "")),
             ("own", .bool(member.id == own)),
-            ("leads", .bool(member.id == view.leader || status.state == .unknown && isOwnLeader)),
+            ("leads", .bool(status.mode == "leader" || status.state == .unknown && isOwnLeader)),
             ("state", .string(status.state.rawValue)),
             ("mode", .string(status.mode ?? (status.state == .looking ? "looking" : "unknown"))),
         ]

@@ -107,7 +107,7 @@ final class MemberSurvey: Sendable {
             switch status {
             case .answers(let answers):
                 for (word, answer) in answers { sample.take(answer, to: word) }
-                let isComplete = answers.count == MemberStatus.words.count
+                let isComplete = MemberStatus.words.allSatisfy { answers[$0] != nil }
                 if isComplete, sample.mode != nil { examined.append(name) }
             case .unreachable(let reason): reach = .refused("is unreachable (\(reason))")
             case .timedOut: reach = .silent

@@ -22,7 +22,11 @@ final class FourLetterWords: Sendable {
         self.monitor = monitor
     }
 
-    func allows(_ word: String) -> Bool { whitelist.allows(word) }
+    /// Deviation: Aviary's own word, which says what a member without a leader is waiting for. Like `srvr`
+    /// it is always allowed. It is no line of `srvr`, because scripts compare that answer as a whole.
+    static let waitingWord = "wait"
+
+    func allows(_ word: String) -> Bool { word == Self.waitingWord || whitelist.allows(word) }
 
     /// The whole answer, or nil if this is no word but the beginning of a frame.
     ///
@@ -30,9 +34,11 @@ final class FourLetterWords: Sendable {
     func answer(
         to word: String, mask: Int64?, port: Int, _ connection: ConnectionID?
     ) -> String? {
-        guard FourLetterWordWhitelist.known.contains(word) else { return nil }
+        guard word == Self.waitingWord || FourLetterWordWhitelist.known.contains(word) else {
+            return nil
+        }
         if let connection { host.enter { core, _, _ in core.countWord(on: connection) } }
-        guard whitelist.allows(word) else {
+        guard allows(word) else {
             return "\(word) is not executed because it is not in the whitelist.\n"
         }
         let (isServing, servesClients, isReadOnly) = host.enter { core, _, _ in
@@ -43,6 +49,7 @@ final class FourLetterWords: Sendable {
         }
         switch word {
         case "ruok": return "imok"
+        case Self.waitingWord: return waitingLine
         case "isro": return isReadOnly ? "ro" : servesClients ? "rw" : "null"
         case "srvr": return versionLine + (isReadOnly ? Self.readOnlyLine : "") + serverBlock()
         case "stat": return stat()
@@ -74,7 +81,7 @@ final class FourLetterWords: Sendable {
     /// Nil for words that need no quorum.
     private static func answerWithoutQuorum(to word: String) -> String? {
         switch word {
-        case "ruok", "envi", "gtmk", "stmk": nil
+        case "ruok", "envi", "gtmk", "stmk", waitingWord: nil
         case "isro": "null"
         case "hash": "This ZooKeeper instance is not currently serving requests"
         default: "This ZooKeeper instance is not currently serving requests\n"
@@ -88,6 +95,17 @@ final class FourLetterWords: Sendable {
     /// Deviation: a line is added while the log cannot be written, where Apache would have exited.
     /// Health checks can rely on no other command than `srvr`.
     private var logLine: String { host.isLogWritable ? "" : "Log: not writable\n" }
+
+    private var waitingLine: String {
+        let (isExcluded, waiting, now) = host.enter { core, _, now in
+            (core.isExcluded && core.role == .looking, core.waiting, now.monotonicMilliseconds)
+        }
+        let explanation =
+            isExcluded
+            ? "this member's data conflicts with the leader's; see \"A member that does not join\" in operate.md"
+            : waiting?.explanation(at: Instant(milliseconds: now))
+        return explanation.map { "Waiting: \($0)\n" } ?? "Nothing to report\n"
+    }
 
     private func serverBlock() -> String { figures() + logLine }
 

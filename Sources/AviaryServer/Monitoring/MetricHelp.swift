@@ -13,7 +13,7 @@ enum MetricHelp {
     /// In `mntr` for collectors that ask for them; the page has the same under other names.
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
-        "memory_resident_bytes", "tls_crl_bytes",
+        "memory_resident_bytes", "tls_crl_bytes", "leader_id",
     ]
 
     /// Gauges that stay while a member is not serving, since they may be the reason.

@@ -68,7 +68,9 @@ extension Metrics {
         guard core.isMember else { return }
         switch core.role {
         case .leading: text("peer_state", "leading - broadcast")
-        case .following: text("peer_state", "following - broadcast")
+        case .following(let leader):
+            text("peer_state", "following - broadcast")
+            gauge("leader_id", leader.rawValue)
         case .observing(let master):
             text("peer_state", "observing - broadcast")
             gauge("observer_master_id", master.rawValue)

@@ -38,7 +38,7 @@ extension Monitor {
         timeout.futureResult.whenComplete { _ in status.succeed(nil) }
         loop.flatSubmit {
             NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
-                self.answers(to: MemberStatus.words)
+                self.answers(to: MemberStatus.allWords)
             }
         }.whenComplete { result in
             self.pendingStatus.withLock { $0 = nil }

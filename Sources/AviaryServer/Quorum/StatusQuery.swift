@@ -13,6 +13,8 @@ package enum MemberStatus: Sendable {
     case rejected(String)
 
     package static let words = ["srvr", "mntr", "conf", "cons", "dirs", "hash"]
+    /// With the word that earlier releases lack.
+    static let allWords = words + [FourLetterWords.waitingWord]
 }
 
 /// Sends one `StatusRequest` and collects the reply, on the event loop of the links.

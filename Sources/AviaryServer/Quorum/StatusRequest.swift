@@ -47,7 +47,7 @@ struct StatusRequest {
         while let word = reply.readNullTerminatedString() {
             if word.isEmpty { return answers }
             let answer = reply.readNullTerminatedString()
-            if MemberStatus.words.contains(word) { answers[word] = answer }
+            if MemberStatus.allWords.contains(word) { answers[word] = answer }
         }
         return nil
     }

@@ -41,10 +41,13 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the role and state of each member.",
         discussion: """
-            With --json it prints one object: version, voters, mayFail, and members with id, role, \
-            state (in-sync, log-not-writable, looking, down, unknown), mode, zxid, peers, \
-            clients, voter, clientAddress and secureClientAddress (null if not listed). \
-            mayFail counts only voters that are known to be in sync.
+            With --json it prints one object: version, voters, mayFail, split, and members with id, \
+            role, state (in-sync, other-leader, log-not-writable, looking, down, unknown), mode, zxid, \
+            peers, clients, voter, clientAddress and secureClientAddress (null if not listed). \
+            mayFail counts only voters that are known to be in sync with the same leader.
+
+            Exit status: 0 the members were listed; 1 there is more than one leader (split); 2 wrong \
+            usage, or no server has the list.
             """)
 
     @OptionGroup var connection: AuthenticatedServers
@@ -53,7 +56,12 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
     var json = false
 
     func run() async throws {
-        let view = try await view(EnsembleClient(connection))
+        let client = try EnsembleClient(connection)
+        var view = try await self.view(client)
+        if view.split != nil {
+            try await Task.sleep(for: ServerProbe.confirmationDelay)
+            view = try await self.view(client)
+        }
         let output = Output()
         if json {
             output.json { view.write(to: &$0) }
@@ -61,6 +69,7 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
             view.print(to: output)
         }
         try output.finish()
+        if view.split != nil { throw ToolExit.found }
     }
 
     private func view(_ client: EnsembleClient) async throws -> EnsembleView {

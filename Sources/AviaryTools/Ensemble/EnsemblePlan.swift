@@ -34,6 +34,9 @@ struct EnsemblePlan: Sendable {
                 reason: "the ensemble has groups; change all members at once with "
                     + "`aviary shell reconfig -file`")
         }
+        if let split = view.split {
+            throw EnsembleRefusal(reason: "\(split): \(EnsembleView.splitAdvice)")
+        }
         self.view = view
         configuration = view.configuration
         inSync = Set(view.members(.inSync))
@@ -115,7 +118,7 @@ struct EnsemblePlan: Sendable {
         case .inSync: return
         case .looking:
             steps.append(Step(words: "server \(id) catches up", after: configuration, awaited: id))
-        case .down, .unknown, .logNotWritable:
+        case .down, .unknown, .logNotWritable, .otherLeader:
             throw EnsembleRefusal(reason: "server \(id) cannot become a voter: \(remedy(for: id))")
         }
     }
@@ -192,7 +195,7 @@ struct EnsemblePlan: Sendable {
     private func remedy(for id: ServerID) -> String {
         switch view[id].state {
         case .down: "start server \(id) first"
-        case .looking, .inSync: "wait until server \(id) is in sync"
+        case .looking, .inSync, .otherLeader: "wait until server \(id) is in sync"
         case .logNotWritable: "repair the disk of server \(id) first"
         case .unknown:
             "the state of server \(id) is unknown; check that it runs, and add its client address to --server"

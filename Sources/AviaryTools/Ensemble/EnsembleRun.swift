@@ -29,7 +29,7 @@ struct EnsembleRun: Sendable {
         var survey = await EnsembleSurvey(client.probe, members: current)
         self.client.use(survey)
         let deadline = ContinuousClock.now + Self.startLimit / 2
-        while survey.view?.members(.looking).isEmpty == false, ContinuousClock.now < deadline {
+        while survey.view?.mayBeElecting == true, ContinuousClock.now < deadline {
             try await Task.sleep(for: EnsembleClient.pollInterval)
             survey = await EnsembleSurvey(client.probe, members: current)
         }
@@ -252,6 +252,8 @@ struct EnsembleRun: Sendable {
 }
 
 extension EnsembleView {
+    fileprivate var mayBeElecting: Bool { !members(.looking).isEmpty || split != nil }
+
     /// Whether a member serves in its configured role, and has applied the configuration.
     fileprivate func hasCaughtUp(_ id: ServerID) -> Bool {
         let status = self[id]

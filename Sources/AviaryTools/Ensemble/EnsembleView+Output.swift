@@ -6,6 +6,9 @@ import Zab
 
 /// The output of `aviary ensemble status`.
 extension EnsembleView {
+    static let splitAdvice =
+        "clients see different trees; back up both, and stop the servers that have the wrong one"
+
     func print(to output: Output) {
         var table = TextTable([
             ("ID", .right), ("ROLE", .left), ("STATE", .left), ("ZXID", .left), ("PEERS", .left),
@@ -21,7 +24,9 @@ extension EnsembleView {
         for line in table.lines(emphasize: output.bold) { output.line(line) }
         let voters = configuration.voters
         let unknown = voters.filter { self[$0].state == .unknown }
-        if !unknown.isEmpty {
+        if let split {
+            output.line(output.bad("\(split): \(Self.splitAdvice)"))
+        } else if !unknown.isEmpty {
             output.line(
                 "\(voters.count) voters; the state of server \(unknown.listed) is unknown: name "
                     + "each member's client address in --server")
@@ -38,6 +43,7 @@ extension EnsembleView {
         json.add("version", hexadecimal: UInt64(bitPattern: configuration.version.rawValue))
         json.add("voters", configuration.voters.count)
         json.add("mayFail", max(0, spareVoters))
+        json.add("split", split != nil)
         json.beginArray("members")
         for member in configuration.members {
             let status = self[member.id]
@@ -65,6 +71,7 @@ extension EnsembleView.Status {
     fileprivate var text: String {
         switch state {
         case .inSync, .looking: mode ?? "looking"
+        case .otherLeader: mode == "leader" ? "second leader" : "other leader"
         case .logNotWritable: "log not writable"
         case .down: "no answer"
         case .unknown: "unknown"

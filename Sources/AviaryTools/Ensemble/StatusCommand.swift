@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryClient
 import AviaryCommandLine
 import AviaryDoctor
 import AviaryText
@@ -13,7 +14,8 @@ package struct StatusCommand: AsyncParsableCommand {
             hung does not count as serving. `aviary ensemble status` shows the other members too.
 
             --json prints one object per server: server, serves, mode (standalone, leader, follower, \
-            observer, read-only), zxid, clients, version, and reason if it is not serving.
+            observer, read-only), zxid, clients, version, reason if it is not serving, and \
+            otherLeaders if it is one of several leaders.
 
             Examples:
               aviary status
@@ -25,8 +27,8 @@ package struct StatusCommand: AsyncParsableCommand {
               HEALTHCHECK CMD ["aviary", "status"]
                   In a Dockerfile.
 
-            Exit status: 0 all are serving; 1 some are down, without quorum or cannot write; \
-            2 wrong usage.
+            Exit status: 0 all are serving; 1 some are down, without quorum or cannot write, or \
+            more than one leads; 2 wrong usage.
             """)
 
     @Flag(help: "Print one JSON object per line.")
@@ -39,17 +41,41 @@ package struct StatusCommand: AsyncParsableCommand {
 
     func run() async throws {
         let probe = try ServerProbe(connection, arguments: servers)
-        let states = await probe.hosts.concurrentMap {
+        var states = await probe.hosts.concurrentMap {
             await probe.status(of: .init(host: $0, isEncrypted: probe.isEncrypted))
         }
+        if !rivals(among: states, at: probe.hosts).isEmpty {
+            try await Task.sleep(for: ServerProbe.confirmationDelay)
+            // With their ids, to recognize a server that was named twice.
+            states = await probe.hosts.concurrentMap {
+                await probe.identify(.init(host: $0, isEncrypted: probe.isEncrypted)).facts
+            }
+        }
+        let leaders = rivals(among: states, at: probe.hosts)
         let output = Output()
         if json {
-            for state in states { output.json { state.write(to: &$0) } }
+            for state in states { output.json { state.write(to: &$0, rivals: leaders) } }
         } else {
             print(states, to: output)
+            if !leaders.isEmpty {
+                let names = leaders.joined(separator: " and ")
+                output.line(output.bad("\(names) each lead: \(EnsembleView.splitAdvice)"))
+            }
         }
         try output.finish()
-        if states.contains(where: { $0.reasonNotServing != nil }) { throw ToolExit.found }
+        if !leaders.isEmpty || states.contains(where: { $0.reasonNotServing != nil }) {
+            throw ToolExit.found
+        }
+    }
+
+    /// The names of the leaders, if there are several.
+    private func rivals(among states: [MemberFacts], at hosts: [Host]) -> [String] {
+        let leading = states.indices.filter { states[$0].now.mode == "leader" }
+        let distinct = leading.filter { index in
+            !leading.contains { $0 < index && hosts[$0].isSame(as: hosts[index]) }
+        }
+        let names = distinct.map { states[$0] }.distinctLeaders.map(\.name)
+        return names.count > 1 ? names : []
     }
 
     private func print(_ states: [MemberFacts], to output: Output) {
@@ -93,7 +119,7 @@ extension MemberFacts {
         now.server["Zookeeper version"].map { String($0.prefix { $0 != "," }) }
     }
 
-    fileprivate func write(to json: inout JSONWriter) {
+    fileprivate func write(to json: inout JSONWriter, rivals: [String]) {
         json.beginObject()
         json.add("server", name)
         json.add("serves", reasonNotServing == nil)
@@ -102,6 +128,7 @@ extension MemberFacts {
         if let clients { json.add("clients", clients) }
         if let release { json.add("version", release) }
         if let reasonNotServing { json.add("reason", reasonNotServing) }
+        if rivals.contains(name) { json.add("otherLeaders", rivals.filter { $0 != name }) }
         json.endObject()
     }
 }

@@ -104,7 +104,7 @@ struct EnsembleSurvey: Sendable {
 }
 
 extension Host {
-    fileprivate func isSame(as other: Host) -> Bool {
+    func isSame(as other: Host) -> Bool {
         guard port == other.port else { return false }
         if HostText.canonical(name) == HostText.canonical(other.name) { return true }
         let own = Set(HostAddresses.texts(of: name) ?? [])

@@ -13,6 +13,9 @@ struct ServerProbe: Sendable {
     private let transport: Transport
 
     static let sessionLimit = Duration.seconds(3)
+    /// Servers answer at different moments, so an election between two answers looks like two leaders.
+    /// They are asked again after this long.
+    static let confirmationDelay = Duration.milliseconds(500)
 
     /// - Parameter arguments: servers given without `--server`, which count as if named there.
     /// - Throws: an exit code if the servers or a file for TLS cannot be used.
@@ -63,12 +66,14 @@ struct ServerProbe: Sendable {
         return MemberFacts("\(endpoint.host)", reach: reach, before: sample, now: sample)
     }
 
-    /// Its status, its id and member list, and a leader's count of followers. No session is opened,
-    /// so this also works while writes stall.
+    /// Its status, its id and member list, a leader's count of followers and a follower's leader. No
+    /// session is opened, so this also works while writes stall.
     func identify(_ endpoint: MemberLocator.Endpoint) async -> EnsembleSurvey.Server {
         var facts = await status(of: endpoint)
         if let mode = facts.now.mode {
-            await ask(mode == "leader" ? ["conf", "mntr"] : ["conf"], endpoint, into: &facts.now)
+            let needsValues =
+                mode == "leader" || mode == "follower" && facts.now.version?.isAviary == true
+            await ask(needsValues ? ["conf", "mntr"] : ["conf"], endpoint, into: &facts.now)
         }
         return EnsembleSurvey.Server(endpoint: endpoint, facts: facts)
     }

@@ -5,7 +5,7 @@ import {bytes, count, duration, visible} from '/console/format.js';
 
 const chartSeconds = 120;
 const states = {'in-sync': 'in sync', 'log-not-writable': 'disk full or hung', looking: 'not in the quorum',
-    down: 'down', unknown: 'unknown'};
+    'other-leader': 'under another leader', down: 'down', unknown: 'unknown'};
 
 let rates = [];
 let before = null;
@@ -29,6 +29,8 @@ function headline(state, {members, quorum, mayFail}) {
     if (members.length === 0) {
         return state.serves ? ['Standalone server, serving clients.', ''] : ['Not serving clients.', 'bad'];
     }
+    const strays = members.filter((member) => member.state === 'other-leader');
+    if (strays.length) return [`More than one leader: clients of ${servers(strays)} see another tree.`, 'bad'];
     const voters = members.filter((member) => !member.observer);
     const inSync = `${voters.filter((member) => member.state === 'in-sync').length} of ${voters.length} voters in sync`;
     if (quorum === 'lost') return [`Lost quorum: ${inSync}.`, 'bad'];
