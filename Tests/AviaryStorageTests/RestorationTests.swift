@@ -242,6 +242,40 @@ struct RestorationTests {
         #expect(try NewestZxid.find(snapshots: target, logs: target) == begins.next)
     }
 
+    @Test func `a history goes on only with its zxids, and then with its marks`() throws {
+        let directory = try StorageFixture("01-history-quorum1").copy()
+        var source = try directory.files()
+        try HistoryFile.save(HistoryID(value: 42), in: &source)
+        try RecoveringFile.write(in: &source)
+        var restoration = Restoration(Restoration.Settings(recovery: .tests))
+        var tree = try restoration.prepare(snapshots: source, logs: source)
+        for epoch in [nil, 7] as [Int64?] {
+            if let epoch { tree.beginEpoch(epoch) }
+            let copy = try TemporaryDirectory()
+            var target = try copy.files()
+            _ = try Restoration.write(tree.snapshot, epoch: epoch, epochsFrom: source, to: &target)
+            let id = try #require(try HistoryFile.load(in: target))
+            #expect((id.value == 42) == (epoch == nil))
+            #expect((copy[RecoveringFile.name] != nil) == (epoch == nil))
+        }
+    }
+
+    @Test func `a salvage replays no later log on an empty tree`() throws {
+        let directory = try StorageFixture("01-history-quorum1").copy()
+        var files = try directory.files()
+        let whole = try directory.recover().tree.lastProcessedZxid
+        for snapshot in try SnapshotFile.all(in: files) { try files.remove(snapshot.name) }
+        var salvage = MemberSalvage(.tests)
+        let last = try salvage.recover(snapshots: files, logs: files).lastProcessedZxid
+        #expect(last == whole)
+        try files.remove(try LogFile.names(in: files)[0])
+        var failure: StorageError?
+        do throws(StorageError) { _ = try salvage.recover(snapshots: files, logs: files) } catch {
+            failure = error
+        }
+        #expect(failure?.code == .missing)
+    }
+
     @Test func `the new epoch is later than all that clients may have seen`() throws {
         // 2026-12-17.
         let now: Int64 = 1_797_500_000_000

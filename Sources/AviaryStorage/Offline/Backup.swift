@@ -30,6 +30,9 @@ package struct Backup: Sendable {
     /// The last transaction that was copied; nil if no log has any.
     private var lastCopied: Zxid?
 
+    static let recoveringNote =
+        "the member was still recovering, and may lack acknowledged writes; prefer another member's data"
+
     private static let attempts = 10
     /// How often what looks damaged at the end of a log that is being written is read again.
     private static let looks = 5
@@ -77,9 +80,16 @@ package struct Backup: Sendable {
         var source = settings.recovery
         source.summary = try LineageFile.load(last: .zero, in: files)
         try Repair.checkNoneIsUnfinished(in: files)
+        let wasRecovering = try files.contains(RecoveringFile.name)
         let newest = try copySnapshots(files, &target)
         try copyLogs(neededBy: newest, logFiles, &target, pause)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
+        // Its recovery may have ended after the logs were copied.
+        if wasRecovering, !epochs.contains(RecoveringFile.name) {
+            try RecoveringFile.write(in: &target)
+            epochs.append(RecoveringFile.name)
+        }
+        if epochs.contains(RecoveringFile.name) { notes.append(Self.recoveringNote) }
         // The server may have committed more by now than the copied logs hold.
         let committed = source.summary?.committed ?? .zero
         if let later = try LineageFile.load(last: .zero, in: target), later.committed > committed {

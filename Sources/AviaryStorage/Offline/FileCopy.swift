@@ -44,17 +44,18 @@ enum FileCopy {
         try files.close(copy)
     }
 
-    /// Copies those of the files an ensemble's member keeps its epochs in that are there.
+    /// Copies those of a member's files about its epochs and its history that are there.
     ///
     /// The accepted epoch is raised first and the current one after it, so that they are read in the
-    /// other order: the copy never has a current epoch that was not accepted.
+    /// other order: the copy never has a current epoch that was not accepted. Likewise, it has no history id
+    /// without a lineage.
     ///
     /// - Returns: the names of what was copied.
     static func copyEpochs<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
         from source: borrowing Source, to target: inout Target
     ) throws(StorageError) -> [String] {
         var copied: [String] = []
-        for name in EpochFiles.names + [LineageFile.name] {
+        for name in EpochFiles.names + [HistoryFile.name, LineageFile.name, RecoveringFile.name] {
             guard let entry = try source.list().first(where: { $0.name == name }) else { continue }
             try copy(name, byteCount: entry.size, from: source, to: &target)
             copied.append(name)

@@ -25,24 +25,33 @@ package struct LogSalvage: Sendable {
     ) throws(StorageError) -> DataTree {
         var recovery = Recovery(settings)
         var tree = try recovery.loadNewestSnapshot(in: files)
+        try replay(
+            LogFile.sorted(try logFiles.list()), in: logFiles, onto: &tree, after: recovery,
+            discard: discard)
+        return tree
+    }
+
+    /// - Parameter recovery: has loaded the tree.
+    mutating func replay<Files: FileSystem & ~Copyable>(
+        _ logs: [LogFile], in logFiles: borrowing Files, onto tree: inout DataTree,
+        after recovery: Recovery, discard: (LogRecord) -> Void
+    ) throws(StorageError) {
         let reach = recovery.start?.reach(of: tree) ?? .zero
-        let logs = LogFile.sorted(try logFiles.list())
         for log in logs.dropFirst(logs.lastIndex { $0.zxid <= tree.lastProcessedZxid } ?? 0) {
             var reader = LogReader(log)
             while let record = try next(&reader, of: log, logFiles) {
-                if !apply(record.entry, to: &tree) { discard(record) }
+                if !apply(record.entry, to: &tree, recovery) { discard(record) }
             }
         }
         guard tree.lastProcessedZxid >= reach else {
             throw StorageError(
                 .missing,
-                "the newest snapshot in \(files.directory) holds parts of transactions up to \(reach), "
+                "the newest snapshot, \(recovery.start?.name ?? ""), holds parts of transactions up to \(reach), "
                     + "and the intact log ends at \(tree.lastProcessedZxid); restore that zxid or a "
                     + "backup with aviary restore")
         }
         tree.closeAllSessions()
         tree.recountQuotas()
-        return tree
     }
 
     /// The next intact transaction, past any corruption.
@@ -68,10 +77,14 @@ package struct LogSalvage: Sendable {
     }
 
     /// - Returns: whether the tree has the transaction now.
-    private mutating func apply(_ entry: LogEntry, to tree: inout DataTree) -> Bool {
+    private mutating func apply(_ entry: LogEntry, to tree: inout DataTree, _ recovery: Recovery)
+        -> Bool
+    {
         let (zxid, last) = (entry.header.zxid, tree.lastProcessedZxid)
         if zxid > last {
-            let expected = isPastCorruption ? last.next : zxid.successor(of: last)
+            let lacksEnd =
+                zxid.epoch != last.epoch && last < recovery.recordedEnd(before: zxid.epoch)
+            let expected = isPastCorruption || lacksEnd ? last.next : zxid.successor(of: last)
             guard discardedCount == 0, zxid == expected else {
                 discardedCount += 1
                 return false

@@ -69,6 +69,7 @@ package struct Restoration: Sendable {
             recovery.notes.append(
                 "the logs end at \(tree.lastProcessedZxid), but \(summary.committed) was committed")
         }
+        if try files.contains(RecoveringFile.name) { recovery.notes.append(Backup.recoveringNote) }
         if let subtree = settings.subtree {
             droppedSessions = tree.sessions.count
             droppedEphemerals = tree.ephemeralCount

@@ -142,7 +142,7 @@ extension Recovery {
 
     /// The last transaction before an epoch, as far as Aviary's leaders have recorded it. The logs alone do not
     /// show whether the end of an epoch is missing.
-    private func recordedEnd(before epoch: UInt32) -> Zxid {
+    func recordedEnd(before epoch: UInt32) -> Zxid {
         let epochs = (settings.summary?.lineage.epochs ?? []).filter { $0.number <= Int64(epoch) }
         guard epochs.last?.number == Int64(epoch) else { return .zero }
         return epochs.last { $0.nonce != 0 && $0.base.counter > 0 }?.base ?? .zero

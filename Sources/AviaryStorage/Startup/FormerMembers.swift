@@ -8,6 +8,10 @@ package struct FormerMembers: Sendable {
 
     package let members: StoredMembership?
 
+    package init(members: StoredMembership) {
+        self.members = members
+    }
+
     /// Nil if there is no such file.
     package init?<Files: FileSystem & ~Copyable>(in dataDir: borrowing Files) throws(StorageError) {
         guard try dataDir.contains(Self.name) else { return nil }

@@ -12,9 +12,10 @@ struct PodVolume {
     let dataDir: String
     private let logDir: String
 
-    /// What a member leaves that has never had a leader.
+    /// What a member leaves that has never had a leader. One that has had one also has a lineage.
     private static let filesWithoutData = [
         "snapshot.0", "acceptedEpoch", "currentEpoch", "member", StoredMembership.name,
+        RecoveringFile.name, HistoryFile.name,
     ]
 
     init(_ paths: ContainerPaths) {
@@ -37,8 +38,10 @@ struct PodVolume {
     /// The lines of a pod's `zoo.cfg` about the members.
     ///
     /// A volume with data keeps the members that it knows, which only a reconfiguration changes. With the chart's
-    /// list, a pod that restarts during an upgrade would count other voters than its peers do.
+    /// list, a pod that restarts during an upgrade would count other voters than its peers do. On any other volume
+    /// the chart's list is current, and members from before a `set-aside` or `restore` must not overrule it.
     func memberSettings(_ pods: PodList) throws -> [String] {
+        try FormerMembersFile(in: dataDir).forget()
         var members = pods.members
         if try hasData() {
             let own = try pods.own()
@@ -70,7 +73,9 @@ struct PodVolume {
         // Every container's first process has the same id, and so the same temporary name.
         NewDirectory(snapshots).abandon(inner: nil)
         if let backup {
-            return try RestoreCommand.parse([backup, dataDir, "--drop-ephemerals"]).run()
+            return try RestoreCommand.parse([
+                backup, dataDir, "--drop-ephemerals", "--forget-members",
+            ]).run()
         }
         let target = RestoredDirectory(dataDir: dataDir)
         let empty = try Place.open(snapshots, Progress())

@@ -22,8 +22,8 @@ package struct BackupCommand: AsyncParsableCommand {
             then renamed to OUT. OUT is a dataDir without myid, for `aviary restore` and `aviary data \
             restore-subtree`.
 
-            From files, it copies the newest valid snapshot, the logs after it, and a member's epoch \
-            files. The server may keep running. --all copies every snapshot and log, so that earlier \
+            From files, it copies the newest valid snapshot, the logs after it, and a member's epochs \
+            and list of members. The server may keep running. --all copies every snapshot and log, so that earlier \
             transactions can be restored, as far back as autopurge has kept them.
 
             With OUT alone, it downloads a snapshot from an Aviary server's TLS client port. That \
@@ -136,9 +136,14 @@ package struct BackupCommand: AsyncParsableCommand {
         }
         try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
         try SelfContainedMark.write(upTo: tree.lastProcessedZxid, in: &copy)
+        var names = backup.epochs
+        if let members = try FormerMembersFile(in: directories.outerDataDir).latest(with: files) {
+            try members.save(to: &copy)
+            names.append(StoredMembership.name)
+        }
         return Result(
             snapshots: backup.snapshots.map { ($0.name, $0.byteCount) },
-            logs: backup.logs.map { ($0.name, $0.byteCount) }, epochs: backup.epochs,
+            logs: backup.logs.map { ($0.name, $0.byteCount) }, epochs: names,
             notes: backup.notes, tree: tree.snapshot)
     }
 

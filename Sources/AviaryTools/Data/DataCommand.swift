@@ -5,6 +5,7 @@ import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
+import Zab
 
 package struct DataCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -27,7 +28,7 @@ struct VerifyDataCommand: ParsableCommand {
 
             With --json there is one object: starts, directory, and either snapshot, logs (name, \
             transactions), lastZxid, nodes, ephemerals, containers, ttls, dataBytes, sessions, \
-            digest, repairs and notes, or message, file, offset.
+            digest, repairs, notes and a member's members, or message, file, offset.
 
             Examples:
               aviary data verify /var/lib/aviary
@@ -57,14 +58,14 @@ struct VerifyDataCommand: ParsableCommand {
             let directories = try ServerDirectories(dataDir, logDir: logDir)
             let files = try Place.open(try directories.snapshots(), progress)
             let logs = try Place.open(try directories.logs(), progress)
-            var recovery = Recovery(.tools)
-            let tree = try rehearse(&recovery, files, logs)
+            var start = StartRehearsal(directories)
+            let tree = try rehearse(&start, files, logs)
             try directories.requireLog()
             let epoch = try EpochFiles.epoch(EpochFiles.names[0], in: files)
             progress.finish()
-            report(
-                recovery, tree.snapshot, notes: notes(epoch, tree),
-                output)
+            let notes =
+                try notes(on: start.member, files) + notes(start.member == nil ? epoch : nil, tree)
+            report(start, tree.snapshot, notes: notes, output)
         } catch {
             progress.finish()
             if error.code == .failed || error.code == .inUse || !json {
@@ -79,28 +80,28 @@ struct VerifyDataCommand: ParsableCommand {
 
     /// Twice, if it must be: while a server writes, something may look damaged for a moment.
     private func rehearse(
-        _ recovery: inout Recovery, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+        _ start: inout StartRehearsal, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> DataTree {
         do throws(StorageError) {
-            return try rehearseOnce(&recovery, files, logs)
+            return try start.run(files, logs)
         } catch {
             Clock.sleep(milliseconds: 50)
-            return try rehearseOnce(&recovery, files, logs)
         }
-    }
-
-    private func rehearseOnce(
-        _ recovery: inout Recovery, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
-    ) throws(StorageError) -> DataTree {
-        var settings = Recovery.Settings.tools
-        settings.summary = try LineageFile.load(last: .zero, in: files)
-        recovery = Recovery(settings)
         do throws(StorageError) {
-            try Repair.checkNoneIsUnfinished(in: files)
-            return try recovery.rehearse(snapshots: files, logs: logs)
+            return try start.run(files, logs)
         } catch {
             throw error.advising(for: files)
         }
+    }
+
+    private func notes(on member: MemberStartup?, _ files: borrowing ServerFiles)
+        throws(StorageError) -> [String]
+    {
+        let isMarked = try files.contains(RecoveringFile.name)
+        let isRecovering = member?.recovered.condition.isRecovering ?? isMarked
+        let note =
+            "as a member it is recovering, and counts towards no quorum until it has a leader's data"
+        return (member?.notes ?? []) + (isRecovering ? [note] : [])
     }
 
     /// What this server does not mind, and another or its operator may.
@@ -122,8 +123,9 @@ struct VerifyDataCommand: ParsableCommand {
     }
 
     private func report(
-        _ recovery: Recovery, _ snapshot: TreeSnapshot, notes: [String], _ output: Output
+        _ start: StartRehearsal, _ snapshot: TreeSnapshot, notes: [String], _ output: Output
     ) {
+        let (recovery, members) = (start.recovery, start.member?.membership.committed.ids)
         let summary = TreeSummary(snapshot)
         let notes = recovery.notes + notes
         if json {
@@ -131,6 +133,7 @@ struct VerifyDataCommand: ParsableCommand {
                 json.beginObject()
                 json.add("starts", true)
                 write(recovery, snapshot, summary, notes, &json)
+                if let members { json.add("members", members) }
                 json.endObject()
             }
             return
@@ -144,6 +147,7 @@ struct VerifyDataCommand: ParsableCommand {
         output.line("  tree       \(TreePrinter.words(summary))")
         output.line("  sessions   \(snapshot.sessions.count)")
         output.line("  digest     0x\(String(snapshot.digest, radix: 16))")
+        if let members { output.line("  members    \(members.listed)") }
         for repair in recovery.repairs { output.line("  first      \(repair.order)") }
         for note in notes { output.line("  note       \(note)") }
     }
@@ -186,6 +190,12 @@ struct VerifyDataCommand: ParsableCommand {
 }
 
 extension JSONWriter {
+    mutating func add(_ key: StaticString, _ ids: [ServerID]) {
+        beginArray(key)
+        for id in ids { add(nil, id.rawValue) }
+        endArray()
+    }
+
     mutating func add(_ summary: TreeSummary) {
         add("nodes", summary.nodes)
         add("ephemerals", summary.ephemerals)

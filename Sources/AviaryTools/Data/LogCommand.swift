@@ -132,7 +132,7 @@ package struct LogCommand: ParsableCommand {
         var groups: [Group] = []
         for file in files {
             let place = try Place(
-                Place.isConfiguration(file) ? ServerDirectories(file, logDir: nil).logDir : file)
+                Place.isConfiguration(file) ? ServerDirectories(file, logDir: nil).logs() : file)
             let index = groups.firstIndex { $0.directory == place.directory }
             if let index, let name = place.file {
                 groups[index].names?.append(name)

@@ -3,6 +3,7 @@ import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
+import AviaryText
 import AviaryWire
 import NIOCore
 import NIOPosix
@@ -12,7 +13,7 @@ import Zab
 ///
 /// The new membership's version is in an epoch above any that the lost members can have reached. So neither
 /// their membership nor an old `zoo.cfg` overrules it, and clients that have seen their transactions are
-/// not turned away.
+/// not turned away. A new history id keeps it apart from those members, should they return.
 struct QuorumRecovery: ~Copyable {
     let survivor: EnsembleConfiguration.Member
     /// All other members, also those of a reconfiguration that was not committed.
@@ -20,31 +21,35 @@ struct QuorumRecovery: ~Copyable {
     let lastZxid: Zxid
     /// Lines that `zoo.cfg` needs for a single voter to stay an ensemble and to grow again.
     let missingSettings: [String]
+    /// Nil if the member's data is intact.
+    let salvaged: SurvivorSalvage.Report?
 
     private let lock: DirectoryLock
     private let zooCfg: String
     private let directory: String
     private let membership: StoredMembership
-    private let epochs: Epochs
+    private let recovered: QuorumPeer.Recovered
+    private let salvage: SurvivorSalvage?
 
     private static let connectTimeout = TimeAmount.seconds(3)
+    private static let alternatives = "run this on another survivor, or restore a backup"
 
     /// Changes nothing yet.
-    init(_ zooCfg: String) throws(StorageError) {
+    ///
+    /// - Parameter salvages: whether the operator accepts a member that may lack what it has acknowledged.
+    init(_ zooCfg: String, salvages: Bool) throws(StorageError) {
         let directories = try ServerDirectories(zooCfg, logDir: nil)
-        guard let configuration = directories.configuration, let listed = configuration.ensemble
+        guard let configuration = directories.configuration, configuration.ensemble != nil
         else { throw StorageError(.failed, "\(zooCfg) is not the zoo.cfg of an ensemble's member") }
-        try directories.requireLog()
-        let files = try PosixFiles(reading: try directories.snapshots())
-        try SetAside.checkThatNoneUses(files.directory)
-        let lock = try DirectoryLock(files)
-        let last = try Self.lastZxid(files, logs: try PosixFiles(reading: try directories.logs()))
-        let epochs = try EpochFiles.load(last: last, in: files)
-        var notes: [String] = []
-        let membership = StoredMembership.resolve(
-            listed: StoredMembership(committed: listed, proposed: configuration.proposedEnsemble),
-            stored: try StoredMembership.load(from: files), logged: nil, committed: last,
-            discarding: configuration.discardedMembership, notes: &notes)
+        // This also checks that no server has the files.
+        let aside = try SetAside(directories, at: Timestamp(milliseconds: Clock.wallMilliseconds))
+        let lock = try DirectoryLock(PosixFiles(reading: directories.snapshots()))
+        let files = ServerFiles(try PosixFiles(reading: directories.snapshots()))
+        let logs = ServerFiles(try PosixFiles(reading: directories.logs()))
+        var start = StartRehearsal(directories)
+        let flaw = try Self.flaw(in: directories, &start, files, logs)
+        guard let startup = start.member else { preconditionFailure("a member was rehearsed") }
+        let membership = startup.membership
         let committed = membership.committed
         let all =
             committed.members + membership.latest.members.filter { committed.member($0.id) == nil }
@@ -53,38 +58,75 @@ struct QuorumRecovery: ~Copyable {
             throw StorageError(
                 .failed, "server \(id) was removed from the ensemble; run this on a member")
         }
+        let salvage = try Self.salvage(after: flaw, isAllowed: salvages, files, logs, aside)
+        let report = salvage?.report
         survivor = own.with(isObserver: false)
         others = all.filter { $0.id != id }
         missingSettings =
             (configuration.core.reconfigEnabled ? [] : ["reconfigEnabled=true"])
             + (configuration.standaloneEnabled ? ["standaloneEnabled=false"] : [])
-        lastZxid = last
+        lastZxid = report?.last ?? startup.recovered.lastZxid
+        salvaged = report
         directory = files.directory
+        recovered = startup.recovered
         self.lock = lock
         self.zooCfg = zooCfg
         self.membership = membership
-        self.epochs = epochs
+        self.salvage = salvage
     }
 
-    /// - Throws: unless the member has data, and all that it knows to be committed.
-    private static func lastZxid(
-        _ files: borrowing PosixFiles, logs: borrowing PosixFiles
-    ) throws(StorageError) -> Zxid {
-        var settings = Recovery.Settings.tools
-        settings.summary = try LineageFile.load(last: .zero, in: files)
-        var recovery = Recovery(settings)
-        let advice = "run this on another survivor, or restore a backup"
-        let last: Zxid
+    var isNeeded: Bool { !others.isEmpty || salvaged != nil }
+
+    /// Why the member may lack something that it has acknowledged; nil if it cannot.
+    ///
+    /// - Throws: `missing` if it has no data, and no sign of any.
+    private static func flaw(
+        in directories: ServerDirectories, _ start: inout StartRehearsal,
+        _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+    ) throws(StorageError) -> StorageError? {
+        var flaw: StorageError?
+        var last: Zxid?
         do throws(StorageError) {
-            try Repair.checkNoneIsUnfinished(in: files)
-            last = try recovery.rehearse(snapshots: files, logs: logs).lastProcessedZxid
+            last = try start.run(files, logs).lastProcessedZxid
         } catch {
-            throw error.isDamage ? StorageError(error.code, "\(error.finding); \(advice)") : error
+            guard error.isDamage else { throw error }
+            flaw = error
         }
+        do throws(StorageError) { try directories.requireLog() } catch { return error }
+        guard let last else { return flaw }
         guard last > .zero else {
-            throw StorageError(.missing, "\(files.directory) holds no transactions; \(advice)")
+            throw StorageError(
+                .missing, "\(files.directory) holds no transactions; \(alternatives)")
         }
-        return last
+        guard start.member?.recovered.condition.isRecovering == true else { return nil }
+        return StorageError(
+            .missing,
+            "the member in \(files.directory) is still recovering, and may lack acknowledged writes"
+        )
+    }
+
+    private static func salvage(
+        after flaw: StorageError?, isAllowed: Bool, _ files: borrowing ServerFiles,
+        _ logs: borrowing ServerFiles, _ aside: SetAside
+    ) throws(StorageError) -> SurvivorSalvage? {
+        guard let flaw else { return nil }
+        guard isAllowed else {
+            let text = flaw.isDamage ? "\(flaw.finding); \(alternatives)" : flaw.message
+            throw StorageError(
+                flaw.code,
+                "\(text). If there is no better data, --salvage keeps what is readable here; see what "
+                    + "that gives up with --salvage --dry-run")
+        }
+        do throws(StorageError) {
+            guard aside.moves.first?.from == files.directory else {
+                throw StorageError(.missing, "there are no files in \(files.directory)")
+            }
+            return try SurvivorSalvage(after: flaw, files, logs, aside: aside)
+        } catch {
+            guard error.isDamage else { throw error }
+            throw StorageError(
+                error.code, "nothing can be salvaged: \(error.finding); \(alternatives)")
+        }
     }
 
     /// A running member always listens on its election port, with or without TLS or a quorum.
@@ -112,13 +154,21 @@ struct QuorumRecovery: ~Copyable {
     /// The membership is written last, so an interruption leaves the old one in force.
     func carryOut() throws(StorageError) {
         try addMissingSettings()
+        try salvage?.carryOut(ServerFiles(PosixFiles(reading: directory)))
         var files = try PosixFiles(directory: directory)
-        let known = max(epochs.accepted, Int64(membership.latest.version.epoch))
+        let current = salvage?.epoch ?? recovered.currentEpoch
+        let known = max(recovered.acceptedEpoch, current, Int64(membership.latest.version.epoch))
         let epoch = try RestoredEpoch.choose(
             named: nil, after: known, atMilliseconds: Clock.wallMilliseconds)
         let owner = Owner(of: directory)
-        try EpochFiles.save(accepted: epoch, current: epochs.current, in: &files)
-        try owner.take((EpochFiles.names + ["member"]).map { "\(directory)/\($0)" })
+        try EpochFiles.save(accepted: epoch, current: current, in: &files)
+        // A history id without a lineage would look like a lost file.
+        if try LineageFile.load(last: lastZxid, in: files) == nil {
+            try LineageFile.save(LogSummary(last: lastZxid, committed: lastZxid), in: &files)
+        }
+        try HistoryFile.save(HistoryID(value: .random(in: 1 ... .max)), in: &files)
+        let names = EpochFiles.names + [EpochFiles.member, LineageFile.name, HistoryFile.name]
+        try owner.take(names.map { "\(directory)/\($0)" })
         var forced = membership
         forced.update(
             committed: EnsembleConfiguration(members: [survivor], version: Zxid(epoch: epoch).next),

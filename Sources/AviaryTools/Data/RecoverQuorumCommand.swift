@@ -19,17 +19,25 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
             refuses if one of them accepts a connection. It stores the new membership with the data, \
             raises the epoch, and sets reconfigEnabled=true and standaloneEnabled=false in zoo.cfg.
 
+            If no member has intact data, --salvage accepts one that is damaged or still recovering. \
+            It keeps all transactions up to the first unreadable one, lists what it gives up, closes \
+            all sessions, and sets the old files aside. Compare --salvage --dry-run on all members, \
+            and choose the highest last zxid.
+
             Then start this member, and add others with `aviary ensemble add`. Run `aviary data \
             set-aside` on any former member before it starts again.
 
-            With --json there is one object: changed, voter, removed, lastZxid, settings.
+            With --json there is one object: changed, voter, removed, lastZxid, settings. A salvage \
+            adds salvage (cause, snapshot, committed, discarded, corruptions, undo), and first prints \
+            one object per discarded transaction, as `aviary log` does.
 
             Examples:
               aviary data recover-quorum /etc/aviary/zoo.cfg --dry-run
               aviary data recover-quorum /etc/aviary/zoo.cfg --lost 2,3
+              aviary data recover-quorum /etc/aviary/zoo.cfg --salvage --dry-run
 
             Exit status: 0 this member is the only voter, with --dry-run would be; 1 its data is \
-            corrupt; 2 wrong usage, a member is running, or a file could not be read or written.
+            corrupt or incomplete, or with --salvage unreadable; 2 wrong usage, a member is running, or a file could not be read or written.
             """)
 
     @Argument(help: "The surviving member's zoo.cfg.", completion: .file(extensions: ["cfg"]))
@@ -41,6 +49,12 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
             valueName: "id,…"))
     var lost: String?
 
+    @Flag(
+        help:
+            "If this member's data is damaged or incomplete, keep what is readable and lose the rest."
+    )
+    var salvage = false
+
     @Flag(help: "Check and print what would change, and change nothing.")
     var dryRun = false
 
@@ -50,13 +64,15 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
     func run() async throws {
         let output = Output()
         do throws(StorageError) {
-            let recovery = try QuorumRecovery(zooCfg)
+            let recovery = try QuorumRecovery(zooCfg, salvages: salvage)
             let ids = recovery.others.map(\.id.description)
-            if !ids.isEmpty {
+            if recovery.isNeeded {
                 try await recovery.checkThatOthersAreDown()
                 try confirm(ids, recovery)
                 if !dryRun { try recovery.carryOut() }
             }
+            let printer = LogPrinter(output: output, isJSON: json, withData: false)
+            for record in recovery.salvaged?.salvage.discarded ?? [] { printer.print(record) }
             if json {
                 output.json { write(recovery, &$0) }
             } else {
@@ -84,30 +100,69 @@ struct RecoverQuorumCommand: AsyncParsableCommand {
         _ recovery: borrowing QuorumRecovery, removing ids: [String], _ output: Output
     ) {
         let id = recovery.survivor.id
-        if ids.isEmpty { return output.line("server \(id) is already the only member") }
+        guard recovery.isNeeded else {
+            return output.line("server \(id) is already the only member")
+        }
         output.line(output.good("server \(id) \(dryRun ? "would be" : "is") the only voter"))
         output.line("  last zxid  \(recovery.lastZxid); later writes are lost")
+        if let salvaged = recovery.salvaged { report(salvaged, output) }
         for member in recovery.others {
             output.line("  removes    server \(member.id) at \(member.addresses[0].host)")
         }
         for setting in recovery.missingSettings { output.line("  sets       \(setting)") }
         if dryRun {
-            output.line("  confirm    --lost \(ids.joined(separator: ","))")
+            if !ids.isEmpty { output.line("  confirm    --lost \(ids.joined(separator: ","))") }
         } else {
             output.line("  next       start this server, then add members with aviary ensemble add")
         }
         output.line("  warning    never start a removed server with its old data")
     }
 
+    private func report(_ salvaged: SurvivorSalvage.Report, _ output: Output) {
+        let salvage = salvaged.salvage
+        output.line("  cause      \(salvaged.cause)")
+        output.line("  from       \(salvage.snapshot ?? "an empty tree") and the logs after it")
+        for corruption in salvage.corruptions {
+            output.line("  corrupt    \(corruption.file) at offset \(corruption.offset)")
+        }
+        output.line("  gives up   all sessions, and any transaction after \(salvaged.last)")
+        if salvage.committed > salvaged.last {
+            output.line("  among them acknowledged writes up to \(salvage.committed) at least")
+        }
+        if !salvage.discarded.isEmpty {
+            let count = Words.count(salvage.discarded.count, "intact transaction")
+            output.line("  discards   \(count) listed above")
+        }
+        if salvaged.last == .zero {
+            output.line("  warning    the tree is empty; a backup has more")
+        }
+        if !dryRun { output.line("  undo       \(salvaged.undo)") }
+    }
+
+    private func write(_ salvaged: SurvivorSalvage.Report, _ json: inout JSONWriter) {
+        let salvage = salvaged.salvage
+        json.beginObject("salvage")
+        json.add("cause", salvaged.cause)
+        if let name = salvage.snapshot {
+            json.add("snapshot", name)
+        } else {
+            json.addNull("snapshot")
+        }
+        json.add("committed", salvage.committed)
+        json.add("discarded", salvage.discarded.count)
+        json.add(salvage.corruptions)
+        json.add("undo", salvaged.undo)
+        json.endObject()
+    }
+
     private func write(_ recovery: borrowing QuorumRecovery, _ json: inout JSONWriter) {
         json.beginObject()
-        json.add("changed", !dryRun && !recovery.others.isEmpty)
+        json.add("changed", !dryRun && recovery.isNeeded)
         json.add("voter", recovery.survivor.id.rawValue)
-        json.beginArray("removed")
-        for member in recovery.others { json.add(nil, member.id.rawValue) }
-        json.endArray()
+        json.add("removed", recovery.others.map(\.id))
         json.add("lastZxid", recovery.lastZxid)
         json.add("settings", recovery.missingSettings)
+        if let salvaged = recovery.salvaged { write(salvaged, &json) }
         json.endObject()
     }
 }

@@ -79,7 +79,7 @@ struct RepairCommand: ParsableCommand {
         let aside = try SetAside(directories, at: Timestamp(milliseconds: Clock.wallMilliseconds))
         let files = try Place.open(try directories.snapshots(), progress)
         let logs = try Place.open(try directories.logs(), progress)
-        guard let cause = try damage(files, logs) else { return nil }
+        guard let cause = try damage(directories, files, logs) else { return nil }
         guard aside.moves.first?.from == files.directory else {
             throw StorageError(.missing, "\(cause.finding); restore a backup")
         }
@@ -89,32 +89,21 @@ struct RepairCommand: ParsableCommand {
             printer.print($0)
         }
         let last = tree.lastProcessedZxid
-        let target = RestoredDirectory(
-            dataDir: String(files.directory.dropLast(Recovery.versionDirectory.count + 1)))
+        let target = RestoredDirectory(replacing: files.directory)
         let epoch = try target.chooseEpoch(named: nil, files, logs)
         tree.beginEpoch(epoch)
-        if !dryRun {
-            do throws(StorageError) {
-                _ = try target.write(
-                    tree, epoch: epoch, epochsFrom: files, makeRoom: aside.carryOut)
-            } catch {
-                guard aside.moves.contains(where: { Files.exists($0.to) }) else { throw error }
-                throw StorageError(
-                    error.code,
-                    "\(error.message); do not start the server, which may have no data now, before "
-                        + "you run: \(aside.undo)")
-            }
-        }
+        if !dryRun { try target.write(tree, epoch: epoch, inPlaceOf: files, aside) }
         return Result(salvage: salvage, cause: cause, last: last, epoch: epoch, undo: aside.undo)
     }
 
     /// Why a server would not start; nil if it would.
     private func damage(
-        _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+        _ directories: ServerDirectories, _ files: borrowing ServerFiles,
+        _ logs: borrowing ServerFiles
     ) throws(StorageError) -> StorageError? {
-        var recovery = Recovery(.tools)
+        var start = StartRehearsal(directories)
         do throws(StorageError) {
-            _ = try recovery.rehearse(snapshots: files, logs: logs)
+            _ = try start.run(files, logs)
             return nil
         } catch {
             guard error.isDamage else { throw error }
@@ -139,7 +128,8 @@ struct RepairCommand: ParsableCommand {
         throw StorageError(
             .failed,
             "this server is a member of an ensemble, and must not truncate its log; start it, and it "
-                + "repairs itself from the leader. If no other member has the data, restore all of them"
+                + "repairs itself from the leader. If no other member has the data, restore all of them, "
+                + "or run aviary data recover-quorum --salvage"
         )
     }
 
@@ -172,15 +162,21 @@ struct RepairCommand: ParsableCommand {
         guard let result else { return }
         json.add("lastZxid", result.last)
         json.add("discarded", result.salvage.discardedCount)
-        json.beginArray("corruptions")
-        for corruption in result.salvage.corruptions {
-            json.beginObject()
-            json.add("file", corruption.file)
-            json.add("offset", corruption.offset)
-            json.endObject()
-        }
-        json.endArray()
+        json.add(result.salvage.corruptions)
         json.add("epoch", result.epoch)
         json.add("undo", result.undo)
+    }
+}
+
+extension JSONWriter {
+    mutating func add(_ corruptions: [LogSalvage.Corruption]) {
+        beginArray("corruptions")
+        for corruption in corruptions {
+            beginObject()
+            add("file", corruption.file)
+            add("offset", corruption.offset)
+            endObject()
+        }
+        endArray()
     }
 }

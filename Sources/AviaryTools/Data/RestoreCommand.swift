@@ -5,6 +5,7 @@ import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
+import Zab
 
 package struct RestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -29,9 +30,12 @@ package struct RestoreCommand: ParsableCommand {
             --drop-ephemerals when transactions are lost: clients whose sessions continue are not \
             notified that watched nodes went back. A subtree never keeps sessions.
 
+            A member starts with the list that `aviary data set-aside` has kept, or else with the \
+            backup's, if its zoo.cfg is an older one of the same ensemble. The output names them.
+
             With --json there is one object: directory, written, snapshot (what it began with), \
             replayed, lastZxid, lastTime (if a log has it), toTime (as it was understood), epoch (null with --keep-zxid), nodes, ephemerals, containers, ttls, \
-            dataBytes, sessions, digest, droppedSessions, droppedEphemerals, epochs, notes.
+            dataBytes, sessions, digest, droppedSessions, droppedEphemerals, epochs, notes, and members if known.
 
             Examples:
               aviary restore /backup/2026-11-21 /var/lib/aviary
@@ -73,19 +77,26 @@ package struct RestoreCommand: ParsableCommand {
     @Flag(help: "End all sessions, as if each had been closed.")
     var dropEphemerals = false
 
+    @Flag(help: "Start with the members in zoo.cfg, not with former ones or those of the backup.")
+    var forgetMembers = false
+
     @Flag(help: "Print the result, and write nothing.")
     var dryRun = false
 
     @Flag(help: "Print one JSON object.")
     var json = false
 
-    /// What may be in a dataDir before there is data: a member's number, a mark that it may begin
-    /// with nothing, and what a file system keeps for itself.
+    /// What may be in a dataDir before there is data: a member's number and former peers, a mark that it
+    /// may begin with nothing, and what a file system keeps for itself.
     private static let allowedNames = [
-        "myid", "initialize", "lost+found", Recovery.versionDirectory,
+        "myid", FormerMembers.name, "initialize", "lost+found", Recovery.versionDirectory,
     ]
 
     func validate() throws {
+        if forgetMembers && keepZxid {
+            throw ValidationError(
+                "With --keep-zxid the tree's own members count; drop one of the flags.")
+        }
         if epoch != nil && keepZxid {
             throw ValidationError("Only one of --epoch and --keep-zxid.")
         }
@@ -113,7 +124,8 @@ package struct RestoreCommand: ParsableCommand {
         defer { progress.finish() }
         point.mentionAmbiguities()
         do throws(StorageError) {
-            let target = try emptyTarget()
+            let server = try emptyTarget()
+            let target = RestoredDirectory(dataDir: server.dataDir)
             let source = try ServerDirectories(backup, logDir: point.logDir)
             try source.requireLog()
             let files = try Place.open(try source.snapshots(), progress)
@@ -124,10 +136,16 @@ package struct RestoreCommand: ParsableCommand {
             let time = try LogCursor.time(of: last, in: logs)
             let epoch = keepZxid ? nil : try target.chooseEpoch(named: epoch, files, logs)
             if let epoch { tree.beginEpoch(epoch) }
-            let epochs = dryRun ? [] : try target.write(tree, epoch: epoch, epochsFrom: files)
+            let members = try members(of: server, source, files, logged: tree.loggedMembers)
+            let epochs =
+                dryRun
+                ? []
+                : try target.write(
+                    tree, epoch: epoch, epochsFrom: files, makeRoom: members.carryOut)
             progress.finish()
             report(
-                Result(restoration, tree.snapshot, last, time, epoch, epochFiles: epochs), output)
+                Result(restoration, tree.snapshot, last, time, epoch, members, epochFiles: epochs),
+                output)
         } catch {
             progress.finish()
             throw ToolExit.because(error)
@@ -135,8 +153,22 @@ package struct RestoreCommand: ParsableCommand {
         try output.finish()
     }
 
+    private func members(
+        of server: ServerDirectories, _ source: ServerDirectories, _ files: borrowing ServerFiles,
+        logged: EnsembleConfiguration?
+    ) throws(StorageError) -> RestoredMembers {
+        // A subtree is data for another purpose, and says nothing about members.
+        let stored =
+            subtree == nil
+            ? try FormerMembersFile(in: source.outerDataDir).latest(with: files) : nil
+        var members = try RestoredMembers(
+            server, stored: stored, logged: logged, forgets: forgetMembers)
+        if keepZxid { members.continueHistory(logged: logged, for: server.configuration) }
+        return members
+    }
+
     /// Logs that are left in a dataLogDir would not belong to the restored state.
-    private func emptyTarget() throws(StorageError) -> RestoredDirectory {
+    private func emptyTarget() throws(StorageError) -> ServerDirectories {
         let target = try ServerDirectories(newDir, logDir: nil)
         let allowed = Self.allowedNames + SetAside.names(in: target.dataDir)
         let inner = Recovery.versionDirectory
@@ -149,7 +181,7 @@ package struct RestoreCommand: ParsableCommand {
                 "\(newDir) is not empty (\(found)); name a new directory, or run `aviary data "
                     + "set-aside` on it")
         }
-        return RestoredDirectory(dataDir: target.dataDir)
+        return target
     }
 
     // MARK: Output
@@ -162,22 +194,24 @@ package struct RestoreCommand: ParsableCommand {
         /// When it was; nil if only a snapshot has it.
         let time: Timestamp?
         let epoch: Int64?
+        let members: RestoredMembers
         let epochFiles: [String]
         let summary: TreeSummary
         let notes: [String]
 
         init(
             _ restoration: Restoration, _ snapshot: TreeSnapshot, _ last: Zxid, _ time: Timestamp?,
-            _ epoch: Int64?, epochFiles: [String]
+            _ epoch: Int64?, _ members: RestoredMembers, epochFiles: [String]
         ) {
             self.restoration = restoration
             self.snapshot = snapshot
             self.last = last
             self.time = time
             self.epoch = epoch
+            self.members = members
             self.epochFiles = epochFiles
             summary = TreeSummary(snapshot)
-            notes = restoration.recovery.notes
+            notes = restoration.recovery.notes + members.notes
         }
     }
 
@@ -200,6 +234,9 @@ package struct RestoreCommand: ParsableCommand {
         output.line("  tree       \(TreePrinter.words(result.summary))")
         output.line("  sessions   \(result.snapshot.sessions.count)")
         output.line("  digest     0x\(String(result.snapshot.digest, radix: 16))")
+        if let members = result.members.members {
+            output.line("  members    \(members.ids.listed), \(result.members.origin)")
+        }
         if subtree != nil || dropEphemerals {
             output.line(
                 "  dropped    \(Words.count(restoration.droppedEphemerals, "ephemeral node")), "
@@ -229,6 +266,7 @@ package struct RestoreCommand: ParsableCommand {
         json.add("droppedEphemerals", restoration.droppedEphemerals)
         json.add("epochs", result.epochFiles)
         json.add("notes", result.notes)
+        if let members = result.members.members { json.add("members", members.ids) }
         json.endObject()
     }
 }

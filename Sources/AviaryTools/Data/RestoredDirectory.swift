@@ -6,6 +6,15 @@ import AviarySystem
 struct RestoredDirectory {
     let dataDir: String
 
+    init(dataDir: String) {
+        self.dataDir = dataDir
+    }
+
+    /// - Parameter snapshots: the path of a `version-2`.
+    init(replacing snapshots: String) {
+        dataDir = String(snapshots.dropLast(Recovery.versionDirectory.count + 1))
+    }
+
     /// An epoch above all that clients can have seen from the source, or from data set aside here.
     func chooseEpoch(
         named: Int64?, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
@@ -48,6 +57,22 @@ struct RestoredDirectory {
         } catch {
             target.abandon(inner: nil)
             throw error
+        }
+    }
+
+    /// Sets the files aside once their replacement is verified.
+    func write(
+        _ tree: borrowing DataTree, epoch: Int64, inPlaceOf files: borrowing ServerFiles,
+        _ aside: SetAside
+    ) throws(StorageError) {
+        do throws(StorageError) {
+            _ = try write(tree, epoch: epoch, epochsFrom: files, makeRoom: aside.carryOut)
+        } catch {
+            guard aside.moves.contains(where: { Files.exists($0.to) }) else { throw error }
+            throw StorageError(
+                error.code,
+                "\(error.message); do not start the server, which may have no data now, before "
+                    + "you run: \(aside.undo)")
         }
     }
 }

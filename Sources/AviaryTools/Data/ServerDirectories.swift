@@ -10,6 +10,8 @@ struct ServerDirectories {
     let configuration: ServerConfiguration?
     /// Whether a `zoo.cfg` or the operator has said where the log is.
     let isLogDirStated: Bool
+    /// Whether the `zoo.cfg` has named `logDir`.
+    private let isLogDirConfigured: Bool
 
     /// - Parameter path: a `zoo.cfg`, a `dataDir`, or the `version-2` in it.
     init(_ path: String, logDir: String?) throws(StorageError) {
@@ -17,6 +19,7 @@ struct ServerDirectories {
         dataDir = configuration?.dataDir ?? path
         self.logDir = logDir ?? configuration?.dataLogDir ?? path
         isLogDirStated = logDir != nil || configuration != nil
+        isLogDirConfigured = logDir == nil && configuration != nil
     }
 
     private static func read(_ path: String) throws(StorageError) -> ServerConfiguration {
@@ -34,10 +37,34 @@ struct ServerDirectories {
     }
 
     /// The directory that holds the snapshots themselves.
-    func snapshots() throws(StorageError) -> String { try Place.directory(dataDir) }
+    func snapshots() throws(StorageError) -> String {
+        configuration == nil ? try Place.directory(dataDir) : try configured(dataDir)
+    }
 
     /// The directory that holds the logs themselves.
-    func logs() throws(StorageError) -> String { try Place.directory(logDir) }
+    func logs() throws(StorageError) -> String {
+        isLogDirConfigured ? try configured(logDir) : try Place.directory(logDir)
+    }
+
+    /// The `dataDir` itself, also if the operator has named its `version-2`.
+    var outerDataDir: String {
+        let parts = dataDir.split(separator: "/")
+        guard configuration == nil, parts.last == Recovery.versionDirectory[...] else {
+            return dataDir
+        }
+        let parent = parts.dropLast().joined(separator: "/")
+        return dataDir.hasPrefix("/") ? "/" + parent : parent.isEmpty ? "." : parent
+    }
+
+    /// A server reads only `version-2`. Where that is missing, the directory stands in for an empty one.
+    private func configured(_ directory: String) throws(StorageError) -> String {
+        try configuration?.checkForMisplacedFiles()
+        let found = try Place.directory(directory)
+        if !Files.exists("\(directory)/\(Recovery.versionDirectory)") {
+            try MisplacedFiles.check(Files.names(in: found) ?? [], in: found, inner: [])
+        }
+        return found
+    }
 
     /// Fails if there are snapshots, and the transaction log may be somewhere else.
     ///

@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryStorage
 import AviarySystem
 import AviaryText
@@ -15,6 +16,10 @@ struct SetAside {
     let lastZxid: Zxid
     /// Snapshots before logs: no server starts on logs alone, but one would on snapshots that lack them.
     let moves: [Move]
+    /// What a member knew of its ensemble, which stays in the `dataDir`.
+    private(set) var members: StoredMembership?
+    /// Nil unless the data is a member's.
+    private(set) var formerMembers: FormerMembersFile?
 
     /// The arguments that name both directories.
     private let arguments: [String]
@@ -26,8 +31,13 @@ struct SetAside {
         arguments =
             [directories.dataDir]
             + (directories.logDir == directories.dataDir ? [] : ["--log-dir", directories.logDir])
-        let data = try Self.directory(directories.dataDir)
-        let logs = try Self.directory(directories.logDir)
+        let isConfigured = { (path: String) in
+            path == directories.configuration?.dataDir
+                || path == directories.configuration?.dataLogDir
+        }
+        let data = try Self.directory(
+            directories.dataDir, isOuter: isConfigured(directories.dataDir))
+        let logs = try Self.directory(directories.logDir, isOuter: isConfigured(directories.logDir))
         var last = Zxid.zero
         if let first = data ?? logs {
             last = try NewestZxid.find(
@@ -39,6 +49,10 @@ struct SetAside {
             .filter { !(Files.names(in: $0) ?? []).isEmpty }
             .map { Move(from: $0, to: "\($0).\(last).\(time.forFileNames)") }
         for move in moves { try Self.checkThatNoneUses(move.from) }
+        if let data, Files.exists("\(data)/\(EpochFiles.member)") {
+            formerMembers = FormerMembersFile(in: directories.outerDataDir)
+            members = try formerMembers?.latest(with: PosixFiles(reading: data))
+        }
         guard !directories.isLogDirStated, let data, !Self.hasLogs(in: directories.dataDir) else {
             return
         }
@@ -53,12 +67,14 @@ struct SetAside {
     }
 
     /// The `version-2` of a directory, by its canonical path; nil if there is none.
-    private static func directory(_ path: String) throws(StorageError) -> String? {
+    ///
+    /// - Parameter isOuter: whether the path cannot be that of a `version-2` itself.
+    private static func directory(_ path: String, isOuter: Bool) throws(StorageError) -> String? {
         guard FileKind(path) == .directory else {
             throw StorageError(.failed, "\(path) is not a directory, or is not accessible")
         }
         let isInner = path.split(separator: "/").last.map(String.init) == Recovery.versionDirectory
-        let inner = isInner ? path : "\(path)/\(Recovery.versionDirectory)"
+        let inner = isInner && !isOuter ? path : "\(path)/\(Recovery.versionDirectory)"
         return FileKind(inner) == .absent ? nil : try PosixFiles(reading: inner).directory
     }
 
@@ -77,6 +93,7 @@ struct SetAside {
 
     /// All of it, or nothing.
     func carryOut() throws(StorageError) {
+        try formerMembers?.write(members)
         var done: [Move] = []
         do throws(StorageError) {
             for move in moves {

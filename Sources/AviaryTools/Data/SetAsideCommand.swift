@@ -4,6 +4,7 @@ import AviaryStorage
 import AviarySystem
 import AviaryText
 import AviaryWire
+import Zab
 
 struct SetAsideCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -11,7 +12,8 @@ struct SetAsideCommand: ParsableCommand {
         abstract: "Move a server's data aside, so that it starts empty.",
         discussion: """
             Renames version-2 in the dataDir, and in the dataLogDir if there is one, after the last \
-            transaction and the time, and leaves an empty one in its place. myid stays. Nothing is \
+            transaction and the time, and leaves an empty one in its place. myid stays, and a \
+            member keeps its list of members in the file former-members beside it. Nothing is \
             deleted: the output has the command that brings the data back.
 
             A member of an ensemble then takes over the data of the others. That is right for a \
@@ -20,7 +22,7 @@ struct SetAsideCommand: ParsableCommand {
             is lost to the ensemble. A standalone server begins with an empty tree.
 
             With --json there is one object: directory, moved (false with --dry-run, or if there was \
-            nothing), lastZxid, moves (from, to), undo.
+            nothing), lastZxid, moves (from, to), undo, and members if it keeps them.
 
             Examples:
               aviary data set-aside /etc/aviary/zoo.cfg
@@ -74,6 +76,9 @@ struct SetAsideCommand: ParsableCommand {
             output.line("  \(dryRun ? "would move" : "moved     ") \(move.from)")
             output.line("  to         \(move.to)")
         }
+        if let members = aside.members, let file = aside.formerMembers {
+            output.line("  members    \(members.committed.ids.listed), kept in \(file.path)")
+        }
         if !dryRun { output.line("  undo       \(undo)") }
     }
 
@@ -91,6 +96,7 @@ struct SetAsideCommand: ParsableCommand {
         }
         json.endArray()
         json.add("undo", undo)
+        if let members = aside.members { json.add("members", members.committed.ids) }
         json.endObject()
     }
 }

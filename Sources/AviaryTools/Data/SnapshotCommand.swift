@@ -114,7 +114,8 @@ package struct SnapshotCommand: ParsableCommand {
     }
 
     private func place(_ path: String) throws(StorageError) -> Place {
-        try Place(Place.isConfiguration(path) ? ServerDirectories(path, logDir: nil).dataDir : path)
+        try Place(
+            Place.isConfiguration(path) ? ServerDirectories(path, logDir: nil).snapshots() : path)
     }
 
     private func load(_ path: String, _ progress: Progress) throws(StorageError) -> DataTree {

@@ -1,0 +1,56 @@
+import AviaryStorage
+import AviarySystem
+import AviaryWire
+import Zab
+
+/// The tools' access to the `FormerMembers` of a `dataDir`.
+struct FormerMembersFile {
+    private let dataDir: String
+
+    var path: String { "\(dataDir)/\(FormerMembers.name)" }
+
+    init(in dataDir: String) {
+        self.dataDir = dataDir
+    }
+
+    /// Nil if the file is missing or empty.
+    func read() throws(StorageError) -> StoredMembership? {
+        guard Files.exists(path) else { return nil }
+        return try FormerMembers(in: PosixFiles(reading: dataDir))?.members
+    }
+
+    /// The members that a server with these snapshots last knew.
+    ///
+    /// A server that started with the former members stores them as a first version, which overrules no
+    /// `zoo.cfg`. Only the original shows that they come from a reconfiguration.
+    func latest(with files: borrowing some FileSystem & ~Copyable) throws(StorageError)
+        -> StoredMembership?
+    {
+        let former = try read()
+        guard let stored = try StoredMembership.load(from: files) else { return former }
+        let isRepeated =
+            stored.latest.version.counter == 0
+            && former?.committed.hasSameVotes(as: stored.committed) == true
+        return isRepeated ? former : stored
+    }
+
+    /// - Parameter members: nil leaves an empty file, which still shows that the server had data.
+    func write(_ members: StoredMembership?) throws(StorageError) {
+        var files = try PosixFiles(directory: dataDir)
+        if let members {
+            try members.save(to: &files, named: FormerMembers.name)
+        } else {
+            try files.replace(FormerMembers.name, with: "")
+        }
+        try Owner(of: dataDir).take([path])
+    }
+
+    /// Empties the file, if it lists members.
+    func forget() throws(StorageError) {
+        if try read() != nil { try write(nil) }
+    }
+}
+
+extension EnsembleConfiguration {
+    var ids: [ServerID] { members.map(\.id) }
+}

@@ -1,0 +1,108 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryStorage
+import AviaryWire
+import Zab
+
+/// The members that a restored server starts with. Its `zoo.cfg` may predate a reconfiguration, and the
+/// restored tree's own list counts for nothing in a new history.
+struct RestoredMembers {
+    /// Nil for a standalone server, and if only the unknown `zoo.cfg` decides.
+    private(set) var members: EnsembleConfiguration?
+    /// Where they come from; follows their ids.
+    private(set) var origin = "as in zoo.cfg"
+    private(set) var notes: [String] = []
+
+    private let file: FormerMembersFile
+    private let forgets: Bool
+    /// The backup's list, if it is to become the former members.
+    private var adopted: StoredMembership?
+
+    /// Changes nothing yet.
+    ///
+    /// - Parameters:
+    ///   - stored: the backup's file `membership`.
+    ///   - logged: the backup's `/zookeeper/config`.
+    ///   - forgets: whether only the `zoo.cfg` counts.
+    init(
+        _ target: ServerDirectories, stored: StoredMembership?, logged: EnsembleConfiguration?,
+        forgets: Bool
+    ) throws(StorageError) {
+        file = FormerMembersFile(in: target.dataDir)
+        self.forgets = forgets
+        members = target.configuration?.ensemble
+        if forgets || target.configuration != nil && members == nil { return }
+        // A list without a version was never an ensemble's: its server had no leader.
+        let kept = try file.read().flatMap { $0.committed.version > .zero ? $0 : nil }
+        let list = kept ?? stored ?? logged.map { Self.list(of: $0, for: target.configuration) }
+        guard let list else { return }
+        guard let configuration = target.configuration, let listed = members else {
+            guard list.committed.version.counter > 0 else { return }
+            use(list, isKept: kept != nil, "unless zoo.cfg is later or has other addresses")
+            return
+        }
+        let replacement = FormerMembers(members: list).replacing(
+            StoredMembership(committed: listed), discarding: configuration.discardedMembership)
+        if replacement != nil {
+            use(list, isKept: kept != nil, "--forget-members takes those in zoo.cfg")
+        } else if !list.committed.hasSameVotes(as: listed) {
+            notes.append(
+                "\(kept == nil ? "the backup" : file.path) has the members \(list.committed.ids.listed); "
+                    + "if those are the current ones, list them in zoo.cfg")
+        }
+    }
+
+    /// With `--keep-zxid` the tree's own list still counts, as in any start of a member.
+    mutating func continueHistory(
+        logged: EnsembleConfiguration?, for configuration: ServerConfiguration?
+    ) {
+        guard let configuration, configuration.core.reconfigEnabled, let before = members else {
+            return
+        }
+        var ignored: [String] = []
+        let resolved = StoredMembership.resolve(
+            listed: StoredMembership(committed: before), stored: nil, logged: logged,
+            committed: Zxid(.max), discarding: configuration.discardedMembership, notes: &ignored)
+        guard !resolved.committed.hasSameVotes(as: before) else { return }
+        (members, origin, notes) = (resolved.committed, "from /zookeeper/config", [])
+    }
+
+    func carryOut() throws(StorageError) {
+        if forgets { try file.forget() }
+        if let adopted { try file.write(adopted) }
+    }
+
+    private mutating func use(_ list: StoredMembership, isKept: Bool, _ remark: String) {
+        members = list.committed
+        origin = "from \(isKept ? file.path : "the backup"); \(remark)"
+        if !isKept { adopted = list }
+    }
+
+    /// A tree knows no earlier addresses. Those in the `zoo.cfg` count as such only if it looks like an
+    /// earlier list of the same ensemble: this server has stayed, none has moved, and every other
+    /// server has an id below the newest member's.
+    private static func list(
+        of logged: EnsembleConfiguration, for configuration: ServerConfiguration?
+    ) -> StoredMembership {
+        guard let configuration, let listed = configuration.ensemble,
+            logged.member(configuration.core.server) != nil, let newest = logged.ids.last,
+            listed.members.allSatisfy({ member in
+                logged.member(member.id).map { $0.addresses == member.addresses }
+                    ?? (member.id < newest)
+            })
+        else { return StoredMembership(committed: logged) }
+        var list = StoredMembership(committed: listed)
+        list.update(committed: logged, proposed: nil)
+        return list
+    }
+}
+
+extension DataTree {
+    /// The members in `/zookeeper/config`; nil for a standalone server's tree.
+    var loggedMembers: EnsembleConfiguration? {
+        guard let text = find(ReservedPath.config).flatMap({ data(of: $0) }), !text.isEmpty else {
+            return nil
+        }
+        return try? EnsembleConfiguration(received: ByteString(text))
+    }
+}

@@ -1,0 +1,56 @@
+import AviaryConfiguration
+import AviaryCore
+import AviaryStorage
+import AviaryWire
+
+/// A server's start on its files, in memory and by the server's own code.
+struct StartRehearsal {
+    private let configuration: ServerConfiguration?
+    private(set) var recovery = Recovery(.tools)
+    /// Nil unless the `zoo.cfg` is a member's. It is also set if the files are damaged.
+    private(set) var member: MemberStartup?
+
+    init(_ directories: ServerDirectories) {
+        configuration = directories.configuration
+    }
+
+    /// - Throws: also for damage that a member would have its leader repair.
+    mutating func run(_ files: borrowing ServerFiles, _ logs: borrowing ServerFiles)
+        throws(StorageError) -> DataTree
+    {
+        guard var settings = try configuration?.startupSettings() else {
+            recovery = Recovery(try standaloneSettings(files))
+            return try recovery.rehearse(snapshots: files, logs: logs)
+        }
+        settings.recovery.extendedTypes = true
+        settings.recovery.historyLimit = 0
+        var startup = MemberStartup(settings)
+        defer { (member, recovery) = (startup, startup.recovery) }
+        let tree = try startup.dryRun(snapshots: files, logs: logs)
+        if let repair = startup.repair { throw repair.cause }
+        try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
+        return tree
+    }
+
+    private func standaloneSettings(_ files: borrowing ServerFiles) throws(StorageError)
+        -> Recovery.Settings
+    {
+        guard let configuration else {
+            // The files may be a member's, so they must pass a member's checks too.
+            try Repair.checkNoneIsUnfinished(in: files)
+            var settings = Recovery.Settings.tools
+            settings.summary = try LineageFile.load(last: .zero, in: files)
+            return settings
+        }
+        let stored = try StoredMembership.load(from: files)
+        do throws(StorageError) {
+            try configuration.checkStandaloneStart(on: stored)
+        } catch {
+            // For a tool this is a finding, and no failure of its own.
+            throw StorageError(.misplaced, error.message)
+        }
+        var settings = configuration.recoverySettings()
+        settings.extendedTypes = true
+        return settings
+    }
+}
