@@ -153,6 +153,15 @@ struct MemberStartupTests {
         #expect(startup.recovered.condition == .recovering(hadData: true))
     }
 
+    @Test func `a restored member keeps the version of its former members`() throws {
+        try follow(start())
+        var former = Self.members(1, 2, 3)
+        former.update(committed: Self.members(1, 4, 5, version: 9).committed, proposed: nil)
+        var files = MemoryFiles(disk: disk)
+        try former.save(to: &files, named: FormerMembers.name)
+        #expect(try start().membership.committed == former.committed)
+    }
+
     @Test func `former members never let an empty member serve alone`() throws {
         var former = Self.members(1, 2, 3)
         former.update(committed: Self.members(1, version: 1 << 32 | 9).committed, proposed: nil)

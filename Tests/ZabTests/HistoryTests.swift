@@ -183,6 +183,30 @@ struct HistoryTests {
         #expect(bench.fromLeader(plan) == [.disconnectLeader(LinkID(1))])
     }
 
+    /// The file with 4:3 is gone. It lies before the newest snapshot, so the start has not noticed.
+    @Test(arguments: [(zxid(4, 3), true), (zxid(4, 2), false)])
+    func `a leader sends no diff from a log that lacks the end of an epoch`(
+        end: Zxid, isWhole: Bool
+    ) {
+        var own = LogSummary.complete()
+        own.lineage = lineage(4, 44)
+        own.lineage.enter(5, nonce: 55, after: zxid(4, 3))
+        var behind = LogSummary.complete(upTo: zxid(4, 1))
+        behind.lineage = lineage(4, 44)
+        var bench = PeerBench(3, with: own) { $0.readsLog = true }
+        bench.win(as: 3, with: [1: behind])
+        bench.introduce(1, behind)
+        bench.step(.epochsSaved)
+        bench.promise(link: 1, behind)
+        let log = (1...Int64(end.counter)).map { zxid(4, $0) } + (1...7).map { zxid(5, $0) }
+        let answer = bench.step(.logRead(log.map(proposal), LinkID(1))).first
+        #expect(
+            answer
+                == (isWhole
+                    ? .sendToLearner(.diff(zxid(5, 7)), LinkID(1))
+                    : .sendSnapshot(zxid(5, 7), LinkID(1))))
+    }
+
     /// What tells a learner that is turned away which epoch not to come to again.
     private let invitation = LeaderMessage.leaderInfo(zxid(1, 0), protocolVersion: 0x1_0000)
 

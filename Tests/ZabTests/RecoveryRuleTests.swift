@@ -112,6 +112,7 @@ struct RecoveryRuleTests {
         var bench = PeerBench(3, with: .empty)
         bench.hear(1, .complete(upTo: zxid(5, 6)), for: (2, .complete()), .following)
         bench.hear(2, .complete())
+        _ = bench.pass(200)
         #expect(bench.vote?.zxid == Zxid.none)
         bench.hear(1, .complete(upTo: zxid(5, 6)))
         #expect(bench.vote?.leader == ServerID(2))
@@ -192,12 +193,15 @@ struct RecoveryRuleTests {
     }
 
     /// Server 1 went back to the old leader after it had voted, and acknowledged a write.
-    @Test func `a learner with a better log does not count`() {
+    @Test(arguments: [zxid(5, 8), .beforeAll])
+    func `a learner with a better log does not count, even if it asks for a snapshot`(
+        position: Zxid
+    ) {
         var bench = PeerBench(3, with: .complete())
         bench.win(as: 3, with: [1: .complete()])
         bench.introduce(1, .complete(upTo: zxid(5, 8)))
         bench.step(.epochsSaved)
-        bench.promise(link: 1, .complete(upTo: zxid(5, 8)))
+        _ = bench.fromLearner(.ackEpoch(lastZxid: position, currentEpoch: 5), link: 1)
         #expect(bench.reports == [.dismissed(ServerID(1), LinkID(1), .shouldLead(zxid(5, 8)))])
         #expect(bench.savedSummary == nil)
     }

@@ -36,7 +36,7 @@ extension QuorumPeer.Waiting {
             return
                 "the data of \(damaged.named) is corrupt, and may have the only copy of acknowledged writes, "
                 + "so no leader can repair it. Check that the disks are mounted. Otherwise restore a backup, "
-                + "or accept the loss with \(command)"
+                + "or accept the loss with \(command) and its flag --salvage"
         case .conflict:
             return "no quorum, and the members' histories conflict; see this member's log"
         }

@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryWire
+import Zab
 
 /// What is to be put right in the last log, once everything could be read.
 package struct LogRepair: Hashable, Sendable {
@@ -140,12 +141,8 @@ extension Recovery {
         digests.replayed(entry, tree.digest)
     }
 
-    /// The last transaction before an epoch, as far as Aviary's leaders have recorded it. The logs alone do not
-    /// show whether the end of an epoch is missing.
-    func recordedEnd(before epoch: UInt32) -> Zxid {
-        let epochs = (settings.summary?.lineage.epochs ?? []).filter { $0.number <= Int64(epoch) }
-        guard epochs.last?.number == Int64(epoch) else { return .zero }
-        return epochs.last { $0.nonce != 0 && $0.base.counter > 0 }?.base ?? .zero
+    private func recordedEnd(before epoch: UInt32) -> Zxid {
+        settings.summary?.lineage.end(before: epoch) ?? .zero
     }
 
     /// A lost tail looks like a write that was never acknowledged, unless the member knows better.

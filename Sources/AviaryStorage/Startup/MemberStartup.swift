@@ -220,7 +220,8 @@ package struct MemberStartup: Sendable {
             stored?.committed.hasSameVotes(as: former.committed) ?? true,
             hasData || !former.committed.verifier.isQuorum([settings.server])
         else { return nil }
-        return former
+        // Restored data keeps the version, so that the list overrules an old `zoo.cfg` on members that join it too.
+        return hasData && stored == nil ? settings.former?.members : former
     }
 
     /// What ends a condition is removed or overwritten last, so that a start after a crash comes to it again.

@@ -131,6 +131,17 @@ struct DurableState: Sendable {
 
     private static func epoch(of zxid: Zxid) -> Int64 { zxid == .none ? 0 : Int64(zxid.epoch) }
 
+    /// Nil if what was read for a learner lacks the end of an epoch: a start does not check the logs before its
+    /// snapshot.
+    func verified(_ log: [Proposal]?) -> [Proposal]? {
+        log.flatMap { log in
+            let hasGap = zip(log, log.dropFirst()).contains {
+                $0.zxid.epoch != $1.zxid.epoch && $0.zxid < lineage.end(before: $1.zxid.epoch)
+            }
+            return hasGap ? nil : log
+        }
+    }
+
     /// Whether nothing is left that was ordered and not done.
     var isQuiet: Bool { persisted == appended && saving == nil && !isReplacing }
 

@@ -16,6 +16,14 @@ extension Lineage {
         }
     }
 
+    /// The last transaction before an epoch, as far as Aviary's leaders have recorded it. The logs alone do not
+    /// show whether the end of an epoch is missing.
+    package func end(before epoch: UInt32) -> Zxid {
+        guard contains(epoch) else { return .zero }
+        return epochs.last { $0.number <= Int64(epoch) && $0.nonce != 0 && $0.base.counter > 0 }?
+            .base ?? .zero
+    }
+
     mutating func enter(_ epoch: Int64, nonce: UInt64 = 0, after base: Zxid) {
         removeAll(from: epoch)
         append(Epoch(number: epoch, nonce: nonce, base: base))

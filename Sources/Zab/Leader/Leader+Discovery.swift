@@ -63,15 +63,16 @@ extension Leader {
     ) {
         precondition(handlers[index].phase == .invited, "only an invited learner promises")
         let isFresh = currentEpoch != -1
+        // One that asks for a snapshot names no position.
+        let last = handlers[index].summary?.last ?? lastZxid
         // A learner may have entered an epoch before its leader did; with the same log it has nothing more.
-        let isAhead =
-            lastZxid != initialZxid && (currentEpoch, lastZxid) > (initialEpoch, initialZxid)
+        let isAhead = last != initialZxid && (currentEpoch, last) > (initialEpoch, initialZxid)
         let heard = peers.summaries.filter { peers.votes[$0.key] != nil }
         let mayBeExempt =
             !durable.membership.mayLead(handlers[index].server)
             && rulesOutProposal(durable, by: heard.map { (id: $0.key, summary: $0.value) })
         if stage == .inviting, isFresh, isAhead, !mayBeExempt {
-            return disconnect(index, .shouldLead(lastZxid), into: &effects)
+            return disconnect(index, .shouldLead(last), into: &effects)
         }
         handlers[index].isAhead = isAhead
         handlers[index].lastZxid = lastZxid
