@@ -141,7 +141,7 @@ extension Recovery {
         digests.replayed(entry, tree.digest)
     }
 
-    private func recordedEnd(before epoch: UInt32) -> Zxid {
+    func recordedEnd(before epoch: UInt32) -> Zxid {
         settings.summary?.lineage.end(before: epoch) ?? .zero
     }
 
