@@ -21,23 +21,26 @@ struct MemberStartupTests {
         listed: StoredMembership = members(1, 2, 3), isDry: Bool = false,
         _ change: (inout MemberStartup.Settings) -> Void = { _ in }
     ) throws(StorageError) -> MemberStartup {
-        var (files, logs) = (MemoryFiles(disk: disk), MemoryFiles(disk: disk))
+        var files = MemoryFiles(disk: disk)
+        var logs = MemoryFiles(disk: disk)
         var settings = MemberStartup.Settings(
             server: ServerID(1), listed: listed, recovery: .init(hashSeed: 7))
         settings.former = try FormerMembers(in: files)
         settings.mayReconfigure = true
         change(&settings)
         var startup = MemberStartup(settings)
-        _ =
-            isDry
-            ? try startup.dryRun(snapshots: files, logs: logs)
-            : try startup.recover(snapshots: &files, logs: &logs)
+        if isDry {
+            _ = try startup.dryRun(snapshots: files, logs: logs)
+        } else {
+            _ = try startup.recover(snapshots: &files, logs: &logs)
+        }
         return startup
     }
 
     /// What a learner stores of a leader of epoch 1, in that order.
     private func follow(_ startup: MemberStartup) throws(StorageError) {
-        var (state, files) = (startup.state, MemoryFiles(disk: disk))
+        var state = startup.state
+        var files = MemoryFiles(disk: disk)
         try EpochFiles.save(accepted: 1, current: 0, in: &files)
         var summary = LogSummary(last: .zero, committed: .zero)
         summary.lineage.append(Lineage.Epoch(number: 1, nonce: 55, base: .zero))
