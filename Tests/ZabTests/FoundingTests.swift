@@ -89,6 +89,10 @@ struct FoundingTests {
         bench.win(as: 3, with: [1: .empty])
         bench.introduce(1, .empty)
         #expect(bench.invited == [1])
+        // Server 2 may have served in the first epoch, and must be able to join.
+        bench.step(.epochsSaved)
+        bench.promise(link: 1, .empty)
+        #expect(bench.savedSummary?.lineage.contains(5) == true)
     }
 
     @Test func `a voter that was told to be new votes at once`() {

@@ -170,7 +170,9 @@ extension Leader {
                 .report(.writesMayBeLost(after: initialZxid, present.voters(.recovering))))
         }
         let nonce = settings.nonce(of: epoch)
-        lineage = durable.summary.lineage
+        // Not the summary's: that omits a first epoch in which this server never served, and others may have.
+        lineage = durable.lineage
+        lineage.removeAll(from: max(durable.currentEpoch, initialEpoch) + 1)
         lineage.enter(epoch, nonce: nonce, after: initialZxid)
         let knowsIDs = present.present.filter { $0.summary?.status != nil }.map(\.id)
         history =
