@@ -26,6 +26,7 @@ struct SimulatedDisk {
     enum Order {
         case append(Entry)
         case saveEpochs(accepted: Int64, current: Int64)
+        case saveHistory(HistoryID?)
         case truncate(after: Zxid)
         case install(Zxid, [Entry])
     }
@@ -35,6 +36,7 @@ struct SimulatedDisk {
     private(set) var log: [Entry] = []
     private(set) var acceptedEpoch: Int64 = 0
     private(set) var currentEpoch: Int64 = 0
+    private var history: HistoryID?
     var orders: [Order] = []
 
     var lastZxid: Zxid { log.last?.zxid ?? snapshotZxid }
@@ -72,7 +74,7 @@ struct SimulatedDisk {
         return persisted.map { .persisted($0) }
     }
 
-    private mutating func carryOut(_ order: Order) -> QuorumPeer.Event {
+    private mutating func carryOut(_ order: Order) -> QuorumPeer.Event? {
         switch order {
         case .append(let entry):
             log.append(entry)
@@ -81,6 +83,9 @@ struct SimulatedDisk {
             acceptedEpoch = accepted
             currentEpoch = current
             return .epochsSaved
+        case .saveHistory(let id):
+            history = id
+            return nil
         case .truncate(let zxid):
             precondition(zxid >= snapshotZxid, "a snapshot cannot be truncated")
             log.removeAll { $0.zxid > zxid }
@@ -106,6 +111,7 @@ struct SimulatedDisk {
         recovered.acceptedEpoch = acceptedEpoch
         recovered.currentEpoch = currentEpoch
         recovered.floor = snapshotZxid
+        recovered.history = history
         recovered.proposals = log.suffix(historyLength).map(\.proposal)
         return recovered
     }

@@ -177,6 +177,7 @@ final class SimulatedEnsemble {
             order(.append(entry), of: index)
         case .saveEpochs(let accepted, let current):
             order(.saveEpochs(accepted: accepted, current: current), of: index)
+        case .saveSummary(let summary): order(.saveHistory(summary.history), of: index)
         case .truncate(let zxid): order(.truncate(after: zxid), of: index)
         case .installSnapshot(let zxid):
             order(.install(zxid, member.receivedSnapshot), of: index)
