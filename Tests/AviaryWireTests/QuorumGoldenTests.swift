@@ -81,7 +81,10 @@ struct QuorumGoldenTests {
             let packet = try #require(try firstPacket(in: message.bytes))
             #expect("0x" + packet.zxid.hexadecimal == message.fields["zxid"] as? String)
             guard !message.isFromLeader else { continue }
-            switch try packet.learnerMessage {
+            let decoded = try packet.learnerMessage
+            // Swift 6.3 frees a temporary's indirect payload before a case with two patterns has read it.
+            defer { withExtendedLifetime(decoded) {} }
+            switch decoded {
             case .followerInfo(let info, _), .observerInfo(let info, _):
                 #expect(info?.server.rawValue == message.fields["sid"] as? Int64)
                 #expect(info?.protocolVersion == LearnerInfo.currentProtocol)
