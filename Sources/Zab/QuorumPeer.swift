@@ -454,7 +454,7 @@ extension Leader {
         case .receivedFromLearner(let messages, let link):
             receive(messages, from: link, at: now, &durable, into: &effects)
         case .logRead(let log, let link):
-            logRead(durable.verified(log), for: link, at: now, durable, into: &effects)
+            logRead(durable.verified(log, settings), for: link, at: now, durable, into: &effects)
         case .answerSync(let link): sync(for: link, durable, into: &effects)
         case .confirmLeadership: requestConfirmation(into: &effects)
         case .handOverRequested(let epoch): handOver(requestedIn: epoch, durable)
@@ -506,7 +506,8 @@ extension Learner {
         case .receivedFromLearner(let messages, let link):
             observerMaster?.receive(messages, from: link, at: now, durable, into: &effects)
         case .logRead(let log, let link):
-            observerMaster?.logRead(durable.verified(log), for: link, durable, into: &effects)
+            observerMaster?.logRead(
+                durable.verified(log, settings), for: link, durable, into: &effects)
         case .answer(let message, let link):
             observerMaster?.answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, into: &effects)

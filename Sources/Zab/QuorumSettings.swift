@@ -93,6 +93,7 @@ package enum Safeguard: Hashable, Sendable {
     case syncConfirmation
     /// Rule 8 in elections, in a leader, and in a learner.
     case candidateCheck, learnerCheck, leaderCheck
+    case gapCheck
     case diskBypass
     case lagLimit
 }

@@ -49,6 +49,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .backsAnyCandidate: [.candidateCheck]
         case .yieldsToStrangers: [.candidateCheck, .learnerCheck]
         case .followsTheForgetful: [.candidateCheck, .learnerCheck, .leaderCheck]
+        case .keepsOldLog: [.gapCheck]
         case .waitsForOwnDisk: [.diskBypass]
         case .lagsWithoutLimit: [.lagLimit]
         default: []

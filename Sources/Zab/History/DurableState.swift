@@ -133,8 +133,9 @@ struct DurableState: Sendable {
 
     /// Nil if what was read for a learner lacks the end of an epoch: a start does not check the logs before its
     /// snapshot.
-    func verified(_ log: [Proposal]?) -> [Proposal]? {
-        log.flatMap { log in
+    func verified(_ log: [Proposal]?, _ settings: QuorumSettings) -> [Proposal]? {
+        guard settings.applies(.gapCheck) else { return log }
+        return log.flatMap { log in
             let hasGap = zip(log, log.dropFirst()).contains {
                 $0.zxid.epoch != $1.zxid.epoch && $0.zxid < lineage.end(before: $1.zxid.epoch)
             }
