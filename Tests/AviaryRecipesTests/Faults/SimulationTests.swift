@@ -58,7 +58,9 @@ import Testing
         ("reads-before", "objects", "changes are there of"),
     ])
     func `a mistake is found`(_ mistake: String, _ recipe: String, _ words: String) async throws {
-        let (text, _) = try await simulate(recipe, "--mistake", mistake, "--count", "500")
+        // A run stops at its first violation, and in seed 1 a short count shows when a member leaves.
+        let (text, _) = try await simulate(
+            recipe, "--mistake", mistake, "--seed", "2", "--count", "500")
         #expect(text.contains(try Regex(words)), "\(text)")
     }
 }
