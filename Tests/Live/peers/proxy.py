@@ -27,6 +27,8 @@ import sys
 
 CHUNK_BYTES = 1 << 16
 CHUNKS_UNDER_WAY = 64
+CONNECT_RETRIES = 40
+CONNECT_RETRY_SECONDS = 0.05
 
 
 class Flow:
@@ -57,6 +59,18 @@ class Network:
             await asyncio.start_server(
                 lambda reader, writer, one=one: self.carry(one, reader, writer), '127.0.0.1', one['port'])
 
+    async def connect(self, port, pair):
+        """Apache's leader opens its quorum port only after the election. Its learners retry a refused connection,
+        but the proxy has already accepted theirs, so it retries for them while the two members are connected."""
+        for _ in range(CONNECT_RETRIES):
+            try:
+                return await asyncio.open_connection('127.0.0.1', port)
+            except ConnectionRefusedError:
+                if not self.connections.get(pair):
+                    raise
+            await asyncio.sleep(CONNECT_RETRY_SECONDS)
+        return await asyncio.open_connection('127.0.0.1', port)
+
     async def carry(self, listener, reader, writer):
         """One connection, until both sides have ended it."""
         source, target = listener['from'], listener['to']
@@ -65,7 +79,7 @@ class Network:
             return writer.transport.abort()
         self.accepted += 1
         try:
-            far_reader, far_writer = await asyncio.open_connection('127.0.0.1', listener['target'])
+            far_reader, far_writer = await self.connect(listener['target'], pair)
         except OSError:
             return writer.transport.abort()
         ours = self.connections.setdefault(pair, set())
