@@ -321,11 +321,16 @@ class FaultsOfAviary(Faults, unittest.TestCase):
     kind = ensembles.AVIARY
 
     def test_two_members_with_the_same_number(self):
-        """A leader keeps one connection for each number, so the two take each other's place."""
-        self.start_another_observer()
-        found = harness.wait_until(lambda: doctor.findings(self.ensemble.hosts, 'no-leader'),
+        """A leader keeps one connection for each number, so the two take each other's place. The one that is
+        displaced before it serves backs off, and that can be either."""
+        other = self.start_another_observer()
+        leader = self.ensemble.leader()
+        harness.wait_until(lambda: 'two running servers have the same id' in leader.log_text(),
+                           what='that the leader reports them')
+        found = harness.wait_until(lambda: doctor.findings(f'{self.ensemble.hosts},{other.hosts}', 'no-leader'),
                                    what='that one is seen without a leader')
-        self.assertRegex(found[0], f'^no-leader: {self.observer.hosts} runs, but has no quorum')
+        either = f'({self.observer.hosts}|{other.hosts})'
+        self.assertRegex(found[0], f'^no-leader: {either}( runs, but has|, {either} run, but have) no quorum')
 
 
 @on_aviary
