@@ -3,7 +3,7 @@ import DequeModule
 import NIOCore
 package import Zab
 
-/// A place in the table of connections, and which of its tenants is meant.
+/// A slot in the connection table, with a generation that detects reuse of the slot.
 package struct ConnectionID: Hashable, Sendable {
     package let slot: UInt32
     let generation: UInt32
@@ -16,36 +16,36 @@ struct Connection: Sendable {
         case vacant
         /// The connection is gone, and the slot is reserved until its watches are removed.
         case departed
-        /// No session asked for yet.
+        /// No connect request has been received yet.
         case new
         /// The session is being created; frames that follow wait.
         case establishing
         case established
-        /// A closeSession is on its way; what comes after it is not looked at.
+        /// A closeSession is in flight; later requests are ignored.
         case ending
         /// Nothing more is read; what is in the outbox is sent, then the connection ends.
         case closing
     }
 
-    /// Whether the driver still has whole frames. Each `receive` begins with `consumed`.
+    /// Whether the driver still buffers complete frames. Each `receive` resets this to `consumed`.
     enum Input: Equatable, Sendable {
         case consumed
-        /// Frames were left, because enough is outstanding or to be sent.
+        /// Frames were left unread, because too many requests or reply bytes are pending.
         case pending
         /// The throttle has held them since this time, in monotonic milliseconds.
         case throttled(since: Int64)
     }
 
-    /// What stands between a connection and its next reply, in the order of the requests.
+    /// An entry in a connection's queue of unanswered requests, which is in request order.
     enum Waiting: Sendable {
         /// A write or a sync in flight; its reply comes when it is committed.
         case inFlight(cost: Int)
-        /// A request that must see what is before it.
+        /// A request that must observe the requests before it.
         case frame([UInt8], cost: Int)
-        /// A request that could not be read: only its turn is awaited.
+        /// A rejected request whose error reply waits for its turn.
         case refusal(xid: Int32, ZooKeeperError)
 
-        /// About how many bytes it takes until it is answered, and its answer.
+        /// Estimated bytes of the pending request and its reply.
         var cost: Int {
             switch self {
             case .inFlight(let cost), .frame(_, let cost): cost
@@ -62,9 +62,9 @@ struct Connection: Sendable {
     /// Whether the connect response carries the read-only byte.
     var readOnlyByte: Bool?
     var identities: [Identity]
-    /// By TLS.
+    /// Whether the connection uses TLS.
     var isEncrypted = false
-    /// Somebody whom the admin server has let in.
+    /// An in-process connection for a user whom the admin server has authorized.
     var isVisitor = false
     var sasl: (any SASLExchange)?
     var kerberos = KerberosState.unused
@@ -72,24 +72,24 @@ struct Connection: Sendable {
     /// In `StepEffects.clients` and not taken yet.
     var isListed = false
     private(set) var waiting: Deque<Waiting> = []
-    /// The sum of what waits.
+    /// The total cost of `waiting`.
     private(set) var waitingCost = 0
-    /// How many of them are not in flight themselves.
+    /// The number of entries in `waiting` that are not in flight.
     private(set) var parkedCount = 0
     var input = Input.consumed
     /// The size of the next frame that was left with the driver; 0 if there is none.
     var leftFrameBytes = 0
     /// In `RequestThrottle.held`.
     var isHeld = false
-    /// What is being taken was held for so long that it is not carried out.
+    /// The current frames were throttled for so long that they are rejected.
     var isLate = false
-    /// The numbers of watched paths, some of which may be fired since; see `WatchTable`.
+    /// The ids of watched paths, including some whose watches have fired; see `WatchTable`.
     var watched: [UInt32] = []
-    /// When `watched` grows to this, the stale ones go.
+    /// Stale ids are dropped when `watched` reaches this size.
     var watchedLimit = 64
     var membership = TenantTable.Membership()
     var statistics = ConnectionStatistics()
-    /// Why this server ends it, if it does.
+    /// Why this server is closing the connection, if it is.
     var end: ConnectionEnd?
 
     init(id: ConnectionID, remote: RemoteAddress, at now: Now) {
@@ -100,8 +100,8 @@ struct Connection: Sendable {
         statistics.establishedAt = now.wallMilliseconds
     }
 
-    /// What is in a slot that is free. It holds no memory: thousands of small pieces, allocated when
-    /// a crowd leaves, would lie among those that it leaves behind.
+    /// The value of a free slot. It allocates nothing: small allocations made during a mass
+    /// disconnect would fragment the memory being freed.
     static let vacant = Connection()
 
     private init() {
@@ -160,11 +160,11 @@ package struct ConnectionStatistics: Sendable {
     package init() {}
 }
 
-/// What there was to know of a connection when it ended.
+/// A summary of a closed connection.
 package struct FormerConnection: Sendable {
     package let remote: RemoteAddress
     package let session: SessionID
-    /// Requests that came.
+    /// The number of requests received.
     package let received: Int
     /// Why this server ended it; nil if the client did.
     package let end: ConnectionEnd?
@@ -183,7 +183,7 @@ struct ConnectionTable: Sendable {
     private var vacancies = Vacancies()
     private var lastGeneration: UInt32 = 0
     private(set) var count = 0
-    /// How many come from each address.
+    /// The number of connections from each address.
     private var countsByHost: [ByteString: Int] = [:]
 
     func count(from host: ByteString) -> Int { countsByHost[host] ?? 0 }

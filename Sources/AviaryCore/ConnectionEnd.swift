@@ -1,52 +1,53 @@
 package import AviaryWire
 
-/// Why a server ends the connection of a client, or does not take it.
+/// Why a server closes or refuses a client connection.
 package enum ConnectionEnd: Hashable, Sendable {
-    // In the order of things.
-    /// The client has closed its session, or the session is over.
+    // Normal closes.
+    /// The client closed its session, or the session expired.
     case sessionOver
-    /// The session goes on over another connection.
+    /// The session moved to another connection.
     case movedOn
-    /// This server has another role from now on, which it reports itself.
+    /// The server's role changed, which is reported separately.
     case roleChanged
-    /// A test keeps the session away.
+    /// A test has blocked the session.
     case barred
 
     // Refused.
     case tooManyOfAddress(limit: Int)
     case tooMany(limit: Int)
     case tooManyOfTenant(String, limit: Int)
-    /// There is no leader, or this one does not serve clients.
+    /// There is no leader, or this server is a leader that does not serve clients.
     case notServing
-    /// Only clients that would read are served for now.
+    /// The server is read-only, and the client does not allow that.
     case readOnly
-    /// More handshakes come than `connection_throttle_*` lets through.
+    /// The handshake rate exceeds the `connection_throttle_*` limits.
     case throttled
     /// The client has seen a later transaction than this server has.
     ///
-    /// - Parameter isLost: there may be no such transaction any more; else this server lags.
+    /// - Parameter isLost: true if the transaction may have been lost; false if this server is
+    ///   merely lagging.
     case clientAhead(seen: Zxid, last: Zxid, isLost: Bool)
     case noSessionInTime(milliseconds: Int64)
     /// The session is unknown, or has expired; its client is told.
     case unknownSession(SessionID)
     case wrongPassword(SessionID)
 
-    // Cut off.
+    // Protocol errors and exceeded limits.
     case http
     case tls
-    /// Of a request, in bytes.
+    /// The length of a request, in bytes.
     case lengthOutOfBounds(Int32, limit: Int)
     case malformed(WireError)
     case unknownRequest(Int32)
     case largeRequests(limit: Int)
     case authenticationFailed(scheme: ByteString)
-    /// The client asks for something before it has said who it is.
+    /// The client sent a request before authenticating.
     case notAuthenticated
-    /// The client does not read what it is sent, or asks for too much at once.
+    /// The client is not reading its replies, or requests too much data at once.
     case unreadReplies(limit: Int)
 }
 
-/// A client connection that was refused or cut off.
+/// A client connection that was refused or closed by the server.
 package struct EndedConnection: Hashable, Sendable {
     package let remote: RemoteAddress
     /// `.none` if there was none yet.
@@ -55,7 +56,7 @@ package struct EndedConnection: Hashable, Sendable {
 }
 
 extension ConnectionEnd {
-    /// Whether nobody needs to be told: it is how connections end.
+    /// Whether this is a normal close, which needs no report.
     var isOrdinary: Bool {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred: true
@@ -65,9 +66,10 @@ extension ConnectionEnd {
         }
     }
 
-    /// Why a frame's length cannot be taken.
+    /// Classifies an invalid frame length.
     ///
-    /// - Parameter isFirst: nothing came before it on this connection, so that it may be no length.
+    /// - Parameter isFirst: these are the connection's first bytes, so they may belong to another
+    ///   protocol.
     static func length(_ length: Int32, isFirst: Bool, limit: Int) -> ConnectionEnd {
         if isFirst {
             let bytes = [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: length >> $0) }

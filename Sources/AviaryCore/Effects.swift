@@ -1,7 +1,8 @@
 package import AviaryWire
 package import Zab
 
-/// What a step asks of the world: three lanes, each in order. One value is reused.
+/// The effects that a step asks the driver to perform: three ordered queues. One instance is
+/// reused.
 ///
 /// Large, rare cases are `indirect`, so that the frequent ones are cheap to move.
 package struct StepEffects: ~Copyable, Sendable {
@@ -18,21 +19,21 @@ package struct StepEffects: ~Copyable, Sendable {
         /// See `QuorumPeer.Effect.finishRecovery`.
         case finishRecovery
         case noteCommitted(Zxid)
-        /// The members that are decided, and those that are proposed.
+        /// The committed and the proposed configuration.
         indirect case saveMembership(Membership)
-        /// Drop what is in the log after a zxid, and every snapshot of a later one; answered by
-        /// `truncated`, with the tree read anew. If it fails, the process must not go on.
+        /// Truncates the log after a zxid and deletes later snapshots; answered by `truncated`,
+        /// with the reloaded tree. On failure the process must stop.
         case truncate(after: Zxid)
-        /// Make this all there is: no entry of the old log may be read on top of it. Answered by
-        /// `QuorumPeer.Event.snapshotInstalled`.
+        /// Replaces all stored state: no entry of the old log may be replayed on top of it.
+        /// Answered by `QuorumPeer.Event.snapshotInstalled`.
         indirect case installSnapshot(TreeSnapshot)
     }
 
-    /// What goes to the other servers, in order on each link. See `QuorumPeer.Effect`.
+    /// Effects on the links to other servers, in order on each link. See `QuorumPeer.Effect`.
     package enum Peer: Sendable {
         /// On the election port. Only the newest one for a server matters.
         indirect case vote(Notification, to: ServerID)
-        /// Learners are welcome from now on.
+        /// Start accepting learners.
         case listen
         case sendToLearner(LeaderMessage, LinkID)
         case sendToLearners(LeaderMessage, [LinkID])
@@ -41,24 +42,24 @@ package struct StepEffects: ~Copyable, Sendable {
         /// Answered by `QuorumPeer.Event.logRead`.
         case readLog(from: Zxid, through: Zxid, LinkID)
         case disconnectLearner(LinkID)
-        /// All of them, and those that come until the next `listen`.
+        /// Disconnects all learners, and refuses new ones until the next `listen`.
         case disconnectLearners
         case connect(to: ServerID, LinkID)
         case sendToLeader(LearnerMessage, LinkID)
         case disconnectLeader(LinkID)
-        /// Others are members now, or may be soon.
+        /// The membership has changed, or a change is proposed.
         indirect case configure(Membership)
     }
 
     package enum Notice: Hashable, Sendable {
-        /// The tree is not what the transaction's author had after it.
+        /// The tree's digest differs from the one recorded in the transaction.
         case digestMismatch(Zxid)
-        /// A write passed a limit, whether or not it was refused for it.
+        /// A write exceeded a quota, whether or not it was rejected.
         case quotaExceeded(QuotaExcess)
-        /// A parent has few numbers left for sequential nodes, or none.
+        /// A parent is running out of sequence numbers, or has none left.
         case sequenceNumbers(below: Path, left: Int32)
         case connectionEnded(EndedConnection)
-        /// Nothing was heard of its client for longer than its timeout.
+        /// Its client sent nothing for longer than the session timeout.
         case sessionExpired(SessionID, timeoutMilliseconds: Int32)
         case roleChanged(QuorumPeer.Role)
         case quorum(QuorumPeer.Report)
@@ -70,13 +71,13 @@ package struct StepEffects: ~Copyable, Sendable {
         case kerberosToken(ConnectionID)
         /// A change for the audit log.
         indirect case audited(AuditEntry)
-        /// The leader has sent a transaction of which this server can make nothing. It must not go on.
+        /// The leader sent a transaction that this server cannot decode. The server must stop.
         case unreadableTransaction(Zxid, WireError)
     }
 
     package var disk: [Disk] = []
     package var peers: [Peer] = []
-    /// Connections with something in their outbox, or to be closed. Each is named once until its
+    /// Connections with something in their outbox, or to be closed. Each is listed once until its
     /// outbox is taken.
     package var clients: [ConnectionID] = []
     /// What an operator should know.

@@ -1,35 +1,35 @@
 package import AviaryWire
 package import Zab
 
-/// How many bytes are read or written below each node at the top of the tree.
+/// Bytes read or written under each top-level node.
 ///
-/// Clients choose the names, so only so many are kept apart; the rest is one.
+/// Clients choose the names, so only a limited number are tracked; the rest share one bucket.
 package struct NamespaceTraffic: Sendable {
     private static let maximumCount = 100
-    /// A longer name counts with the rest.
+    /// A longer name is counted in the shared bucket.
     package static let maximumNameBytes = 128
     private static let rest: ByteString = "(other)"
     private static let slotCount = 256
 
-    /// In the order in which they came.
+    /// In order of first use.
     package private(set) var namespaces: [(name: ByteString, bytes: Distribution)] = []
     private var others = Distribution()
-    /// For the hash of a name, where it or another with this hash is, from 1 on; 0: none is.
+    /// A hash table of 1-based indices into `namespaces`; 0 marks an empty slot.
     private var slots = [UInt8](repeating: 0, count: slotCount)
-    /// The namespace that was used last is often the next.
+    /// The most recently used namespace, which is likely to be used next.
     private var last = 0
-    /// Its name, where reading it retains nothing.
+    /// A copy of its name, which can be read without a retain.
     private var lastName: [UInt8] = []
 
     package init() {}
 
-    /// All of them by name, and then the rest.
+    /// All namespaces sorted by name, followed by the shared bucket.
     package var all: [(name: ByteString, bytes: Distribution)] {
         let sorted = namespaces.sorted { $0.name < $1.name }
         return others.summary.count == 0 ? sorted : sorted + [(name: Self.rest, bytes: others)]
     }
 
-    /// - Parameter bytes: besides those of the path.
+    /// - Parameter bytes: excluding the path.
     mutating func add(_ path: RawSpan, bytes: Int) {
         let total = Int64(path.byteCount + bytes)
         if isInLast(path) { return namespaces[last].bytes.add(total) }
@@ -51,7 +51,7 @@ package struct NamespaceTraffic: Sendable {
         return path.extracting(1..<end).isEqual(to: lastName.raw)
     }
 
-    /// Nil if there is no room for one more.
+    /// Nil if the name cannot be tracked separately.
     private mutating func place(of name: RawSpan) -> Int? {
         guard name.byteCount <= Self.maximumNameBytes else { return nil }
         var slot = Self.hash(name)
@@ -81,7 +81,7 @@ package struct NamespaceTraffic: Sendable {
 }
 
 extension RawSpan {
-    /// The name of the node below the root that a path leads to or through; nil if it is the root.
+    /// The first component of a path; nil for the root.
     var topName: RawSpan? {
         @_lifetime(copy self) get {
             guard byteCount > 1 else { return nil }

@@ -1,4 +1,4 @@
-/// Lets a few notices a minute through: what others can cause at will must not fill the log.
+/// Rate-limits notices to a few a minute, so that remote parties cannot flood the log.
 package struct NoticePace: Sendable {
     private static let minute: Int64 = 60_000
 
@@ -10,7 +10,7 @@ package struct NoticePace: Sendable {
         self.perMinute = perMinute
     }
 
-    /// - Parameter time: in milliseconds, always of the same clock.
+    /// - Parameter time: in milliseconds, always from the same clock.
     package mutating func admits(at time: Int64) -> Bool {
         if time - minuteBegan >= Self.minute {
             minuteBegan = time
@@ -20,8 +20,8 @@ package struct NoticePace: Sendable {
         return count <= perMinute
     }
 
-    /// How many were held back in a minute that is over. Each is counted once, if this is asked before the
-    /// next one is admitted.
+    /// The number of notices suppressed in the last completed minute. Each is counted once,
+    /// provided that this is called before the next `admits`.
     package mutating func takeHeldBack(at time: Int64) -> Int {
         guard time - minuteBegan >= Self.minute, count > perMinute else { return 0 }
         defer { count = 0 }

@@ -1,4 +1,4 @@
-/// The time, as the driver tells it.
+/// The current time, supplied by the driver.
 package struct Now: Hashable, Sendable {
     /// Never goes back; for timeouts.
     package var monotonicMilliseconds: Int64

@@ -1,5 +1,5 @@
-/// Numbers that follow from a seed (xorshift64*): for what has to differ from server to server and be
-/// the same in each run of a test, and for nothing that has to be a secret.
+/// A seeded generator (xorshift64*) for values that must differ between servers but be reproducible
+/// in tests. Not cryptographically secure.
 package struct SeededRandom: RandomNumberGenerator, Sendable {
     private var state: UInt64
 

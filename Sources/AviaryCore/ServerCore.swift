@@ -3,10 +3,11 @@ import DequeModule
 package import NIOCore
 package import Zab
 
-/// A whole server less the world: tree, sessions, watches, and what is on its way.
+/// A complete server without I/O: the tree, sessions, watches and requests in flight.
 ///
-/// A driver calls `receive` with what clients send, and `step` with events. Every entry point that orders effects
-/// begins with `enter` and ends with `leave`; the methods between them use `now` and `effects`.
+/// A driver calls `receive` with what clients send, and `step` with events. Every entry point that
+/// emits effects begins with `enter` and ends with `leave`; the methods between them use `now` and
+/// `effects`.
 package struct ServerCore: ~Copyable, Sendable {
     package let settings: ServerSettings
     package internal(set) var tree: DataTree
@@ -15,7 +16,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var connections = ConnectionTable()
     var sessions: SessionTracker
     var closedSessions = ClosedSessions()
-    /// Sessions that cannot go on here for now: what a test asks for, to cut a client off.
+    /// Sessions that may not reconnect here for now; tests use this to cut a client off.
     package var barred: Set<SessionID> = []
     var preparer: WritePreparer
     let authentication: Authentication
@@ -23,7 +24,7 @@ package struct ServerCore: ~Copyable, Sendable {
 
     /// The time that the driver passed last.
     private(set) var now: Now
-    /// The driver's, between `enter` and `leave`; otherwise empty.
+    /// The driver's effects between `enter` and `leave`; otherwise empty.
     var effects = StepEffects()
 
     /// Proposed and not committed, in order.
@@ -35,24 +36,25 @@ package struct ServerCore: ~Copyable, Sendable {
     var peer: QuorumPeer
     /// When the role last changed, or this server started; in monotonic milliseconds.
     package internal(set) var roleSince: Int64 = 0
-    /// Whether what is applied is news, and not the history that a role begins with.
+    /// Whether applied transactions are live traffic, and not the history replayed during
+    /// synchronization.
     var isInStep = false
-    /// Lists to be used again, as many as one order leads to another: a request that came from a
-    /// learner is proposed while the order to look at it is carried out.
+    /// Reusable effect lists, one for each nested `drive`: a learner's request is proposed while
+    /// the effect that delivers it is being executed.
     var spareEffects: [[QuorumPeer.Effect]] = []
-    /// What this server has given its leader, in order.
+    /// Requests forwarded to the leader, in order.
     var forwarded = ForwardedRequests()
-    /// The leader's tree, while the disk takes it over.
+    /// The leader's tree, while its snapshot is being installed on disk.
     var incomingTree: DataTree?
-    /// Up to here the tree may be ahead of the transactions, so that their digests tell nothing.
+    /// Up to this zxid a fuzzy snapshot may be ahead of the log, so digests are not checked.
     var foreignUntil = Zxid.zero
     /// This server has no leader and serves clients that only read (`readonlymode.enabled`).
     package internal(set) var isReadOnly = false
-    /// When it begins to, unless a leader is found.
+    /// When read-only mode starts, unless a leader is found first.
     var readOnlyFrom: Int64?
     /// The text of the configuration node, in an ensemble.
     var configuration: ByteString?
-    /// Connections that have not asked for a session, in the order they came.
+    /// Connections that have not sent a connect request, in arrival order.
     private var sessionless = Backlog<(due: Int64, id: ConnectionID)>()
     var snapshotPolicy: SnapshotPolicy
     var reaper: ContainerReaper
@@ -63,7 +65,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var tenants: TenantTable
     /// After one mismatch, every later digest differs too.
     var mismatchNotices = NoticePace(perMinute: 5)
-    /// Nil unless somebody looks at the console.
+    /// Nil unless the console is observing changes.
     package var observedChanges: ObservedChanges?
     /// The tree's digest after every 128th transaction, the newest last.
     package var digests: [(zxid: Zxid, digest: UInt64)] { Array(recentDigests) }
@@ -72,22 +74,22 @@ package struct ServerCore: ~Copyable, Sendable {
     /// What the requests of this socket read have cost; see `ServerSettings.maximumTurnWork`.
     package internal(set) var turnWork = 0
 
-    /// Of a type that has no fixed size in registers, so that the compiler hands a core on by its
-    /// address. Else each call of a method that changes nothing copies all of it, 3 KB, to the stack.
+    /// An existential forces the compiler to pass a core by address. Otherwise each call of a
+    /// non-mutating method copies all 3 KB of it to the stack.
     private let isHandedOnByAddress: any Sendable = true
 
     // Reused so that a request allocates nothing.
     var events = WatchEvents()
     var firedSlots: [UInt32] = []
 
-    /// Whether a server is an ensemble by itself.
+    /// Whether the server is standalone or a member of an ensemble.
     package enum Standing: Sendable {
         case standalone
         case member(QuorumSettings, QuorumPeer.Recovered)
     }
 
     /// - Parameters:
-    ///   - tree: as recovered; sessions in it get their full timeout anew.
+    ///   - tree: the recovered tree; its sessions restart their timeouts.
     ///   - randomSeed: for the hash of watched paths and for when snapshots are due.
     package init(
         settings: ServerSettings, tree: consuming DataTree, authentication: Authentication,
@@ -116,7 +118,8 @@ package struct ServerCore: ~Copyable, Sendable {
             configuration = nil
         case .member(let quorum, let recovered):
             peer = QuorumPeer(quorum, recovered)
-            // A snapshot of an Apache leader may have come shortly before this server stopped.
+            // A fuzzy snapshot from an Apache leader may have arrived just before this server
+            // stopped.
             foreignUntil = recovered.floor
             configuration = quorum.ensemble.text
         }
@@ -137,15 +140,15 @@ package struct ServerCore: ~Copyable, Sendable {
 
     package enum Event: Sendable {
         case started
-        /// Everything appended up to here will outlive a crash.
+        /// Everything appended up to this zxid is durable.
         case persisted(Zxid)
-        /// A snapshot that was ordered is on disk, or has failed.
+        /// A requested snapshot is on disk, or has failed.
         case snapshotEnded
-        /// What is appended does not become durable for now, and then does again.
+        /// Log syncs have stalled, or have resumed.
         case storageStalled
         case storageResumed
         case deadlinePassed
-        /// What the other servers and the disk tell the quorum peer.
+        /// An event for the quorum peer, from another server or the disk.
         case quorum(QuorumPeer.Event)
     }
 
@@ -193,7 +196,7 @@ package struct ServerCore: ~Copyable, Sendable {
         return makesLocalSessions ? min(due, sessions.deadline ?? .max) : due
     }
 
-    /// Orders a snapshot of the tree as it is now, unless one is being written.
+    /// Requests a snapshot of the current tree, unless one is being written.
     package mutating func orderSnapshot(into output: inout StepEffects) {
         enter(&output)
         defer { leave(&output) }
@@ -201,8 +204,8 @@ package struct ServerCore: ~Copyable, Sendable {
     }
 
     mutating func orderSnapshot(rollingLog rollsLog: Bool) {
-        // What is not decided is not to outlive this server's part in it (the dirty snapshot of
-        // ZooKeeper's Leader.lead).
+        // Without a leader the tree may hold uncommitted transactions, which must not be persisted
+        // (the dirty snapshot of ZooKeeper's Leader.lead).
         guard peer.role != .looking, snapshotPolicy.begin() else { return }
         if rollsLog { effects.disk.append(.rollLog) }
         effects.disk.append(.writeSnapshot(tree.snapshot))
@@ -228,7 +231,7 @@ package struct ServerCore: ~Copyable, Sendable {
         return id
     }
 
-    /// Nil if one more client may come from there.
+    /// The reason to refuse another connection from this address; nil if it is allowed.
     private func refusal(of remote: RemoteAddress) -> ConnectionEnd? {
         let limit = settings.maxClientCnxns
         if limit > 0 && connections.count(from: remote.host) >= limit {
@@ -239,10 +242,10 @@ package struct ServerCore: ~Copyable, Sendable {
             ? .tooMany(limit: limitOfAll) : nil
     }
 
-    /// The connection is no more. Its session lives on until it times out.
+    /// Removes a closed connection. Its session lives on until it times out.
     ///
-    /// - Parameter byClient: the client has gone, and was not sent away.
-    /// - Returns: what it was; nil if it is not known.
+    /// - Parameter byClient: the client closed the connection, not the server.
+    /// - Returns: a summary of the connection; nil if it is unknown.
     @discardableResult
     package mutating func disconnect(
         _ id: ConnectionID, byClient: Bool = true, into output: inout StepEffects
@@ -266,7 +269,7 @@ package struct ServerCore: ~Copyable, Sendable {
         return former
     }
 
-    /// What is to be sent to a client now, and how its connection goes on after it.
+    /// The bytes to send to a client now, and what the driver does with the connection next.
     package mutating func takeOutbox(of id: ConnectionID, at now: Now) -> Outbox {
         self.now = now
         guard connections.contains(id) else { return Outbox(bytes: ByteBuffer(), next: .close) }
@@ -280,10 +283,9 @@ package struct ServerCore: ~Copyable, Sendable {
     package struct Outbox: Sendable {
         package enum Next: Sendable {
             case read
-            /// Frames that were received already are to be handed in again, once the client has
-            /// taken these bytes.
+            /// Pass the buffered frames to `receive` again, once these bytes have been sent.
             case takeMore
-            /// Nothing is read until there is an outbox to take again.
+            /// Pause reading until the connection is listed again.
             case wait
             case close
         }
@@ -304,7 +306,7 @@ package struct ServerCore: ~Copyable, Sendable {
         effects.clients.append(connections[slot].id)
     }
 
-    /// Ends a connection when what is in its outbox is sent.
+    /// Closes a connection after its outbox has been sent.
     mutating func close(_ slot: UInt32, _ end: ConnectionEnd) {
         if connections[slot].end == nil {
             connections[slot].end = end

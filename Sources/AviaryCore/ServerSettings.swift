@@ -9,82 +9,83 @@ package struct ServerSettings: Hashable, Sendable {
     package var maximumSessionTimeoutMilliseconds: Int32 = 60000
     /// `jute.maxbuffer`: the longest frame that is read, in bytes.
     package var maximumFrameLength = 0xf_ffff
-    /// The same for a request that sets watches again after a lost connection: it writes nothing.
+    /// The frame limit for setWatches, which a client sends after reconnecting and which writes
+    /// nothing.
     package var maximumSetWatchesBytes = 32 << 20
-    /// Connections from one address; 0 is without limit.
+    /// Maximum connections per address; 0 means no limit.
     package var maxClientCnxns = 60
-    /// Connections in all; 0 is without limit.
+    /// Maximum connections in total; 0 means no limit.
     package var maxCnxns = 0
     /// How long a connection may take to ask for a session (`nio.sessionlessCnxnTimeout`).
     package var sessionlessTimeoutMilliseconds: Int64 = 10_000
-    /// Transactions between two snapshots, at most; half of them at least.
+    /// A snapshot is taken after between half this many transactions and this many.
     package var snapCount = 100_000
-    /// Bytes of log between two snapshots, at most (`snapSizeLimitInKb`); 0 is without limit.
+    /// Maximum bytes of log between snapshots (`snapSizeLimitInKb`); 0 means no limit.
     package var snapSizeLimitBytes = 4 << 30
-    /// With more requests than this on their way, connections that wait for one are not read.
+    /// Above this many outstanding requests, connections with a pending request are not read.
     package var globalOutstandingLimit = 1000
-    /// With so many requests on their way, no connection is read (`request_throttle_max_requests`);
-    /// 0 is without limit.
+    /// At this many outstanding requests, no connection is read (`request_throttle_max_requests`);
+    /// 0 means no limit.
     package var requestThrottleMaxRequests = 0
-    /// A request that was not read for longer than this is not carried out any more
-    /// (`throttled_op_wait_time`); 0 is without limit.
+    /// A request that was throttled for longer than this is rejected (`throttled_op_wait_time`); 0
+    /// means no limit.
     package var throttledOpWaitMilliseconds: Int64 = 0
-    /// Writes above this are large (`largeRequestThreshold`); 0: none is.
+    /// Writes above this size count as large (`largeRequestThreshold`); 0 disables the check.
     package var largeRequestThresholdBytes = 0
-    /// Large writes on their way, at most (`largeRequestMaxBytes`); the connection of one more is
-    /// closed.
+    /// Maximum bytes of large writes in flight (`largeRequestMaxBytes`); a write that would exceed
+    /// it closes its connection.
     package var largeRequestMaximumBytes = 104_857_600
     /// Whether changes are reported for the audit log (`audit.enable`).
     package var audits = false
     package var connectionThrottle = ConnectionThrottleSettings()
     /// By name; at most `Tenant.maximumCount`.
     package var tenants: [Tenant] = []
-    /// Identities of one connection, and their bytes; one more is refused.
+    /// Maximum number and total size of one connection's identities.
     package var maximumIdentities = 100
     package var maximumIdentityBytes = 1 << 20
-    /// Requests of one connection that wait, and what their replies will take, in bytes: above, it is
-    /// not read.
+    /// Maximum bytes of one connection's pending requests and their estimated replies; above it,
+    /// the connection is not read.
     package var maximumWaitingBytes = 8 << 20
     /// The same for all connections together.
     package var maximumOutstandingBytes = 128 << 20
-    /// Replies that one socket read may bring about before the next frame has to wait for them to
+    /// Maximum reply bytes that one socket read may produce before the next frame waits for them to
     /// be sent: small requests can have large replies.
     package var maximumReplyBatchBytes = 1 << 20
-    /// The work that one socket read may bring about before others get their turn, in hundreds of
-    /// nanoseconds or so.
+    /// Maximum work that one socket read may cause before other connections get a turn, in units of
+    /// about 100 ns.
     package var maximumTurnWork = 5000
-    /// Replies and events that a client has not read yet; above, its connection is closed. A multiRead
-    /// that would take more is refused.
+    /// Maximum bytes of replies and events that a client has not read; above it, the connection is
+    /// closed. A multiRead with a larger reply is rejected.
     package var maximumOutboxBytes = 32 << 20
-    /// Entries of one access control list; a longer one is invalid.
+    /// Maximum entries in one ACL; a longer one is invalid.
     package var maximumACLEntries = 1024
-    /// What a transaction takes in the log, with its header and digest; a request that would take more
-    /// is refused, since Apache reads no more than twice `jute.maxbuffer`.
+    /// Maximum size of a transaction in the log, including header and digest. A request that would
+    /// exceed it is rejected, since Apache reads no more than twice `jute.maxbuffer`.
     package var maximumTransactionBytes = 2 * 0xf_ffff
-    /// How often containers and TTL nodes are looked through (`znode.container.checkIntervalMs`).
+    /// How often containers and TTL nodes are scanned (`znode.container.checkIntervalMs`).
     package var containerCheckIntervalMilliseconds: Int64 = 60_000
     /// How many of them are deleted in a minute (`znode.container.maxPerMinute`).
     package var maximumContainersPerMinute = 10_000
-    /// After how long a container that never had a child goes
-    /// (`znode.container.maxNeverUsedIntervalMs`); 0: never.
+    /// The age at which a container that never had a child is deleted
+    /// (`znode.container.maxNeverUsedIntervalMs`); 0 means never.
     package var containerNeverUsedMilliseconds: Int64 = 0
     package var extendedTypes = false
     package var enforceQuota = false
     package var skipACL = false
-    /// Who has no identity of one of these schemes may only authenticate; empty: everyone may ask
-    /// (`enforce.auth.schemes`).
+    /// A client without an identity in one of these schemes may only authenticate; empty means no
+    /// requirement (`enforce.auth.schemes`).
     package var requiredSchemes: [ByteString] = []
-    /// `reconfigEnabled`: a standalone server cannot do it then either, but says so differently.
+    /// `reconfigEnabled`. A standalone server rejects a reconfig either way, but with different
+    /// errors.
     package var reconfigEnabled = false
     /// `multiAddress.enabled`.
     package var allowsSeveralAddresses = false
-    /// A reconfiguration leaves so many at least: 2, or 1 where one voter is an ensemble
-    /// (`standaloneEnabled=false`).
+    /// The fewest voters that a reconfig may leave: 2, or 1 with `standaloneEnabled=false`.
     package var minimumVoters = 2
-    /// `localSessionsEnabled`: a session is known to its own server alone, until it needs more.
+    /// `localSessionsEnabled`: a session is local to its server unless it is upgraded.
     package var localSessions = false
-    /// `localSessionsUpgradingEnabled`: a local session that makes an ephemeral node becomes one that
-    /// all servers know.
+    /// `localSessionsUpgradingEnabled`: a local session becomes global when it creates an ephemeral
+    /// node.
     package var localSessionsUpgrading = false
     /// `readonlymode.enabled`: a voter without a leader serves clients that only read.
     package var readOnlyMode = false

@@ -19,35 +19,35 @@ package struct Statistics: Sendable {
     package var largeRequestsRejected = 0
     /// How often a connection was not read because too much was outstanding.
     package var throttleWaits = 0
-    /// Requests that were held for too long to be carried out.
+    /// Requests rejected because they were throttled for too long.
     package var throttledOperations = 0
     package var revalidations = 0
     package var unsuccessfulHandshakes = 0
     package var authFailures = 0
     package var digestMismatches = 0
-    /// Of a leader, with all that its own clients and its learners' have asked for.
+    /// A leader's counts, including requests that learners forwarded.
     package var proposals = 0
     package var commits = 0
     package var responseSizes = ByteSizes()
     package var proposalSizes = ByteSizes()
     package var watchBytes = 0
-    /// Clients that came while this server served nobody.
+    /// Connections refused while this server was not serving.
     package var connectionsWithoutLeader = 0
-    /// What clients said with the scheme `ensemble`: the right name, a wrong one, or any where this
-    /// server has none.
+    /// Authentication attempts in the `ensemble` scheme, by outcome.
     package var ensembleNames = EnsembleNames()
     package var quorum = QuorumTimes()
-    /// Connections that wait for a write, and what the one waits for whose write is committed.
+    /// Sampled at each committed write: the connections with pending requests, and the pending
+    /// requests of the writer's connection.
     package var waitingConnections = Distribution()
     package var waitingRequests = Distribution()
-    /// Bytes of paths and data, and of what `Stat` takes.
+    /// Bytes read, counting paths, data and `Stat`.
     package var reads = NamespaceTraffic()
-    /// Connections that each event was for.
+    /// The number of connections whose watches each event fired.
     package var nodeCreatedWatches = Distribution()
     package var nodeDeletedWatches = Distribution()
     package var nodeChangedWatches = Distribution()
     package var nodeChildrenWatches = Distribution()
-    /// Writes that a quota refused, by the node at the top of its path.
+    /// Writes that a quota rejected, by top-level node.
     package var quotaExceeded: [ByteString: Int] = [:]
 
     package init() {}
@@ -64,7 +64,7 @@ package struct Statistics: Sendable {
     package struct EnsembleNames: Sendable {
         package var right = 0
         package var wrong = 0
-        /// No name was given, which is no mistake.
+        /// No name was given, which is not an error.
         package var skipped = 0
 
         /// Source: EnsembleAuthenticationProvider, ZooKeeper 3.9.5.
@@ -79,24 +79,24 @@ package struct Statistics: Sendable {
         }
     }
 
-    /// What only members of an ensemble have. Times are in milliseconds; those that begin with another
-    /// server's clock are left out where that one is ahead.
+    /// Statistics of ensemble members. Times are in milliseconds; those measured from another
+    /// server's clock are dropped if that clock is ahead.
     package struct QuorumTimes: Sendable {
-        /// Learners that were brought up to date by a snapshot, and by a part of the history.
+        /// Learners synchronized by SNAP, and by DIFF or TRUNC.
         package var snapshotsSent = 0
         package var differencesSent = 0
-        /// Sessions that learners asked about.
+        /// Session revalidations that learners requested.
         package var revalidations = 0
-        /// A learner's.
+        /// Counted on a learner.
         package var proposalsReceived = 0
         package var commitsReceived = 0
         /// From the end of one role to the next in which this server serves.
         package var unavailable = Distribution()
-        /// The same where it leads then.
+        /// The same, when the next role is leader.
         package var unavailableLeader = Distribution()
-        /// From a leader's proposal to the quorum that has it.
+        /// From a leader's proposal to its acknowledgement by a quorum.
         package var quorumAcknowledgement = Distribution()
-        /// How old a transaction is when it comes to a learner, is committed, and can be read.
+        /// A transaction's age when it reaches a learner, is committed, and becomes readable.
         package var proposal = Distribution()
         package var commit = Distribution()
         package var propagation = Distribution()

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// Who may do what to a node, and which lists may be set.
+/// Checks permissions on a node, and validates ACLs before they are set.
 ///
 /// Source: ZooKeeperServer.checkACL and PrepRequestProcessor.fixupACL, ZooKeeper 3.9.5.
 struct AccessControl: Sendable {
@@ -12,7 +12,7 @@ struct AccessControl: Sendable {
 
     /// `ServerSettings.maximumACLEntries`.
     private let maximumEntries: Int
-    /// What a list may take in the log: half a transaction's share.
+    /// The maximum size of an ACL in the log: half of the transaction limit.
     private let maximumBytes: Int
 
     init(_ settings: ServerSettings, _ authentication: Authentication) {
@@ -39,8 +39,8 @@ struct AccessControl: Sendable {
         if !permits(list, needed, identities) { throw .noAuth }
     }
 
-    /// What the entries allow that name one of the identities, and neither everybody nor an address. Here
-    /// `skipACL` opens nothing.
+    /// The permissions that entries other than `world` and `ip` grant to the identities. Ignores
+    /// `skipACL`.
     func granted(_ list: [ACL], toNamed identities: [Identity]) -> Permissions {
         list.reduce(into: []) { granted, entry in
             let isNamed = ![Scheme.world, Scheme.ip].contains(entry.identity.scheme)
@@ -50,7 +50,7 @@ struct AccessControl: Sendable {
         }
     }
 
-    /// Made once: a literal is made into bytes each time that it is compared with.
+    /// Constants, because a literal would be converted to bytes on every comparison.
     private enum Scheme {
         static let world: ByteString = "world"
         static let anyone: ByteString = "anyone"
@@ -74,7 +74,8 @@ struct AccessControl: Sendable {
         }
     }
 
-    /// A list as it is stored: `auth` entries replaced by who is asking, repetitions left out.
+    /// The ACL to store: `auth` entries are replaced by the caller's identities, and duplicates are
+    /// removed.
     func stored(
         _ list: [ACL]?, for identities: [Identity]
     ) throws(ZooKeeperError) -> [ACL] {
@@ -118,14 +119,14 @@ struct AccessControl: Sendable {
         return list.filter { seen.insert($0).inserted }
     }
 
-    /// Two parts, as Java splits them: empty ones at the end do not count.
+    /// Whether the id has two parts under Java's `split`, which drops trailing empty parts.
     fileprivate static func isDigestID(_ id: ByteString) -> Bool {
         let parts = id.bytes.split(
             separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
         return parts.lastIndex { !$0.isEmpty } == 1
     }
 
-    /// The list without what only an administrator may see.
+    /// The ACL with digest hashes masked, unless the caller has the admin permission.
     func masked(_ list: [ACL], for identities: [Identity]) -> [ACL] {
         if permits(list, .admin, identities) { return list }
         return list.map { entry in
@@ -138,7 +139,7 @@ struct AccessControl: Sendable {
 }
 
 extension Identity {
-    /// Whether an ACL could name it, on a server that has its scheme.
+    /// Whether this is a valid ACL identity on a server that has its scheme enabled.
     package var isWellFormed: Bool {
         switch scheme {
         case "world": id == "anyone"

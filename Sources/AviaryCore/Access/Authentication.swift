@@ -1,10 +1,10 @@
 package import AviaryWire
 
-/// Turns what a client says of itself into identities.
+/// Turns a client's credentials into identities.
 package struct Authentication: Sendable {
-    /// The `digest` scheme: users and passwords that nobody has to be told of.
+    /// The `digest` scheme: users and passwords that need no registration on the server.
     package struct Digest: Sendable {
-        /// The base64 text of the digest of some bytes; the driver has the library for it.
+        /// Hashes bytes and encodes the result as base64. The driver supplies the hash function.
         let base64: @Sendable ([UInt8]) -> ByteString
         /// `user:hash` of the super user, nil if there is none.
         let superDigest: ByteString?
@@ -21,8 +21,8 @@ package struct Authentication: Sendable {
     let digest: Digest?
     let sasl: SASLPolicy
     let x509: X509Policy
-    /// `ensembleAuthName`: with the scheme `ensemble`, clients say which ensemble they mean. Nil where
-    /// the scheme is not there, empty where any name will do.
+    /// `ensembleAuthName`: the names that clients may give in the `ensemble` scheme. Nil if the
+    /// scheme is disabled, empty if any name is accepted.
     let ensembleNames: [ByteString]?
 
     package init(
@@ -37,7 +37,7 @@ package struct Authentication: Sendable {
 
     /// The identities that an auth packet adds, or nil if it is refused.
     ///
-    /// - Parameter own: what the connection has already.
+    /// - Parameter own: the connection's current identities.
     ///
     /// Source: handleAuthentication of DigestAuthenticationProvider, IPAuthenticationProvider and
     /// EnsembleAuthenticationProvider, ZooKeeper 3.9.5.
@@ -50,7 +50,7 @@ package struct Authentication: Sendable {
             let id = digest.id(auth)
             let identity = Identity(scheme: "digest", id: id)
             return id == digest.superDigest ? [.superUser, identity] : [identity]
-        // The certificate has said it already.
+        // The identity was already added during the TLS handshake.
         case X509Policy.scheme:
             return own.contains { $0.scheme == X509Policy.scheme } ? [] : nil
         case "ip": return [Identity(scheme: "ip", id: remote.host)]
@@ -74,6 +74,6 @@ extension Authentication.Digest {
 }
 
 extension Identity {
-    /// Who has it bypasses all checks.
+    /// Bypasses all ACL checks.
     package static let superUser = Identity(scheme: "super", id: "")
 }

@@ -1,10 +1,11 @@
 import AviaryWire
 
-/// The names of certificates that access control lists may have: those that Java reads. It reads more than it
-/// writes, and compares as text, so an entry can be valid and still match nobody.
+/// Validates distinguished names in ACLs, accepting those that Java parses. Java parses more forms
+/// than it prints and compares names as text, so a valid entry may never match.
 ///
-/// Source: X500Principal(String) with its keywords and escapes, Java 17. Of 4,000 random names 6 are judged
-/// otherwise, all with a plus behind an escaped backslash, or with quotes in two attributes of one part.
+/// Source: X500Principal(String) with its keywords and escapes, Java 17. Of 4,000 random names 6
+/// are judged differently, all with a plus after an escaped backslash, or with quotes in two
+/// attributes of one RDN.
 enum DistinguishedNameSyntax {
     static func isValid(_ name: ByteString) -> Bool {
         let bytes = name.bytes
@@ -13,7 +14,7 @@ enum DistinguishedNameSyntax {
         return attributes.allSatisfy(isAttribute)
     }
 
-    /// At `,`, `;` and `+` that are neither quoted nor escaped. Nil if a quote does not end.
+    /// Splits at `,`, `;` and `+` that are neither quoted nor escaped. Nil if a quote is unclosed.
     private static func split(_ bytes: [UInt8]) -> [ArraySlice<UInt8>]? {
         var parts: [ArraySlice<UInt8>] = []
         var start = 0
@@ -94,8 +95,8 @@ enum DistinguishedNameSyntax {
         )?.isEmpty == true
     }
 
-    /// What follows a value; nil if the value is none. An escape is two hexadecimal digits, or one of the
-    /// characters that need it.
+    /// The text after a value; nil if the value is malformed. An escape is a backslash followed by
+    /// two hexadecimal digits or by an `escapable` character.
     private static func afterText(
         _ text: ArraySlice<UInt8>, until end: UInt8?, forbidden: [UInt8], escapable: [UInt8]
     ) -> ArraySlice<UInt8>? {
@@ -137,8 +138,9 @@ enum DistinguishedNameSyntax {
 }
 
 extension DistinguishedNameSyntax {
-    /// A valid name as Java writes it, without blanks around its parts, in capitals and without quotes: the
-    /// only form that matches a certificate. Nil if Java writes a part of it in another way altogether.
+    /// A valid name as Java prints it (no spaces around attributes, upper-case keywords, no
+    /// quotes), which is the only form that matches a certificate. Nil if Java prints one of its
+    /// attributes in an entirely different form.
     static func usualForm(of name: ByteString) -> ByteString? {
         guard isValid(name), let parts = split(name.bytes), !name.bytes.isEmpty else { return nil }
         var text: [UInt8] = []
@@ -157,12 +159,12 @@ extension DistinguishedNameSyntax {
         return ByteString(text)
     }
 
-    /// What Java itself writes; it has numbers for all others.
+    /// The keywords that Java prints; it uses numeric OIDs for all others.
     private static let written: Set<String> = [
         "CN", "C", "L", "ST", "O", "OU", "STREET", "DC", "UID",
     ]
 
-    /// A blank that is escaped belongs to the value.
+    /// An escaped space is part of the value.
     private static func trimmed(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         var text = text.drop { $0 == UInt8(ascii: " ") }
         while text.last == UInt8(ascii: " "), text.dropLast().last != UInt8(ascii: "\\") {
@@ -171,7 +173,7 @@ extension DistinguishedNameSyntax {
         return text
     }
 
-    /// Escapes instead of quotes.
+    /// Replaces quoting with backslash escapes.
     private static func value(_ text: ArraySlice<UInt8>) -> [UInt8] {
         guard text.count > 1, text.first == UInt8(ascii: "\""), text.last == text.first else {
             return Array(text)

@@ -36,7 +36,7 @@ struct IPRange: Sendable {
 
 /// Numeric addresses as text.
 enum IPAddress {
-    /// Four or sixteen bytes; nil if the text is no address.
+    /// Four or sixteen bytes; nil if the text is not an address.
     static func bytes(of text: [UInt8]) -> [UInt8]? {
         text.contains(UInt8(ascii: ":")) ? parseIPv6(text) : parseIPv4(text)
     }
@@ -80,8 +80,8 @@ enum IPAddress {
         return bytes
     }
 
-    /// As Java writes an address, since that is what ACLs name: of IPv6 all eight groups, without
-    /// leading zeros. An IPv4 client of a socket for both is an IPv4 client.
+    /// Formats an address as Java does, since ACLs use that form: all eight IPv6 groups, without
+    /// leading zeros. An IPv4-mapped address becomes plain IPv4.
     static func javaText(of address: String) -> String {
         guard address.contains(":") else { return address }
         let mapped = "::ffff:"
@@ -96,7 +96,7 @@ enum IPAddress {
 }
 
 extension RemoteAddress {
-    /// - Parameter ipAddress: numeric, as the system writes it.
+    /// - Parameter ipAddress: a numeric address, as the OS formats it.
     package init(ipAddress: String, port: Int) {
         self.init(host: ByteString(IPAddress.javaText(of: ipAddress)), port: port)
     }

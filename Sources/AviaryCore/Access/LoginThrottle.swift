@@ -3,7 +3,7 @@ package import AviaryWire
 /// An attempt to authenticate, on any port.
 package struct LoginAttempt: Hashable, Sendable {
     package let scheme: ByteString
-    /// Empty unless the server knows the user, so that strangers cannot make up names.
+    /// Empty unless the server knows the user, so that attackers cannot invent names.
     package let user: ByteString
     package let remote: RemoteAddress
 
@@ -21,14 +21,14 @@ package struct LoginThrottle: Sendable {
         let user: ByteString
     }
 
-    /// Failures that are free.
+    /// Failures allowed before throttling starts.
     package static let burst: Int64 = 20
     /// One more attempt is allowed this often.
     static let intervalMilliseconds: Int64 = 250
     /// Further addresses share one allowance for each user.
     private static let maximumKeys = 10_000
 
-    /// When each key has its whole allowance again.
+    /// The time at which each key regains its full allowance.
     private var paidAt: [Key: Int64] = [:]
     private var sweptAt = Int64.min / 2
 
@@ -72,7 +72,7 @@ extension ServerCore {
         return !isThrottled
     }
 
-    /// The same for the result of an auth packet; nil if that was refused.
+    /// Throttles an auth packet. `identities` is nil if the packet was refused.
     package mutating func admit(
         _ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress, at now: Now,
         into output: inout StepEffects
@@ -104,7 +104,8 @@ extension ServerCore {
     /// There is nothing to guess about a certificate or a ticket, so it is not throttled.
     package mutating func countRefusedCredential() { statistics.authFailures += 1 }
 
-    /// The server knows the digests of the superuser and of the users in the ACL of `/`. Nil for any other.
+    /// Checks a digest against those the server knows: the superuser's and those in the ACL of `/`.
+    /// Nil for any other user.
     package func isCorrect(digest identity: Identity) -> Bool? {
         let superuser = authentication.digest?.superDigest.map {
             [Identity(scheme: "digest", id: $0)]

@@ -1,23 +1,23 @@
 package import AviaryWire
 import NIOCore
 
-/// One client's way through a SASL mechanism (RFC 4422), on the server's side.
+/// The server side of one client's SASL exchange (RFC 4422).
 package protocol SASLExchange: Sendable {
-    /// What follows from the client's next token.
+    /// Processes the client's next token.
     mutating func step(_ token: [UInt8]) -> SASLStep
     /// The known user whose password the last token was checked against.
     var checkedUser: ByteString? { get }
 }
 
 package enum SASLStep: Hashable, Sendable {
-    /// The client is to answer this.
+    /// A challenge that the client must answer.
     case challenge([UInt8])
-    /// The client is who it says; the token proves the server to it.
+    /// The client is authenticated; the token authenticates the server to the client.
     case authenticated(user: ByteString, token: [UInt8])
     case refused
 }
 
-/// How clients prove who they are by SASL, and what follows.
+/// The SASL mechanisms on offer, and the identities that they grant.
 ///
 /// Source: ZooKeeperServer.processSasl and SASLAuthenticationProvider, 3.9.5.
 package struct SASLPolicy: Sendable {
@@ -29,9 +29,9 @@ package struct SASLPolicy: Sendable {
     package var superUsers: [ByteString] = []
     /// Whether ACLs may name users of this scheme (`authProvider.N`).
     package var isInACLs = false
-    /// `letAnySaslUserDoX`: an entry with this id is for every user.
+    /// `letAnySaslUserDoX`: an entry with this id matches every user.
     package var anyUser: ByteString?
-    /// `allowSaslFailedClients`: who is refused keeps the connection.
+    /// `allowSaslFailedClients`: a client that fails authentication stays connected.
     package var keepsRefused = false
 
     package init() {}
@@ -43,7 +43,7 @@ package struct SASLPolicy: Sendable {
         return superUsers.contains(user) ? [identity, .superUser] : [identity]
     }
 
-    /// Whether an ACL entry's id is for one of a connection's identities.
+    /// Whether an ACL entry's id matches one of a connection's identities.
     func matches(_ wanted: ByteString, _ identities: [Identity]) -> Bool {
         identities.contains { identity in
             identity.scheme == Self.scheme
@@ -66,7 +66,7 @@ package struct SASLPolicy: Sendable {
 }
 
 extension ServerCore {
-    /// Answered at once, before whatever is pending.
+    /// Answered immediately, ahead of pending requests.
     mutating func sasl(
         _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
@@ -79,7 +79,7 @@ extension ServerCore {
         }
         var answer: [UInt8]?
         if let begin = authentication.sasl.begin {
-            // Apache closes the connection here without a word.
+            // Apache closes the connection here without a reply.
             guard let token else { throw .unexpectedNull }
             var exchange = connections[slot].sasl ?? begin()
             let step = exchange.step(token)
@@ -125,7 +125,7 @@ extension ServerCore {
 
     /// Identities last as long as the connection.
     ///
-    /// - Returns: false if they would be too many.
+    /// - Returns: false if the limit on the number or size of identities would be exceeded.
     @discardableResult
     mutating func add(_ identities: [Identity], to slot: UInt32) -> Bool {
         for identity in identities where !connections[slot].identities.contains(identity) {
@@ -142,7 +142,7 @@ extension ServerCore {
 
     private var requiresSASL: Bool { settings.requiredSchemes.contains(SASLPolicy.scheme) }
 
-    /// Whether a connection has yet to say who it is before it may ask for anything
+    /// Whether a connection must still authenticate before it may send requests
     /// (`enforce.auth.enabled`, `sessionRequireClientSASLAuth`).
     ///
     /// Source: AuthenticationHelper.enforceAuthentication, ZooKeeper 3.9.5.
@@ -155,10 +155,11 @@ extension ServerCore {
         identities.contains { settings.requiredSchemes.contains($0.scheme) }
     }
 
-    /// The schemes of which clients have to log in by one, if somebody who asks by HTTP has not. Empty: these
-    /// identities may ask for nodes.
+    /// The required schemes, if an HTTP caller has authenticated with none of them. Empty if these
+    /// identities may access nodes.
     ///
-    /// The superuser may by any scheme: the admin server may have no other way to know an operator.
+    /// The superuser is accepted under any scheme, because the admin server may have no other way
+    /// to authenticate an operator.
     package func missingSchemes(of identities: [Identity]) -> [ByteString] {
         let isEnough = identities.contains(.superUser) || hasRequiredScheme(identities)
         return isEnough ? [] : settings.requiredSchemes

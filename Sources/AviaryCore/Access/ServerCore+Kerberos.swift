@@ -16,14 +16,14 @@ package enum KerberosStep: Hashable, Sendable {
     case busy
 }
 
-/// Where a connection's Kerberos login stands.
+/// The state of a connection's Kerberos login.
 enum KerberosState: Sendable {
-    /// Until the first Kerberos token.
+    /// No Kerberos token has been received.
     case unused
-    /// Until the next token.
+    /// Waiting for the next token.
     indirect case idle(any KerberosExchange)
-    /// Until the driver has checked a token. The connection's later frames stay with the driver, except
-    /// for `early` ones, which the core took before the session was established.
+    /// The driver is checking a token. The connection's later frames stay with the driver, except
+    /// for `early` ones, which the core consumed before the session was established.
     indirect case checking(any KerberosExchange, xid: Int32, token: [UInt8], early: [[UInt8]])
 
     var isChecking: Bool { if case .checking = self { true } else { false } }
@@ -85,7 +85,7 @@ extension ServerCore {
             countRefusedCredential()
             refuseSASL(xid, on: slot, reply: &reply)
         case .busy:
-            // Without an answer, which clients would take as final.
+            // Close without a reply, because clients treat an authentication error as final.
             close(slot, .authenticationFailed(scheme: SASLPolicy.scheme))
         }
         take(early: early, on: slot, reply: &reply)

@@ -1,13 +1,13 @@
 package import AviaryWire
 
-/// What follows from the certificate that a client has shown.
+/// Maps a client certificate to identities.
 ///
 /// Source: X509AuthenticationProvider, ZooKeeper 3.9.5.
 package struct X509Policy: Sendable {
     /// `X509AuthenticationProvider.superUser`: the client of this name bypasses all checks.
     package var superUser: ByteString?
 
-    /// Whether lists may name certificates. In Apache's server the scheme is there with `secureClientPort` only.
+    /// Whether ACLs may use the `x509` scheme. Apache enables it only with `secureClientPort`.
     package var isInACLs: Bool
 
     package init(superUser: ByteString? = nil, isInACLs: Bool = true) {
@@ -17,8 +17,8 @@ package struct X509Policy: Sendable {
 
     static let scheme: ByteString = "x509"
 
-    /// What to write instead of a name that is valid, and never matches, as names are compared as text; nil:
-    /// it is as it should be, or there is no telling.
+    /// The normalized form of a valid name that would never match, since names are compared as
+    /// text. Nil if the name is already normalized or its normalized form is unknown.
     package static func usualForm(of name: ByteString) -> ByteString? {
         let usual = DistinguishedNameSyntax.usualForm(of: name)
         return usual == name ? nil : usual
@@ -33,7 +33,8 @@ package struct X509Policy: Sendable {
 extension ServerCore {
     /// The connection is encrypted from now on.
     ///
-    /// - Parameter name: who the client is by its certificate, as Java writes the subject; nil: it has shown none.
+    /// - Parameter name: the subject of the client's certificate, in Java's format; nil if the
+    ///   client presented none.
     package mutating func secured(_ id: ConnectionID, certificate name: ByteString?) {
         guard connections.contains(id) else { return }
         connections[id.slot].isEncrypted = true

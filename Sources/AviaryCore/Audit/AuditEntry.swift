@@ -1,32 +1,32 @@
 package import AviaryWire
 
-/// A change that a client has asked for, and what came of it: a line of the audit log.
+/// One line of the audit log: a change that a client requested, and its outcome.
 package struct AuditEntry: Hashable, Sendable {
     package enum Operation: Hashable, Sendable {
-        /// By the flags of the request.
+        /// `flags` is the create mode of the request.
         case create(flags: Int32)
         case delete
         case setData
         case setACL([ACL])
-        /// One that failed as a whole.
+        /// A multi that failed as a whole.
         case multi
         case reconfigure
-        /// An ephemeral node went with its session.
+        /// An ephemeral node was deleted because its session ended.
         case expiry
-        /// Asked for by HTTP, as all that follows: an administrator ended somebody's session.
+        /// An administrator closed a session. This and the following cases are HTTP requests.
         case closeSession
-        /// The tree was copied.
+        /// A snapshot of the tree was taken.
         case snapshot
         /// The tree was replaced.
         case restore
     }
 
     package let operation: Operation
-    /// As created, or as asked for if it failed.
+    /// The created path, or the requested one if the operation failed.
     package let path: ByteString?
     package let session: SessionID
     package let identities: [Identity]
-    /// Empty if no client has asked for it.
+    /// Empty if no client requested the change.
     package let host: ByteString
     package let isSuccess: Bool
     /// On the last entry of a transaction: the driver passes it to `ServerCore.auditWritten` once it is written.

@@ -1,7 +1,7 @@
 import AviaryWire
 import NIOCore
 
-/// Who asked for a change, and what its transaction does not record of the request.
+/// Who requested a change, and the details of the request that its transaction omits.
 struct AuditAuthor: Sendable {
     /// Without password hashes.
     var identities: [Identity] = []
@@ -17,9 +17,9 @@ struct AuditTag: Sendable {
     /// The process that is to write the lines.
     var writer: Int64
     var isLeaders: Bool
-    /// How far that process had written its lines.
+    /// The zxid up to which that process had written its lines.
     var written: Zxid
-    /// Up to here every change had its lines on some member.
+    /// Every change up to this zxid had been logged by some member.
     var covered: Zxid
     var author: AuditAuthor
 

@@ -26,7 +26,7 @@ struct AuditTracker: ~Copyable, Sendable {
     /// Beyond this, the oldest lines are written at once.
     private static let maximumStandby = 200_000
 
-    /// Identifies this process for as long as it applies every transaction.
+    /// Identifies this process. Changes if the process skips any transaction.
     private(set) var writer: Int64
     /// In the order in which they become transactions.
     var requests = Backlog<Request>()
@@ -40,7 +40,8 @@ struct AuditTracker: ~Copyable, Sendable {
 
     init(seed: UInt64) { writer = Int64(bitPattern: seed) }
 
-    /// A new tree may hold changes of this server's clients that it never applied, and must not confirm.
+    /// A new tree may contain changes from this server's clients that it never applied, so it must
+    /// not confirm them.
     mutating func treeReplaced() { writer &+= 1 }
 
     // MARK: Leading

@@ -36,9 +36,9 @@ struct AuditedChange: Sendable {
         }
     }
 
-    /// What a request asks for; nil if that is no change to a node.
+    /// The change that a request asks for; nil if it changes no node.
     ///
-    /// - Parameter flags: receives those of each create.
+    /// - Parameter flags: receives the flags of each create.
     static func requested(
         _ code: OpCode, _ reader: inout JuteReader, flags: inout [UInt8]
     ) throws(WireError) -> Self? {

@@ -2,18 +2,18 @@ package import AviaryWire
 import NIOCore
 import Zab
 
-/// The audit log: one line for each change, on the server whose client has asked for it.
+/// The audit log: one line for each change, on the server whose client requested it.
 ///
-/// Source: AuditHelper, ZooKeeper 3.9.5. Deviation: there every member has a line for an ephemeral node that goes
-/// with its session, and has it again after each restart.
+/// Source: AuditHelper, ZooKeeper 3.9.5. Deviation: in Apache every member logs the deletion of an
+/// ephemeral node at session end, and logs it again after each restart.
 extension ServerCore {
     /// See `AuditEntry.completes`.
     package mutating func auditWritten(through zxid: Zxid) {
         audits.written = max(audits.written, zxid)
     }
 
-    /// Identities without password hashes. Any password makes a digest identity, so a known user's name with a wrong
-    /// one is marked.
+    /// Identities without password hashes. Any password yields a digest identity, so a known user
+    /// with a wrong password is marked `unverified`.
     package func auditIdentities(_ identities: [Identity]) -> [Identity] {
         identities.map { identity in
             guard let user = identity.digestUser else { return identity }
@@ -44,7 +44,7 @@ extension ServerCore {
         return (author, change)
     }
 
-    /// Appends who asked for it to a transaction that is about to be proposed.
+    /// Appends the audit tag to a transaction that is about to be proposed.
     func tag(_ entry: inout ByteBuffer, of body: borrowing WriteBody, from origin: Origin) {
         let (author, _) = describe(body.code, body.reader, by: origin.identities)
         audits.tag(author, from: origin.link, applied: tree.lastProcessedZxid)?.write(to: &entry)

@@ -2,7 +2,7 @@ import AviaryWire
 import NIOCore
 
 extension ServerCore {
-    /// Answers a request that changes nothing, from the tree as it is.
+    /// Answers a read-only request from the current tree.
     ///
     /// Source: FinalRequestProcessor.processRequest, ZooKeeper 3.9.5.
     mutating func answer(
@@ -21,7 +21,7 @@ extension ServerCore {
         do throws(ZooKeeperError) {
             try writeBody(code, &reader, on: slot, to: &reply)
         } catch {
-            // Only a multiRead has a body beside its error.
+            // Only a multiRead reply keeps its body on error.
             if code != .multiRead { reply.moveWriterIndex(to: bodyStart) }
             reply.setInteger(error.rawValue, at: bodyStart - 4)
         }
@@ -104,7 +104,7 @@ extension ServerCore {
         statistics.reads.add(path, bytes: bytes + Stat.byteCount)
     }
 
-    /// A missing node can be watched for, one that may not be read cannot.
+    /// A watch can be set on a missing node, but not on one that the client may not read.
     private mutating func checkExists(
         _ request: borrowing ReadRequest, on slot: UInt32
     ) throws(ZooKeeperError) {
@@ -183,7 +183,7 @@ extension ServerCore {
         }
     }
 
-    /// Nodes looked at, and identities compared, in a hundred nanoseconds or so.
+    /// Nodes visited, and identities compared, per unit of work (about 100 ns).
     private static let nodesPerWork = 4
     private static let comparisonsPerWork = 8
     private static let workPerSortedPath = 10

@@ -3,7 +3,7 @@ import Zab
 
 /// Source: PrepRequestProcessor.pRequest2Txn, case reconfig, ZooKeeper 3.9.5.
 extension ServerCore {
-    /// The checks are in ZooKeeper's order: who may not ask learns that last.
+    /// The checks are in ZooKeeper's order, with authorization last.
     func prepareReconfiguration(
         _ request: ReconfigRequest, for asker: Asker, into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
@@ -32,7 +32,7 @@ extension ServerCore {
 }
 
 extension EnsembleConfiguration {
-    /// The members after a request: all of them anew, or some less and some more.
+    /// The configuration after a request, either a full replacement or an incremental change.
     fileprivate func changed(
         by request: ReconfigRequest, version: Zxid
     ) throws(ZooKeeperError) -> EnsembleConfiguration {
@@ -46,7 +46,7 @@ extension EnsembleConfiguration {
             return ServerID(number)
         }
         let remaining = members.filter { !leaving.contains($0.id) }
-        // The first scripts for it write the number alone.
+        // Early reconfig scripts omit the `server.` prefix.
         let joining = Self.items(of: request.joiningServers).map {
             $0.first?.isNumber == true ? "server.\($0)" : $0
         }

@@ -9,7 +9,7 @@ extension ServerCore {
         arm(path, modes, on: slot)
     }
 
-    /// Without a limit: a client that reconnects keeps the watches that it had.
+    /// Ignores the tenant's watch limit, so that a reconnecting client keeps its watches.
     private mutating func arm(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32) {
         let pair = tenants.isEmpty ? .none : tenantPair(at: path, on: slot)
         guard let number = watches.add(modes, at: path, slot: slot, tenants: pair) else { return }
@@ -19,7 +19,7 @@ extension ServerCore {
         }
     }
 
-    /// Forgets the numbers of watches that have fired; amortised over as many new ones.
+    /// Drops the ids of watches that have fired; the cost is amortised over as many new watches.
     private mutating func dropStaleWatches(of slot: UInt32) {
         let live = Set(connections[slot].watched.filter { watches.isLive($0, slot: slot) })
         connections[slot].watched = live.sorted()
@@ -54,7 +54,7 @@ extension ServerCore {
         if removing { watches.remove(wanted, at: path.raw, slot: slot) }
     }
 
-    /// Arms watches again after a reconnect, or tells at once of what was missed meanwhile.
+    /// Re-registers watches after a reconnect, and immediately sends the events that were missed.
     ///
     /// Source: DataTree.setWatches, ZooKeeper 3.9.5.
     mutating func answerSetWatches(

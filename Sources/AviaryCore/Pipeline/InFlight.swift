@@ -6,21 +6,21 @@ import Zab
 /// A write or a sync that waits for its commit.
 struct InFlight: Sendable {
     enum Work: Sendable {
-        /// A transaction in the log's form, and which parts of a multi that was asked for here are a
-        /// create2: their records do not tell them from a create, and their client wants to know.
+        /// An encoded transaction. For a local client's multi, `create2s` lists the create2
+        /// operations: they are logged as plain creates, but their replies differ.
         case transaction(ByteBuffer, create2s: Set<Int>?)
         /// At a leader it also waits until a quorum has confirmed this round.
         case sync(path: ByteString?, round: Int64 = 0)
-        /// A client, here or at a learner, is to be told that its session is no more.
+        /// A client, here or at a learner, must be told that its session has expired.
         case refusal(of: SessionID, over: LinkID?)
     }
 
-    /// Who hears of it, and in which form.
+    /// Who receives the reply, and in which form.
     struct Caller: Sendable {
         /// The op code of the request, which decides the form of the reply.
         var request: OpCode
         let xid: Int32
-        /// Nil for what nobody here has asked for.
+        /// Nil unless a client of this server sent the request.
         var connection: ConnectionID?
         var arrivedAt: Int64
     }
@@ -36,24 +36,24 @@ struct InFlight: Sendable {
     }
 }
 
-/// What a learner has given its leader for its clients, and waits for, in the order it was given.
+/// The requests that a learner has forwarded to its leader and that are still pending, in order.
 ///
-/// The leader answers a write by committing it, so who asked is found by session and cxid.
+/// The leader answers a write by committing it, so the requester is found by session and cxid.
 /// Source: CommitProcessor and FollowerZooKeeperServer.pendingSyncs, ZooKeeper 3.9.5.
 struct ForwardedRequests: ~Copyable, Sendable {
     struct Write: Sendable {
         let session: SessionID
-        /// Of the client; 0 where it asks for a session.
+        /// The client's xid; 0 for a createSession.
         let cxid: Int32
         let request: OpCode
-        /// Of a multi.
+        /// The create2 operations of a multi.
         let create2s: Set<Int>?
-        /// Nil for the upgrade of a session, of which its client hears nothing.
+        /// Nil for the upgrade of a local session, which has no reply.
         let connection: ConnectionID?
         let arrivedAt: Int64
     }
 
-    /// A client of this server, or an observer that came to it in place of the leader.
+    /// A client of this server, or an observer that uses it as its observer master.
     enum Asker<Client: Sendable>: Sendable {
         case client(Client)
         case observer(LinkID)
@@ -67,9 +67,10 @@ struct ForwardedRequests: ~Copyable, Sendable {
     private var writes = Backlog<Write>()
     var syncs = Backlog<Asker<InFlight>>()
     private var revalidations: Deque<Revalidation> = []
-    /// Sessions that observers have heard, for the next answer to the leader's ping.
+    /// Sessions that observers reported as active, for the next reply to the leader's ping.
     var touched: [SessionID: SessionTouch] = [:]
-    /// Where sessions were last resumed through this server. The leader cannot tell it from its observers.
+    /// Where sessions were last resumed through this server. The leader cannot distinguish this
+    /// server from its observers.
     var owners: [SessionID: Asker<ConnectionID>] = [:]
 
     var count: Int { writes.count + syncs.count }
@@ -78,12 +79,12 @@ struct ForwardedRequests: ~Copyable, Sendable {
 
     mutating func add(_ revalidation: Revalidation) { revalidations.append(revalidation) }
 
-    /// The oldest write, if it is the one that a transaction was made of.
+    /// Removes and returns the oldest write if it is the one that produced this transaction.
     mutating func claim(_ header: TxnHeader) -> Write? {
         writes.popFirst { $0.session == header.session && $0.cxid == header.cxid }
     }
 
-    /// Who asked first whether a session may go on.
+    /// Removes the oldest pending revalidation of a session, and returns its requester.
     mutating func takeRevalidation(of session: SessionID) -> Asker<ConnectionID>? {
         guard let index = revalidations.firstIndex(where: { $0.session == session }) else {
             return nil
@@ -93,7 +94,7 @@ struct ForwardedRequests: ~Copyable, Sendable {
 }
 
 extension InFlight.Caller {
-    /// Who asked our leader for a transaction.
+    /// The caller of a transaction that this learner forwarded.
     init(_ committed: Self, _ write: ForwardedRequests.Write) {
         self = committed
         request = write.request

@@ -9,13 +9,13 @@ struct RequestThrottle: Sendable {
     private let settings: ServerSettings
     /// Requests that wait on their connections without being in flight themselves.
     private(set) var parkedCount = 0
-    /// Connections that wait for anything.
+    /// Connections with at least one pending request.
     private(set) var waitingConnectionCount = 0
     /// The sum of all connections' `waitingCost`.
     private(set) var outstandingCost = 0
     /// Bytes of large writes in flight.
     private(set) var largeBytes = 0
-    /// Connections that are not read for now.
+    /// Connections whose reads are paused.
     var held: [ConnectionID] = []
 
     init(_ settings: ServerSettings) { self.settings = settings }
@@ -38,7 +38,7 @@ struct RequestThrottle: Sendable {
         return first
     }
 
-    /// Whether a request would be one large one too many.
+    /// Whether a request would exceed the byte limit for large requests in flight.
     @inline(__always)
     func isTooLarge(_ bytes: Int) -> Bool {
         isLarge(bytes) && largeBytes + bytes > settings.largeRequestMaximumBytes
@@ -47,7 +47,7 @@ struct RequestThrottle: Sendable {
     /// Whether a connection's next frame has to wait.
     ///
     /// - Parameters:
-    ///   - waitingCost: of the connection; nil if it waits for nothing.
+    ///   - waitingCost: the connection's; nil if it has no pending request.
     ///   - outstanding: the number of requests on the whole server.
     @inline(__always)
     func holds(frameBytes: Int, waitingCost: Int?, outstanding: Int) -> Bool {

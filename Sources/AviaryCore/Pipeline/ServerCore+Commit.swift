@@ -4,7 +4,7 @@ import NIOCore
 import Zab
 
 extension ServerCore {
-    /// Applies what is decided, in order, and answers whoever asked for it.
+    /// Applies committed transactions in order, and replies to their requesters.
     mutating func commit(upTo zxid: Zxid) {
         let round = peer.confirmedRound
         while let next = inFlight.popFirst(if: {
@@ -16,7 +16,7 @@ extension ServerCore {
                 do throws(WireError) {
                     try apply(bytes.readableBytesSpan, create2s, for: caller)
                 } catch {
-                    // Nothing may be applied on top of a tree that lacks it.
+                    // No later transaction may be applied without this one.
                     effects.notices.append(.unreadableTransaction(decided, error))
                     return
                 }
@@ -41,7 +41,7 @@ extension ServerCore {
         let digest: TxnDigest?
         if settings.audits { try audit(bytes) }
         if header.type == .closeSession {
-            // Its record may be missing.
+            // The closeSession record may be absent.
             let entry = try LogEntry(header, restFrom: &reader)
             tree.apply(header, entry.txn, firing: &events)
             digest = entry.digest
@@ -68,7 +68,7 @@ extension ServerCore {
         answer(caller, header, result, of: record)
     }
 
-    /// A transaction is in the tree. What its digest says has to be true there.
+    /// Called after a transaction is applied. Checks its digest against the tree's.
     ///
     /// Source: DataTree.compareDigest and logZxidDigest, ZooKeeper 3.9.5.
     private mutating func applied(_ zxid: Zxid, _ digest: TxnDigest?) {

@@ -3,14 +3,14 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// What a learner has its leader do for its clients.
+/// Forwards the requests of a learner's clients to the leader.
 ///
 /// Source: FollowerRequestProcessor, CommitProcessor and Learner.validateSession, ZooKeeper 3.9.5.
 extension ServerCore {
-    /// Gives the leader a write, or a session's beginning or end.
+    /// Forwards a write, createSession or closeSession to the leader.
     mutating func forward(_ request: ForwardedRequest, for connection: ConnectionID?) {
         guard let code = OpCode(rawValue: request.type) else { return }
-        // The leader refuses a multi that cannot be read.
+        // The leader rejects a malformed multi.
         var create2s: Set<Int>?
         if code == .multi, let body = try? WriteBody(.multi, JuteReader(request.body)) {
             create2s = body.create2s
@@ -23,7 +23,7 @@ extension ServerCore {
         drive(.forward(.request(request)))
     }
 
-    /// A client's write, unread: what is wrong with it the leader says.
+    /// Forwards a client's write without parsing it; the leader validates it.
     mutating func forwardWrite(
         _ header: RequestHeader, _ code: OpCode, _ reader: consuming JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
@@ -59,7 +59,7 @@ extension ServerCore {
         drive(.forward(.request(request)))
     }
 
-    /// Asks the leader whether a session that has come here may go on.
+    /// Asks the leader whether a reconnecting client's session is still valid.
     mutating func revalidate(_ session: SessionID, on slot: UInt32) {
         forwarded.add(
             ForwardedRequests.Revalidation(
@@ -91,14 +91,15 @@ extension ServerCore {
         }
     }
 
-    /// Hands on what an observer asks of the leader, which takes its clients for ours.
+    /// Relays an observer's message to the leader, which treats the observer's clients as ours.
     ///
     /// Source: ObserverMaster.processLearnerRequest and FollowerZooKeeperServer, ZooKeeper 3.9.5.
     mutating func relay(_ message: LearnerMessage, from link: LinkID) {
         switch message {
         case .request(let request):
             if hasMoved(request.session, from: link) {
-                // Only the leader could refuse this one request, and the observer would wait for that.
+                // Only the leader can reject a single request, and the observer would block waiting
+                // for that reply, so disconnect it.
                 effects.notices.append(
                     .quorum(.dismissed(nil, link, .sessionMoved(request.session))))
                 effects.peers.append(.disconnectLearner(link))
@@ -124,7 +125,7 @@ extension ServerCore {
         }
     }
 
-    /// Tells a client that waits for it whether its session goes on.
+    /// Completes the handshake of a client that is waiting for revalidation.
     mutating func revalidated(_ session: SessionID, _ isValid: Bool, for id: ConnectionID) {
         guard connections.contains(id), connections[id.slot].phase == .establishing else { return }
         var reply = ByteBuffer()

@@ -3,8 +3,8 @@ import DequeModule
 import Zab
 
 extension ServerCore {
-    /// Counts again what is outstanding and what the tree keeps count of, and stops the program if
-    /// it differs. For tests and fuzzing. O(nodes and connections).
+    /// Recomputes the request and tree counters, and traps on a mismatch. For tests and fuzzing.
+    /// O(nodes and connections).
     package func checkInvariants() {
         tree.checkInvariants()
         checkWaiting()

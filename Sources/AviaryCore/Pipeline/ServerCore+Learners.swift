@@ -2,13 +2,13 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// What a leader does for the clients of its learners.
+/// The leader's handling of requests that learners forward.
 ///
 /// Source: LearnerHandler.run and LeaderZooKeeperServer, ZooKeeper 3.9.5.
 extension ServerCore {
     mutating func receive(_ message: LearnerMessage, over link: LinkID) {
         if isLearner { return relay(message, from: link) }
-        // What came before it with the same read may have ended the leadership.
+        // An earlier message from the same socket read may have caused a step-down.
         guard isLeading else { return }
         switch message {
         case .request(let request): take(request, over: link)
@@ -18,7 +18,7 @@ extension ServerCore {
             for touch in touched { sessions.touch(touch.session, at: now) }
         case .revalidate(let session, let timeout):
             statistics.quorum.revalidations += 1
-            // A session that only this server knows cannot go on anywhere else.
+            // A local session cannot move to another server.
             let isValid = sessions[session].map { !$0.isClosing && !$0.isLocal } ?? false
             if isValid {
                 hand(session, to: link, timeout)
@@ -30,7 +30,7 @@ extension ServerCore {
         }
     }
 
-    /// A session's client is at a learner now, and no longer here.
+    /// Moves a session to a learner, and closes its connection here.
     private mutating func hand(_ session: SessionID, to link: LinkID, _ timeoutMilliseconds: Int32)
     {
         cutOff(session, .movedOn)
@@ -38,14 +38,14 @@ extension ServerCore {
             session, to: .learner(link), timeoutMilliseconds: timeoutMilliseconds, at: now)
     }
 
-    /// Every request but a sync becomes a transaction, if only an error: the learner waits for one
-    /// (docs/conformance/pitfalls.md, H.29).
+    /// Every request but a sync becomes a transaction, even if only an error, because the learner
+    /// waits for one (docs/conformance/pitfalls.md, H.29).
     private mutating func take(_ request: ForwardedRequest, over link: LinkID) {
         let code = OpCode(rawValue: request.type)
         let origin = Origin(
             session: request.session, identities: request.identities ?? [], xid: request.cxid,
             connection: nil, link: link)
-        // An Apache leader takes any, and an opcode 13 ends the ensemble (pitfall H.9).
+        // An Apache leader accepts any opcode, and opcode 13 takes the ensemble down (pitfall H.9).
         guard let code, code.kind == .write || code.kind == .ofServers else {
             proposeError(.unimplemented, code ?? .error, for: origin)
             return

@@ -3,7 +3,7 @@ import DequeModule
 import NIOCore
 package import Zab
 
-/// The server's part in its ensemble: what the quorum peer orders is carried out here.
+/// Connects the core to its `QuorumPeer`, and executes the peer's effects.
 extension ServerCore {
     package var role: QuorumPeer.Role { peer.role }
     package var dataCondition: DataCondition { peer.condition }
@@ -17,7 +17,7 @@ extension ServerCore {
     package var learnerCounts: QuorumPeer.LearnerCounts? { peer.learnerCounts }
     package var learners: [QuorumPeer.LearnerView] { peer.learners }
     package var ownID: ServerID { settings.server }
-    /// The leader, or for some observers the member that stands for it; nil: none is known.
+    /// The leader, or an observer's observer master; nil if none is known.
     package var leaderID: ServerID? {
         switch peer.role {
         case .looking: nil
@@ -33,7 +33,7 @@ extension ServerCore {
     }
 
     package var isMember: Bool { configuration != nil }
-    /// The members as they were decided last; nil if the server is standalone.
+    /// The last committed configuration; nil if the server is standalone.
     package var ensemble: EnsembleConfiguration? {
         isMember ? peer.membership.committed : nil
     }
@@ -65,13 +65,13 @@ extension ServerCore {
         drive(.handOverRequested(epoch: Int64(tree.stat(of: node).mzxid.epoch)))
     }
 
-    /// Tells the quorum peer, and carries out what it orders.
+    /// Passes an event to the quorum peer, and executes the resulting effects.
     mutating func drive(_ event: QuorumPeer.Event) {
         var ordered = spareEffects.popLast() ?? []
         peer.step(
             event, at: Instant(milliseconds: now.monotonicMilliseconds), into: &ordered)
         var isSnapshotDue = false
-        // Taken from the end: an effect that is only looked at is copied, with all it refers to.
+        // Pop from the end: iterating would copy each effect and retain its payload.
         if ordered.count > 1 { ordered.reverse() }
         while !ordered.isEmpty {
             switch ordered.removeLast() {
@@ -98,7 +98,7 @@ extension ServerCore {
         if isSnapshotDue { orderSnapshot(rollingLog: true) }
     }
 
-    /// What disk and links carry out.
+    /// Passes disk and network effects on to the driver.
     private mutating func pass(on effect: QuorumPeer.Effect) {
         switch effect {
         case .saveEpochs(let accepted, let current):
@@ -118,7 +118,7 @@ extension ServerCore {
         case .sendToLearners(let message, let links):
             effects.peers.append(.sendToLearners(message, links))
         case .sendSnapshot(let zxid, let link):
-            // The beginning of an epoch stands for what came before it.
+            // The tree may be at the start of a later epoch, which holds the same data.
             let last = tree.lastProcessedZxid
             precondition(
                 last == zxid || (last > zxid && last.counter == 0),
@@ -139,7 +139,7 @@ extension ServerCore {
         }
     }
 
-    /// The sessions that were heard here, and at the observers that come here.
+    /// The sessions that were active on this server and on its observers.
     private mutating func takeTouched() -> [SessionTouch] {
         let own = sessions.takeTouched()
         if forwarded.touched.isEmpty { return own }
@@ -155,7 +155,7 @@ extension ServerCore {
             afterAppending: proposal.bytes.readableBytes, nodes: tree.nodeCount)
     }
 
-    /// What a leader has proposed to us waits for its commit, or for another leader's.
+    /// Queues a proposal until this leader, or a later one, commits it.
     private mutating func awaitCommit(of proposal: Proposal) {
         lastProposed = proposal.zxid
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
@@ -172,12 +172,12 @@ extension ServerCore {
                         request: header.type, xid: header.cxid, connection: nil,
                         arrivedAt: now.monotonicMilliseconds)))
         } catch {
-            // Going on without it would make this tree another than the others'.
+            // Skipping it would make this tree diverge from the other members'.
             effects.notices.append(.unreadableTransaction(proposal.zxid, error))
         }
     }
 
-    /// Others are members, or may be.
+    /// The membership has changed, or a change is proposed.
     private mutating func configure(_ membership: Membership) {
         if membership.mayChange { effects.disk.append(.saveMembership(membership)) }
         effects.peers.append(.configure(membership))
@@ -186,8 +186,8 @@ extension ServerCore {
         describeEnsemble()
     }
 
-    /// The next transaction is numbered after this; what came before is the same everywhere. A learner
-    /// that comes to the same leader again has some of the epoch already.
+    /// Starts an epoch: the next zxid follows this one, and all members agree on the history before
+    /// it. A learner that rejoins the same leader may already have part of the epoch.
     private mutating func start(_ zxid: Zxid) {
         lastProposed = max(lastProposed, zxid)
         tree.startEpoch(zxid)
@@ -248,7 +248,8 @@ extension ServerCore {
         effects.notices.append(.readOnlyBegun)
     }
 
-    /// What clients wait for may or may not come to be: they learn it from another server.
+    /// Closes all connections. Their pending writes may or may not commit; clients find out from
+    /// another server.
     private mutating func abandonClients() {
         inFlight.removeAll {
             switch $0.work {
@@ -260,16 +261,16 @@ extension ServerCore {
         for slot in connections.slotsInUse { close(slot, .roleChanged) }
     }
 
-    // MARK: Another tree
+    // MARK: Replacing the tree
 
-    /// The leader's tree has come whole over a link, and is of this zxid.
+    /// A complete snapshot at this zxid has been received from the leader.
     package mutating func receive(
         tree: consuming DataTree, of zxid: Zxid, over link: LinkID, at now: Now,
         into output: inout StepEffects
     ) {
         enter(&output, at: now)
         defer { leave(&output) }
-        // An Apache leader goes on while it writes, so its tree may hold some of what it sends next.
+        // An Apache leader's snapshot is fuzzy: it may contain transactions that are sent after it.
         foreignUntil = tree.snapshot.newestVisibleZxid
         incomingTree = consume tree
         drive(.snapshotReceived(zxid, link))
@@ -284,7 +285,7 @@ extension ServerCore {
         return snapshot
     }
 
-    /// The snapshot that was received is on disk, and is all that is there.
+    /// The received snapshot is on disk, and has replaced all earlier state.
     package mutating func snapshotInstalled(at now: Now, into output: inout StepEffects) {
         enter(&output, at: now)
         defer { leave(&output) }
@@ -297,7 +298,7 @@ extension ServerCore {
         drive(event)
     }
 
-    /// The log ends with this zxid, and the tree is what it and the snapshots lead to.
+    /// The log was truncated after this zxid, and the tree was reloaded from disk.
     package mutating func truncated(
         to tree: consuming DataTree, after zxid: Zxid, at now: Now, into output: inout StepEffects
     ) {
@@ -318,7 +319,7 @@ extension ServerCore {
         describeEnsemble()
     }
 
-    /// Puts this server's own configuration into its node.
+    /// Writes this server's current configuration to `/zookeeper/config`.
     ///
     /// Source: QuorumPeer.setQuorumVerifier and DataTree.addConfigNode, ZooKeeper 3.9.5.
     mutating func describeEnsemble() {
@@ -328,7 +329,7 @@ extension ServerCore {
 }
 
 extension LeaderMessage {
-    /// Whether a learner is about to be brought up to date by a part of the history.
+    /// Whether this message starts a DIFF or TRUNC synchronization.
     fileprivate var beginsDifference: Bool {
         switch self {
         case .diff, .trunc: true
@@ -338,7 +339,7 @@ extension LeaderMessage {
 }
 
 extension Distribution {
-    /// How old a transaction is by the wall clock; nothing if its author's is ahead.
+    /// Records a transaction's age by the wall clock, unless clock skew makes it negative.
     mutating func add(ageOf header: TxnHeader, at now: Now) {
         let age = now.wallMilliseconds - header.time
         if age >= 0 { add(age) }

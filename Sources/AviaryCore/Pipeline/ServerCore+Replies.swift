@@ -4,13 +4,13 @@ import Zab
 
 /// Answers committed requests, and then the reads that waited behind them.
 extension ServerCore {
-    /// What replies take from a transaction beside its result.
+    /// The parts of a transaction that a reply needs besides its result.
     struct Record: ~Escapable {
-        /// After the header.
+        /// Positioned after the header.
         let reader: JuteReader
-        /// Of a multi.
+        /// Set for a multi.
         var multi: (parts: TxnParts, results: [OperationResult])?
-        /// Which of the parts are one.
+        /// The indices of the operations that were requested as create2.
         var create2s: Set<Int>?
 
         @_lifetime(copy reader)
@@ -19,12 +19,12 @@ extension ServerCore {
             self.create2s = create2s
         }
 
-        /// What most records begin with.
+        /// The path, which is the first field of most records.
         var path: RawSpan {
             @_lifetime(copy self) get { Self.path(at: reader) }
         }
 
-        /// Of a setData or reconfig.
+        /// The data of a setData or reconfig.
         var data: RawSpan {
             @_lifetime(copy self) get {
                 var reader = reader
@@ -35,7 +35,7 @@ extension ServerCore {
             }
         }
 
-        /// What a client asked for with a part.
+        /// The opcode that the client used for an operation of a multi.
         func code(_ index: Int, of part: TxnParts.Part) -> OpCode {
             part.type == .create && create2s?.contains(index) == true ? .create2 : part.type
         }
@@ -61,8 +61,8 @@ extension ServerCore {
         if header.type == .error, case .failed(let code) = result,
             code == ZooKeeperError.sessionMoved.rawValue || caller.request == .createSession
         {
-            // Its client is at another server, or never got a session: there is nothing to say.
-            // Source: FinalRequestProcessor.processRequest, ZooKeeper 3.9.5.
+            // The session has moved or was never created, so close without a reply. Source:
+            // FinalRequestProcessor.processRequest, ZooKeeper 3.9.5.
             if let id = caller.connection, connections.contains(id) { close(id.slot, .movedOn) }
             return
         }
@@ -81,8 +81,8 @@ extension ServerCore {
         }
     }
 
-    /// Lets `body` write the reply of a request whose turn it is, and then answers what waited
-    /// behind it.
+    /// Lets `body` write the reply to a connection's oldest pending request, and then answers the
+    /// requests queued behind it.
     @inline(__always)
     private mutating func complete(
         _ caller: InFlight.Caller, body: (inout ServerCore, inout ByteBuffer, UInt32) -> Void

@@ -3,10 +3,10 @@ package import NIOCore
 import Zab
 
 extension ServerCore {
-    /// Takes all whole frames that a socket read brought, and leaves the beginning of the next.
+    /// Consumes the complete frames of a socket read, and leaves a trailing partial frame.
     ///
-    /// Whole frames are left too if the replies so far are enough to send, or too much is
-    /// outstanding; the outbox tells.
+    /// Complete frames are also left if the reply batch is full or too many requests are
+    /// outstanding; the outbox reports that.
     package mutating func receive(
         _ input: inout ByteBuffer, on id: ConnectionID, at now: Now, into output: inout StepEffects
     ) {
@@ -34,7 +34,7 @@ extension ServerCore {
         if connections[slot].outbox.readableBytes > 0 { list(slot) }
     }
 
-    /// - Returns: how many bytes were taken: all, if the connection is closed.
+    /// - Returns: the number of bytes consumed; all of them if the connection is closing.
     private mutating func receiveFrames(in bytes: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
         -> Int
     {
@@ -73,11 +73,11 @@ extension ServerCore {
     }
 
     private static let workPerFrame = 8
-    /// Beside the frame's: a write is also logged and applied.
+    /// In addition to `workPerFrame`: a write is also logged and applied.
     private static let workPerWrite = 24
     private static let bytesPerWork = 256
 
-    /// Nil if the rest of it has to come, or the connection is closed because of its length.
+    /// Nil if the frame is incomplete, or its length caused the connection to be closed.
     private mutating func nextFrame(in bytes: RawSpan, from offset: Int, on slot: UInt32) -> Range<
         Int
     >? {
@@ -88,9 +88,9 @@ extension ServerCore {
         }
     }
 
-    /// A client that was connected before sets all its watches again, and those of ZooKeeper's C
-    /// library in one request. It writes nothing; refused for its length, the client would come again
-    /// with the same one forever.
+    /// Allows an oversized setWatches. A reconnecting client re-registers all its watches, and
+    /// ZooKeeper's C library does so in one request. The request writes nothing, and if it were
+    /// rejected the client would retry it forever.
     ///
     /// Deviation: Apache refuses it (ZOOKEEPER-706).
     private mutating func nextLongFrame(in bytes: RawSpan, from offset: Int, on slot: UInt32)
@@ -117,7 +117,7 @@ extension ServerCore {
         return nil
     }
 
-    /// Behind the length of a frame and the header of a request.
+    /// The offset after the frame length and the request header.
     private static let startOfBody = 12
 
     private mutating func receive(frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
@@ -141,7 +141,7 @@ extension ServerCore {
         var reader = JuteReader(frame)
         let header = try RequestHeader(from: &reader)
         let code = OpCode(rawValue: header.type)
-        // A ping, for one, is no request of the application's.
+        // Negative xids, such as a ping's, are not application requests.
         if header.xid >= 0 { connections[slot].statistics.lastCxid = header.xid }
         connections[slot].statistics.lastOperation = code
         switch code?.kind {
@@ -169,7 +169,7 @@ extension ServerCore {
                 throttle.wait(.frame([UInt8](copying: frame), cost: cost), on: &connections[slot])
             }
         case .ofServers, .part, nil:
-            // Apache sends this before whatever is pending, and closes.
+            // Apache sends this ahead of pending replies, and closes.
             writeReply(header.xid, Zxid(-1), error: .unimplemented, to: &reply, slot)
             close(slot, .unknownRequest(header.type))
         }
@@ -190,7 +190,7 @@ extension ServerCore {
             statistics.ensembleNames.count(packet.auth, isRight: identities != nil)
         }
         let (scheme, remote) = (packet.scheme ?? "", connections[slot].remote)
-        // Without an answer, which clients would take as final.
+        // Close without a reply, because clients treat an authentication error as final.
         guard admit(identities, scheme: scheme, from: remote) else {
             return close(slot, .authenticationFailed(scheme: scheme))
         }
@@ -201,7 +201,7 @@ extension ServerCore {
                 countFailure(LoginAttempt(scheme: scheme, from: remote))
             }
             close(slot, .authenticationFailed(scheme: scheme))
-            // Without an answer a client tries the next server, which may be of the ensemble it means.
+            // With no reply the client tries the next server, which may be in the right ensemble.
             if packet.scheme == "ensemble", authentication.ensembleNames != nil { return }
         }
         reply.writeReply(answer)
@@ -211,7 +211,7 @@ extension ServerCore {
 
     /// Writes one reply frame and counts it.
     ///
-    /// - Parameter byteCount: what `body` writes.
+    /// - Parameter byteCount: the number of bytes that `body` writes.
     @inline(__always)
     mutating func writeReply(
         _ xid: Int32, _ zxid: Zxid, error: ZooKeeperError? = nil, to reply: inout ByteBuffer,

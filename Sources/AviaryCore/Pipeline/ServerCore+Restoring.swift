@@ -1,16 +1,16 @@
 import AviaryWire
 import Zab
 
-/// An operator puts another tree in the place of a standalone server's, which goes on running.
+/// Replaces the tree of a running standalone server, at an operator's request.
 extension ServerCore {
     /// The latest epoch that a client may have seen.
     package var latestEpoch: Int64 { Int64(max(lastProposed, tree.lastProcessedZxid).epoch) }
 
-    /// Closes all connections, serves nobody until the disk has the tree, and goes on from it.
+    /// Closes all connections, and resumes serving from the new tree once it is on disk.
     ///
     /// - Parameter tree: without sessions, at the beginning of an epoch.
-    /// - Returns: false, with nothing changed, if this server is a member of an ensemble, is being restored already,
-    ///   or has come to a later transaction.
+    /// - Returns: false, with nothing changed, if this server is a member of an ensemble, is being
+    ///   restored already, or has reached a later transaction.
     package mutating func restore(
         _ tree: consuming DataTree, at now: Now, into output: inout StepEffects
     ) -> Bool {

@@ -4,10 +4,11 @@ import NIOCore
 import Zab
 
 extension ServerCore {
-    /// A connection's first frame: a new session, or one that goes on here.
+    /// Handles a connection's first frame, which creates a session or resumes one.
     ///
-    /// Source: ZooKeeperServer.processConnectRequest, 3.9.5. Unlike there, the password is checked
-    /// before the session's other connection is closed, so that nobody can cut off a stranger.
+    /// Source: ZooKeeperServer.processConnectRequest, 3.9.5. Unlike in Apache, the password is
+    /// checked before the session's other connection is closed, so that nobody can disconnect
+    /// another client.
     mutating func handshake(_ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
         throws(WireError)
     {
@@ -91,7 +92,7 @@ extension ServerCore {
         }
         let isKnown = sessions[id].map { !$0.isClosing } ?? false
         if isReadOnly && !isKnown {
-            // Whether the session lives, the leader would have to say.
+            // Only the leader knows whether the session is still valid.
             close(slot, .notServing)
             return
         }
@@ -111,18 +112,18 @@ extension ServerCore {
         }
     }
 
-    // MARK: Sessions that are no more
+    // MARK: Expired sessions
 
-    /// Sees to it that a client is told that its session is no more. A leader cannot say so by itself:
-    /// it may be one of the past, which lets sessions expire that live on under another. So it tells
-    /// the client when a quorum has taken the session's end, or, of a session that is not known,
-    /// anything.
+    /// Arranges to tell a client that its session has expired. A leader cannot decide that alone:
+    /// it may have been deposed, and expire sessions that live on under its successor. So it
+    /// replies only after a quorum has acknowledged the closeSession or, for an unknown session,
+    /// any new proposal.
     ///
-    /// Deviation: ZooKeeper tells it at once (SessionTrackerImpl.touchSession,
-    /// LearnerHandler's REVALIDATE, 3.9.5), and a client may hear of an expiry that never comes to
-    /// be: its ephemeral nodes stay, for nobody.
+    /// Deviation: ZooKeeper replies immediately (SessionTrackerImpl.touchSession, LearnerHandler's
+    /// REVALIDATE, 3.9.5), and a client may be told of an expiry that is never committed, which
+    /// orphans its ephemeral nodes.
     ///
-    /// - Returns: whether it can be told now; else it is, once it is decided.
+    /// - Returns: true if the client can be told now; otherwise it is told after the commit.
     mutating func decideEnd(
         of id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) -> Bool {
@@ -147,7 +148,7 @@ extension ServerCore {
         close(slot, end)
     }
 
-    /// A session goes on over this connection, and over no other.
+    /// Attaches a session to this connection, and closes its previous one.
     mutating func resume(_ id: SessionID, on slot: UInt32, reply: inout ByteBuffer) {
         let connection = connections[slot].id
         if let other = sessions[id]?.connection, other != connection, connections.contains(other) {
@@ -185,7 +186,7 @@ extension ServerCore {
                 password: id.password, readOnly: connections[slot].readOnlyByte), to: &reply)
     }
 
-    /// What the client sent before its session was established.
+    /// Processes the frames that the client sent before its session was established.
     mutating func takeEarlyFrames(on slot: UInt32, reply: inout ByteBuffer) {
         var early: [[UInt8]] = []
         while case .frame(let frame, _)? = throttle.popWaiting(on: &connections[slot]) {
@@ -223,10 +224,10 @@ extension ServerCore {
         statistics.packetsSent += 1
     }
 
-    /// Ends a session as if its time were up.
+    /// Expires a session as if it had timed out.
     ///
-    /// - Returns: false if there is no such session, or it is not for this server to end it: only a
-    ///   leader ends sessions that all servers know.
+    /// - Returns: false if there is no such session, or this server may not expire it: only a
+    ///   leader expires global sessions.
     @discardableResult
     package mutating func expire(_ id: SessionID, at now: Now, into output: inout StepEffects)
         -> Bool
@@ -269,7 +270,7 @@ extension ServerCore {
         return true
     }
 
-    /// Nothing of the session is taken any more; its end comes with the commit.
+    /// Rejects further requests from the session, which ends when the close is committed.
     mutating func proposeClose(of id: SessionID, xid: Int32, for connection: ConnectionID?) {
         sessions.markClosing(id)
         if settings.localSessions {
@@ -280,7 +281,7 @@ extension ServerCore {
         propose(txn, as: .closeSession, session: id, xid: xid, for: connection)
     }
 
-    /// A session's end is committed: whichever connection it still has is closed.
+    /// A closeSession is committed: closes the session's connection, if any.
     mutating func sessionEnded(_ id: SessionID) {
         cutOff(id, .sessionOver)
         sessions.remove(id)

@@ -28,7 +28,7 @@ extension ServerCore {
         return .wait
     }
 
-    /// Some of what was outstanding is done: those that were held because of it may go on.
+    /// Resumes throttled connections after outstanding requests have completed.
     mutating func releaseHeld() {
         if throttle.held.isEmpty || outstandingCount > settings.globalOutstandingLimit { return }
         var candidates: [ConnectionID] = []

@@ -3,11 +3,11 @@ import NIOCore
 import Zab
 
 extension ServerCore {
-    /// A request that takes its place among the transactions: checked against what is outstanding,
-    /// proposed, and answered when it is committed. A refused one is proposed too, as an error.
+    /// Validates a write against the outstanding changes, proposes it, and replies when it is
+    /// committed. A rejected write is proposed too, as an error transaction.
     ///
-    /// Source: PrepRequestProcessor.pRequest, ZooKeeper 3.9.5. Unlike there, a record is decoded
-    /// before a zxid is taken.
+    /// Source: PrepRequestProcessor.pRequest, ZooKeeper 3.9.5. Unlike in Apache, a record is
+    /// decoded before a zxid is assigned.
     mutating func write(
         _ header: RequestHeader, _ reader: consuming JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
@@ -52,7 +52,8 @@ extension ServerCore {
             awaitTransaction(header.xid, code, reader, on: slot)
             submit(body, for: origin)
         } catch {
-            // What Apache stumbles over only after it has given a zxid.
+            // Apache detects these errors only after assigning a zxid, so they consume one here
+            // too.
             guard code == .multi || error == .unexpectedNull else {
                 return refuse(header.xid, .marshallingError, on: slot, reply: &reply)
             }
@@ -69,12 +70,12 @@ extension ServerCore {
         if settings.audits { noteForAudit(xid, code, body, on: slot) }
     }
 
-    /// Whose request it is.
+    /// The sender of a request.
     struct Origin {
         let session: SessionID
         let identities: [Identity]
         let xid: Int32
-        /// Nil if it was asked for at a learner.
+        /// Nil if a learner forwarded the request.
         let connection: ConnectionID?
         /// The link to that learner.
         var link: LinkID?
@@ -122,7 +123,7 @@ extension ServerCore {
 
     // MARK: Proposing
 
-    /// Gives a transaction its zxid, encodes it once, and sends it on its way.
+    /// Assigns a transaction its zxid, encodes it once, and proposes it.
     mutating func propose(
         _ txn: Txn, as code: OpCode, session: SessionID, xid: Int32, for connection: ConnectionID?
     ) {
@@ -142,7 +143,7 @@ extension ServerCore {
         propose(bytes, as: code, xid: xid, for: connection)
     }
 
-    /// - Parameter entry: of the next zxid, which it takes.
+    /// - Parameter entry: must carry the next zxid, which this call consumes.
     private mutating func propose(
         _ entry: ByteBuffer, as code: OpCode, _ create2s: Set<Int>? = nil, xid: Int32,
         for connection: ConnectionID?
@@ -171,8 +172,8 @@ extension ServerCore {
         if log(proposal) { orderSnapshot(rollingLog: true) }
     }
 
-    /// A leader that is out of zxids gives up instead of proposing: this must not be applied when a
-    /// later leader's first transaction is.
+    /// A leader that has run out of zxids steps down instead of proposing. The entry must not be
+    /// applied along with a later leader's first transaction.
     private mutating func forgetUnproposed(_ zxid: Zxid) {
         precondition(inFlight.last?.zxid == zxid, "a leader stays if it has proposed")
         inFlight.removeLast()
@@ -185,7 +186,7 @@ extension ServerCore {
             for: origin.connection)
     }
 
-    /// Answers without a transaction, in the request's turn.
+    /// Replies with an error, in request order and without a transaction.
     mutating func refuse(
         _ xid: Int32, _ error: ZooKeeperError, on slot: UInt32, reply: inout ByteBuffer
     ) {

@@ -36,7 +36,8 @@ struct SnapshotPolicy: Sendable {
         return true
     }
 
-    /// What was appended since the last one, and what may be appended before the next; bytes are nil without a limit.
+    /// The transactions since the last snapshot, and the transactions and bytes left until the
+    /// next; bytes are nil if there is no size limit.
     func due(nodes: Int) -> ServerCore.SnapshotDue {
         ServerCore.SnapshotDue(
             transactions: transactions, isWriting: isWriting,
@@ -44,7 +45,7 @@ struct SnapshotPolicy: Sendable {
             bytesLeft: sizeLimitBytes > 0 ? max(0, sizeThreshold - bytes) : nil)
     }
 
-    /// False if one is being written: then this one is left out.
+    /// False if a snapshot is already being written, in which case this one is skipped.
     mutating func begin() -> Bool {
         if isWriting { return false }
         isWriting = true

@@ -21,7 +21,7 @@ extension WritePreparer {
         entry.write(.delete, byteCount: JuteFields.byteCount(of: path)) { $0.write(path) }
     }
 
-    /// Notes that a node will be gone, and its parent a child the poorer.
+    /// Records the deletion of a node and the change to its parent.
     mutating func recordDelete(
         of path: RawSpan, _ parentLength: Int, _ node: NodeState, zxid: Zxid,
         in tree: borrowing DataTree
@@ -127,7 +127,8 @@ extension WritePreparer {
                 prepared.takeBack(asker.zxid)
                 let errors = (request.operationCount - index) * LogEntryWriter.errorByteCount
                 if entry.byteCount + errors > settings.maximumTransactionBytes {
-                    // Nothing of it is applied, and no server could read it with the errors.
+                    // None of it is applied, and with the errors added it would be too large for
+                    // any server to read.
                     entry.dropAll()
                     for _ in 0..<index { entry.writeError(0) }
                 }

@@ -1,12 +1,12 @@
 import AviaryWire
 
 extension WritePreparer {
-    /// Lists the ephemerals that the session will have when this is applied, and takes them out of
-    /// what later writes will find.
+    /// Lists the ephemerals that the session will own when this is applied, and marks them as
+    /// deleted for later writes.
     ///
     /// A session may have very many, so those that no outstanding write has touched get no record
-    /// each: they are known to go by their owner.
-    /// Source: PrepRequestProcessor.pRequest2Txn, case closeSession, ZooKeeper 3.9.5.
+    /// of their own: their owner marks them as deleted. Source: PrepRequestProcessor.pRequest2Txn,
+    /// case closeSession, ZooKeeper 3.9.5.
     mutating func prepareCloseSession(
         _ id: SessionID, zxid: Zxid, in tree: borrowing DataTree
     ) -> Txn {
@@ -15,7 +15,7 @@ extension WritePreparer {
         var list = EphemeralList(limit: settings.maximumTransactionBytes)
         var digest: UInt64 = 0
         var cursor = PathCursor()
-        // Siblings come one after the other more often than not.
+        // Siblings are usually adjacent, so their parent is updated once for each run.
         var parent: (path: [UInt8], lost: Int32) = ([], 0)
         for id in tree.ephemerals[id] ?? [] {
             if cursor.move(to: id, in: tree) {
@@ -23,7 +23,7 @@ extension WritePreparer {
                 parent = ([UInt8](copying: cursor.path.extracting(first: cursor.parentLength)), 0)
             }
             let path = cursor.path
-            // Touched, or no longer this session's: another may have made it anew since.
+            // Changed by an outstanding write; another session may even have recreated it.
             if outstanding.find(path, hash: tree.hasher.hash(path)) != nil { continue }
             list.append(path)
             digest &+= tree.digestValue(of: id)
@@ -53,10 +53,12 @@ extension WritePreparer {
     }
 }
 
-/// The paths that a closeSession lists, or none if they do not fit: a transaction that nobody can read ends an ensemble
-/// (ZOOKEEPER-4306). Without the list every server, Apache's too, finds the same nodes by their owner.
+/// The paths that a closeSession lists, or none if they do not fit: an oversized transaction takes
+/// an ensemble down (ZOOKEEPER-4306). Without the list every server, including Apache's, finds the
+/// same nodes by their owner.
 private struct EphemeralList {
-    /// All in one, so that a list that turns out too long has cost no allocation for each path.
+    /// One buffer for all paths, so that a list that turns out too long costs no allocation per
+    /// path.
     private var bytes: [UInt8] = []
     private var ends: [Int] = []
     private var room: Int

@@ -38,7 +38,7 @@ extension WritePreparer {
         }
     }
 
-    /// Where the parent's path is in that of a new node.
+    /// The length and hash of the parent's path, which is a prefix of the new node's.
     private struct Parent {
         let pathLength: Int
         let hash: UInt32
@@ -79,7 +79,7 @@ extension WritePreparer {
         entry.write(code, byteCount: record.byteCount(code)) { record.write(code, to: &$0) }
     }
 
-    /// A time to live goes with createTTL and the modes that have one, and with nothing else.
+    /// A TTL is valid only with createTTL and a TTL mode.
     private func checkTTL(
         _ request: borrowing CreateBody, _ mode: CreateMode, _ code: OpCode
     ) throws(ZooKeeperError) {
@@ -90,7 +90,7 @@ extension WritePreparer {
         }
     }
 
-    /// The parent's count of creates, in at least ten digits.
+    /// The sequence number, zero-padded to ten digits.
     private static func suffix(_ number: Int32) -> [UInt8] {
         let digits = [UInt8](String(number).utf8)
         return [UInt8](repeating: UInt8(ascii: "0"), count: max(0, 10 - digits.count)) + digits

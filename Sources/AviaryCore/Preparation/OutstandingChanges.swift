@@ -1,11 +1,11 @@
 import AviaryWire
 import DequeModule
 
-/// The access control list of a `NodeState`, which is copied too often to refer to memory.
+/// The ACL of a `NodeState`. An id, because states are copied too often to hold references.
 enum NodeACL: Hashable, Sendable {
-    /// Of the tree's table: no outstanding change touches it, or it would be of the other.
+    /// An id in the tree's table; no outstanding change has set the ACL.
     case applied(ACLTable.ID)
-    /// Of the table of `OutstandingChanges`.
+    /// An id in the table of `OutstandingChanges`.
     case outstanding(ACLTable.ID)
 
     static let openToAll = applied(.openToAll)
@@ -29,18 +29,18 @@ struct NodeState: Sendable {
     }
 }
 
-/// What writes that are not applied yet will change, so that the next write is checked against it.
+/// The effects of writes that are not applied yet, against which the next write is validated.
 ///
 /// Source: ZooKeeperServer.outstandingChanges and PrepRequestProcessor, 3.9.5.
 struct OutstandingChanges: ~Copyable, Sendable {
     private struct Record: Sendable {
-        /// Room for a path stays in a slot that is free.
+        /// A free slot keeps its buffer for reuse.
         var buffer = PathBuffer()
         var hash: UInt32
-        /// Of the newest change; `.zero` in a slot that is free.
+        /// The zxid of the newest change; `.zero` in a free slot.
         var zxid: Zxid
         var state: NodeState
-        /// That of the state.
+        /// Caches `state.digestValue`.
         var digestValue: UInt64
 
         mutating func change(to state: NodeState, digestValue: UInt64, by zxid: Zxid) {
@@ -66,7 +66,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         let slot: UInt32
     }
 
-    /// What one change did, for taking it back.
+    /// An undo record for one change.
     private struct Undo: Sendable {
         let slot: UInt32
         /// Nil if there was no record.
@@ -74,17 +74,17 @@ struct OutstandingChanges: ~Copyable, Sendable {
     }
 
     private var records: [Record] = []
-    /// Of the lists that creates and setACLs bring. Each state in a record or to be gone back to is a
-    /// use.
+    /// The ACLs of outstanding creates and setACLs. Each state in a record or in `undo` holds one
+    /// reference.
     private var acls = ACLTable()
     private var vacant: [UInt32] = []
     private var index = HashIndex()
     private var touches = UniqueDeque<Touch>()
     /// The records of nodes that belong to a session.
     private var slotsByOwner: [NodeOwner: Set<UInt32>] = [:]
-    /// Sessions whose end is proposed: their nodes in the tree are as good as gone.
+    /// Sessions with a proposed close, whose nodes in the tree count as deleted.
     private var endings: [NodeOwner: Zxid] = [:]
-    /// The same as they will come, so that nobody looks through all of a crowd's for each.
+    /// `endings` in zxid order, so that a commit need not scan them all.
     private var endingsInOrder = Backlog<(owner: NodeOwner, zxid: Zxid)>()
     private var undo: [Undo] = []
     private var canTakeBack = false
@@ -98,7 +98,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
 
     var isEmpty: Bool { touches.isEmpty }
 
-    /// Whether no list is kept.
+    /// Whether the ACL table is unused.
     var hasNoACL: Bool { acls.isUnused }
 
     /// - Parameter hash: of the path.
@@ -108,9 +108,9 @@ struct OutstandingChanges: ~Copyable, Sendable {
 
     /// - Parameters:
     ///   - hash: of the path.
-    ///   - acl: the list it has from now on, nil if it keeps that of its state.
+    ///   - acl: the node's new ACL; nil keeps the one in `state`.
     ///   - before: the node's state so far, nil if it is new.
-    /// - Returns: what that state added to the digest.
+    /// - Returns: the previous state's contribution to the digest.
     @discardableResult
     mutating func set(
         _ path: RawSpan, hash: UInt32, to state: NodeState, _ acl: [ACL]? = nil,
@@ -156,7 +156,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         return valueBefore
     }
 
-    /// A transaction was applied: what it and those before it changed is in the tree now.
+    /// Drops the records of changes up to this zxid, which are now in the tree.
     mutating func forget(upTo zxid: Zxid) {
         while !touches.isEmpty, touches[0].zxid <= zxid {
             let touch = touches.removeFirst()
@@ -169,7 +169,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         if touches.isEmpty { giveBackRoom() }
     }
 
-    /// To be called when nothing is outstanding, as is the case time and again.
+    /// Releases excess capacity. Call only when nothing is outstanding, which happens often.
     private mutating func giveBackRoom() {
         guard records.count > Self.recordsKept else { return }
         records = []
@@ -179,12 +179,12 @@ struct OutstandingChanges: ~Copyable, Sendable {
         slotsByOwner = [:]
     }
 
-    /// Room for as many as are on their way in a busy server is not given back.
+    /// The capacity to keep: enough for the writes in flight on a busy server.
     private static let recordsKept = 4096
     /// In bytes: most paths fit.
     private static let pathRoomKept = 256
 
-    /// A session's end is proposed: of its nodes that have no record nothing will be left.
+    /// Records a proposed closeSession: the session's nodes that have no record count as deleted.
     ///
     /// - Parameter digest: the sum of those nodes' digests.
     mutating func end(_ owner: NodeOwner, digest: UInt64, zxid: Zxid) {
@@ -195,7 +195,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
 
     func isEnding(_ owner: NodeOwner) -> Bool { !endings.isEmpty && endings[owner] != nil }
 
-    /// From here on changes can be taken back.
+    /// Starts recording changes for rollback.
     mutating func begin() {
         precondition(!canTakeBack, "only one multi is prepared at a time")
         canTakeBack = true
@@ -214,7 +214,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         undo.removeAllForReuse()
     }
 
-    /// Takes back everything since `begin`, all of which has this zxid.
+    /// Rolls back all changes since `begin`, which all have this zxid.
     mutating func takeBack(_ zxid: Zxid) {
         for change in undo.reversed() {
             if let before = change.before {
@@ -231,7 +231,8 @@ struct OutstandingChanges: ~Copyable, Sendable {
         endUndo()
     }
 
-    /// The paths that have a record of a session's node, in a fixed order, and what will be there.
+    /// The paths and future states of a session's nodes that have a record, in a deterministic
+    /// order.
     func records(of owner: NodeOwner) -> [(path: Path, state: NodeState)] {
         (slotsByOwner[owner] ?? []).sorted().map { slot in
             let record = records[Int(slot)]
@@ -246,7 +247,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         }
     }
 
-    /// The list of a state, in a table of this or the tree's.
+    /// Resolves a state's ACL in this table or the tree's.
     func acl(of state: NodeState, _ applied: borrowing ACLTable) -> [ACL] {
         switch state.acl {
         case .applied(let id): applied[id]

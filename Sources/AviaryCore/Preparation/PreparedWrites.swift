@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// What a leader has worked out for each create and setData that it proposed, so that applying them repeats neither the
-/// look-up nor the checksum. Learners and replays have none.
+/// Values that a leader computed for each create and setData that it proposed, so that applying
+/// them repeats neither the look-up nor the checksum. Learners and replays have none.
 struct PreparedWrites: ~Copyable, Sendable {
     struct Write: Sendable {
         let zxid: Zxid
@@ -9,7 +9,8 @@ struct PreparedWrites: ~Copyable, Sendable {
         let node: NodeID
         /// See `NodeDigest.content`.
         let content: CRC32
-        /// What the node of a setData adds to the digest until then. Its new share is computed again, as a check.
+        /// For a setData, the node's previous contribution to the digest. The new one is
+        /// recomputed, as a check.
         var digestBefore: UInt64?
     }
 
@@ -17,10 +18,10 @@ struct PreparedWrites: ~Copyable, Sendable {
 
     mutating func append(_ write: Write) { writes.append(write) }
 
-    /// For the next operation of a transaction.
+    /// The values for the next operation of a transaction.
     mutating func take(of zxid: Zxid) -> Write? { writes.popFirst { $0.zxid == zxid } }
 
-    /// The last transaction has failed.
+    /// Drops the values of the last transaction, which has failed.
     mutating func takeBack(_ zxid: Zxid) {
         while writes.last?.zxid == zxid { writes.removeLast() }
     }

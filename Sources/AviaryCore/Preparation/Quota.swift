@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// A limit that a write passes.
+/// A quota limit that a write exceeds.
 package struct QuotaExcess: Hashable, Sendable {
     package enum Limit: String, Sendable {
         case count
@@ -17,11 +17,11 @@ package struct QuotaExcess: Hashable, Sendable {
 }
 
 extension WritePreparer {
-    /// Refuses what would pass a hard limit, if quotas are enforced; otherwise, and for soft limits,
-    /// the operator is told.
+    /// Rejects a write that would exceed a hard limit, if quotas are enforced. Any exceeded limit
+    /// is reported to the operator.
     ///
-    /// Looks at what is applied, not at what is outstanding.
-    /// Source: ZooKeeperServer.checkQuota, 3.9.5.
+    /// Uses the applied tree and ignores outstanding changes. Source: ZooKeeperServer.checkQuota,
+    /// 3.9.5.
     mutating func checkQuota(
         at path: RawSpan, nodes: Int, bytes: Int, for asker: Asker,
         in tree: borrowing DataTree
@@ -34,7 +34,7 @@ extension WritePreparer {
             if settings.enforceQuota { throw .marshallingError }
             return
         }
-        // Where nobody counts there is nothing to compare.
+        // Without a valid stats node there is no usage to compare.
         guard let statsID = tree.find(QuotaTable.statsPath(of: root)),
             let usage = QuotaText(tree.data(of: statsID) ?? [])
         else { return }
@@ -56,7 +56,7 @@ extension WritePreparer {
         }
     }
 
-    /// At most once a minute for each quota, as a client that is over one goes on writing.
+    /// Reports each quota at most once a minute, since a client that exceeds one keeps writing.
     private mutating func tell(_ excess: QuotaExcess, at time: Int64) {
         let minute: Int64 = 60_000
         if let last = quotaNoticeTimes[excess.root], time - last < minute { return }
@@ -81,7 +81,7 @@ extension QuotaText {
 }
 
 extension QuotaExcess {
-    /// Nil if it is none. A hard limit takes the place of the soft one; -1 is no limit.
+    /// Nil if the limit is not exceeded. A hard limit overrides the soft one; -1 means no limit.
     fileprivate init?(
         _ root: Path, _ wanted: Int64, soft: (Limit, Int64), hard: (Limit, Int64)
     ) {

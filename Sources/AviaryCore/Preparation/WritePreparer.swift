@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// Who asks for a write, and the place it would take.
+/// The requester of a write, and the zxid and time that the write would get.
 struct Asker: Sendable {
     let session: SessionID
     let identities: [Identity]
@@ -10,14 +10,14 @@ struct Asker: Sendable {
 }
 
 extension RawSpan {
-    /// The root's path as it is kept: empty.
+    /// The path in its stored form, in which the root is empty.
     var withoutRootSlash: RawSpan {
         @_lifetime(copy self) get { isRoot ? extracting(first: 0) : self }
     }
 }
 
-/// Makes transactions of requests: checks each against the tree and what is outstanding, and notes what it
-/// will change.
+/// Turns requests into transactions: validates each against the tree and the outstanding changes,
+/// and records its effects.
 ///
 /// Source: PrepRequestProcessor, ZooKeeper 3.9.5.
 struct WritePreparer: ~Copyable, Sendable {
@@ -25,15 +25,15 @@ struct WritePreparer: ~Copyable, Sendable {
     let access: AccessControl
     var outstanding: OutstandingChanges
     var prepared = PreparedWrites()
-    /// For the operator, since they were last taken.
+    /// Notices for the operator, until the core drains them.
     var notices: [StepEffects.Notice] = []
-    /// The first names of paths whose quota has refused something, since they were last taken.
+    /// The top-level names of quotas that have rejected a write, until the core drains them.
     var overQuota: [ByteString] = []
-    /// When the operator was last told of a quota; wall clock, by the path that has it.
+    /// When each quota was last reported, by quota path; wall clock.
     var quotaNoticeTimes: [Path: Int64] = [:]
-    /// Of creates that are refused because their parent's sequence numbers are used up.
+    /// Rate-limits notices of creates rejected because the parent is out of sequence numbers.
     var sequenceNotices = NoticePace()
-    /// See the same in `ServerCore`.
+    /// See `ServerCore.isHandedOnByAddress`.
     private let isHandedOnByAddress: any Sendable = true
 
     init(_ settings: ServerSettings, _ access: AccessControl, digest: UInt64) {
@@ -42,13 +42,13 @@ struct WritePreparer: ~Copyable, Sendable {
         outstanding = OutstandingChanges(digest: digest)
     }
 
-    /// What was outstanding will not come to be.
+    /// Discards all outstanding changes.
     mutating func begin(with tree: borrowing DataTree) {
         outstanding = OutstandingChanges(digest: tree.digest)
         prepared = PreparedWrites()
     }
 
-    /// Writes the record of an operation, or says why there is none.
+    /// Validates an operation, and writes its transaction record.
     mutating func prepare(
         _ code: OpCode, _ reader: inout JuteReader, for asker: Asker, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
@@ -69,7 +69,7 @@ struct WritePreparer: ~Copyable, Sendable {
         case .check:
             guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
             try prepareCheck(body, for: asker, in: tree, into: &entry)
-        // A multi is prepared as a whole, and a reconfiguration by who knows the members.
+        // `prepareMulti` handles a multi, and `ServerCore` a reconfig.
         case .multi, .reconfig, .notification, .exists, .getData, .getACL, .getChildren, .sync,
             .ping, .getChildren2, .checkWatches, .removeWatches, .deleteContainer, .multiRead,
             .auth, .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2,
@@ -80,9 +80,9 @@ struct WritePreparer: ~Copyable, Sendable {
 }
 
 extension WritePreparer {
-    /// A node as it will be when all that is outstanding is applied; nil if there is none.
+    /// A node's state after all outstanding changes; nil if it will not exist.
     ///
-    /// - Parameter path: the root's is empty.
+    /// - Parameter path: empty for the root.
     func state(of path: RawSpan, in tree: borrowing DataTree) -> NodeState? {
         state(of: path, hash: tree.hasher.hash(path), in: tree)
     }
@@ -103,7 +103,7 @@ extension WritePreparer {
         try access.check(outstanding.acl(of: node, tree.acls), needed, asker.identities)
     }
 
-    /// Notes what will be at a path.
+    /// Records an outstanding change to a path.
     mutating func note(
         _ state: NodeState, at path: RawSpan, before: NodeState?, zxid: Zxid,
         in tree: borrowing DataTree
@@ -116,8 +116,8 @@ extension WritePreparer {
         if asked != -1 && asked != actual { throw .badVersion }
     }
 
-    /// Deviation: -1 is left out when versions have come round. In a request it stands for any version,
-    /// so that whoever names it would overwrite what it has not read.
+    /// Deviation: -1 is skipped when versions wrap around. In a request it matches any version, so
+    /// a client that passed it would overwrite data that it has not read.
     static func version(after version: Int32) -> Int32 {
         let next = version &+ 1
         return next == -1 ? 0 : next
@@ -125,7 +125,7 @@ extension WritePreparer {
 }
 
 extension DataTree {
-    /// A node as it is applied.
+    /// A node's state in the applied tree.
     func state(of id: NodeID) -> NodeState {
         // In two reads, each small enough that the compiler does not copy the node for it.
         let (stat, numChildren) = nodes.read(id) { ($0.stat, $0.numChildren) }

@@ -1,6 +1,6 @@
 import DequeModule
 
-/// What waits for its turn, in the order it came. Elements are moved in and out, where a `Deque` would copy them.
+/// A FIFO queue that moves elements in and out, where a `Deque` would copy them.
 struct Backlog<Element: Sendable>: ~Copyable, Sendable {
     private var elements = UniqueDeque<Element>()
 
@@ -11,10 +11,10 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
 
     mutating func append(_ element: consuming Element) { elements.append(consume element) }
 
-    /// Takes the first, if it is one of these.
+    /// Removes and returns the first element if it satisfies the predicate.
     @discardableResult @inline(__always)
     mutating func popFirst(if isWanted: (borrowing Element) -> Bool = { _ in true }) -> Element? {
-        // Taken out first: to look at it where it is would copy it.
+        // Remove it first: inspecting it in place would copy it.
         guard let first = elements.popFirst() else { return nil }
         guard isWanted(first) else {
             elements.prepend(consume first)
@@ -41,7 +41,7 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
         for index in elements.indices { update(&elements[index]) }
     }
 
-    /// A deque never shrinks.
+    /// Releases excess capacity, since a deque never shrinks by itself.
     private mutating func giveBackRoom() {
         if elements.capacity * MemoryLayout<Element>.stride > Room.bytesKept {
             elements = UniqueDeque()

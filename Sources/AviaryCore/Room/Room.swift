@@ -1,12 +1,11 @@
-/// When a table that a crowd has left gives back its room: one rule for those that live as long as
-/// the server.
+/// The policy by which long-lived tables release capacity after a load spike.
 @usableFromInline
 package enum Room {
-    /// Less than this stays: a busy server's queues fill and empty many times a second.
+    /// Capacity below this is kept: a busy server's queues fill and drain many times a second.
     @usableFromInline static let bytesKept = 128 << 10
 
-    /// Whether less than an eighth is used. What is left may then double before the table grows, so
-    /// that giving back costs O(1) a removal, amortised.
+    /// Whether less than an eighth is used. The remaining elements can double before the table
+    /// grows again, so shrinking costs amortised O(1) per removal.
     @inlinable
     static func isSpare(_ capacity: Int, for count: Int, of stride: Int) -> Bool {
         capacity * stride > bytesKept && count < capacity / 8
@@ -14,7 +13,7 @@ package enum Room {
 }
 
 extension Dictionary {
-    /// To be called after a removal.
+    /// Shrinks the dictionary if it is mostly empty. Call after a removal.
     @inlinable
     package mutating func giveBackRoom() {
         let stride = MemoryLayout<Key>.stride + MemoryLayout<Value>.stride
@@ -26,7 +25,7 @@ extension Dictionary {
 }
 
 extension Array {
-    /// Removes all. The room stays for what comes next, unless a crowd needed it.
+    /// Removes all elements, and keeps the capacity unless the array was unusually large.
     @inlinable
     package mutating func removeAllForReuse() {
         let isCrowd = count * MemoryLayout<Element>.stride > Room.bytesKept

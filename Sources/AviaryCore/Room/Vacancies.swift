@@ -1,13 +1,12 @@
-/// The places of a table that are free, by number. They are taken again before the table grows; it
-/// may be cut at its end meanwhile.
+/// A free list of table indices, which are reused before the table grows. The table may be
+/// truncated in the meantime.
 struct Vacancies: Sendable {
     private var numbers: [UInt32] = []
 
-    /// - Parameter end: how many places the table has, which may become more only after this has
-    ///   returned nil.
+    /// - Parameter end: the table's size, which may grow only after this has returned nil.
     mutating func take(below end: Int) -> UInt32? {
         while let number = numbers.popLast() {
-            // The others were cut off, and the table does not grow while they are listed.
+            // Higher indices were truncated, and the table does not grow while they are listed.
             if number < end { return number }
         }
         return nil
@@ -22,8 +21,8 @@ struct Vacancies: Sendable {
 }
 
 extension ContiguousArray {
-    /// Removes what is vacant from the end, less so many. O(1), amortised, if all that are vacant at
-    /// the end are removed each time.
+    /// Removes trailing vacant elements, except for `kept` of them. Amortised O(1) if all of them
+    /// are removed each time.
     mutating func cutEnd(keeping kept: Int = 0, while isVacant: (Element) -> Bool) {
         var end = count
         while end > 0 && isVacant(self[end - 1]) { end -= 1 }

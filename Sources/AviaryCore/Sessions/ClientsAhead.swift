@@ -1,18 +1,18 @@
 import AviaryWire
 
-/// Tells data that was lost from a server that lags, by clients that have seen later transactions than
-/// the server has.
+/// Distinguishes data loss from replication lag when a client has seen a later zxid than this
+/// server.
 struct ClientsAhead: Sendable {
-    /// A learner has what its clients have seen elsewhere long before.
+    /// A lagging learner catches up with its clients well within this time.
     private static let patienceMilliseconds: Int64 = 5000
 
-    /// What a learner lacked, and since when.
+    /// The zxid that this learner is missing, and since when.
     private var lacked: (zxid: Zxid, since: Int64)?
 
-    /// Whether it is time to think of lost data.
+    /// Whether to suspect data loss.
     ///
     /// - Parameters:
-    ///   - seen: by a client, and later than `last`, which this server has.
+    ///   - seen: the client's last zxid, which is later than this server's `last`.
     ///   - time: monotonic milliseconds.
     mutating func isSuspicious(
         _ seen: Zxid, last: Zxid, isLearner: Bool, at time: Int64
@@ -27,8 +27,8 @@ struct ClientsAhead: Sendable {
 }
 
 extension ServerCore {
-    /// Why a client is turned away that has seen a later transaction than this server has. It will never
-    /// be served again if there is no such transaction any more, and only the operator can help.
+    /// The reason for refusing a client that has seen a later zxid than this server. If that
+    /// transaction is lost, the client is refused forever unless an operator intervenes.
     mutating func clientAhead(_ seen: Zxid) -> ConnectionEnd {
         let last = tree.lastProcessedZxid
         let time = now.monotonicMilliseconds

@@ -1,5 +1,5 @@
-/// How many handshakes are taken, so that a storm of reconnects does not drown a server: a bucket of
-/// tokens, and before it is empty a chance of being dropped that grows while it is (BLUE).
+/// Limits the handshake rate, so that a reconnect storm cannot overwhelm a server: a token bucket,
+/// preceded by random drops whose probability rises while the bucket is empty (BLUE).
 ///
 /// Source: BlueThrottle, ZooKeeper 3.9.5. Names and defaults are those of `connection_throttle_*`.
 package struct ConnectionThrottleSettings: Hashable, Sendable {
@@ -7,13 +7,13 @@ package struct ConnectionThrottleSettings: Hashable, Sendable {
     package var tokens = 0
     package var fillTimeMilliseconds = 1
     package var fillCount = 1
-    /// The time between two changes of the chance; -1: nobody is dropped by chance.
+    /// The interval between changes of the drop probability; -1 disables random drops.
     package var freezeTimeMilliseconds = -1
     package var dropIncrease = 0.02
     package var dropDecrease = 0.002
-    /// With no more than this part of the tokens in use, the chance goes down.
+    /// The probability falls while at most this fraction of the tokens is in use.
     package var decreaseRatio = 0.0
-    /// Whether handshakes cost different numbers of tokens. Those of the bucket are then for global sessions.
+    /// Whether handshakes cost different numbers of tokens. If so, `tokens` counts global sessions.
     package var isWeighted = false
     package var globalSessionWeight = 3
     package var renewSessionWeight = 2
@@ -50,7 +50,7 @@ struct ConnectionThrottle: Sendable {
         random = SeededRandom(seed: seed)
     }
 
-    /// Whether a handshake may go on. Takes the tokens for it.
+    /// Whether a handshake is admitted. Takes the tokens for it.
     mutating func admits(_ handshake: Handshake, at now: Now) -> Bool {
         if settings.tokens == 0 { return true }
         fill(at: now.monotonicMilliseconds)

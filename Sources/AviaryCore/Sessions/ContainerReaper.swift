@@ -1,11 +1,11 @@
 import AviaryWire
 import DequeModule
 
-/// When containers that have served and nodes whose time to live is over are looked for, and how
-/// fast they are deleted.
+/// Schedules the scans for emptied containers and expired TTL nodes, and rate-limits their
+/// deletion.
 ///
-/// Source: ContainerManager, ZooKeeper 3.9.5, which spaces single deletes; here a tenth of a
-/// second's worth go together.
+/// Source: ContainerManager, ZooKeeper 3.9.5, which paces single deletes; here they are batched
+/// every 100 ms.
 struct ContainerReaper: Sendable {
     private let intervalMilliseconds: Int64
     private let perStep: Int
@@ -36,7 +36,7 @@ struct ContainerReaper: Sendable {
 
     mutating func add(_ paths: [Path]) { queue.append(contentsOf: paths) }
 
-    /// What is to be deleted now, if it still qualifies.
+    /// The next batch to delete, if its nodes still qualify.
     mutating func take(at now: Now) -> [Path] {
         guard !queue.isEmpty, nextStep <= now.monotonicMilliseconds else { return [] }
         nextStep = now.monotonicMilliseconds + stepMilliseconds
@@ -62,7 +62,7 @@ extension NodeState {
 }
 
 extension ServerCore {
-    /// Looks for what is to go, and proposes the next few deletes.
+    /// Scans for reapable nodes, and proposes the next batch of deletes.
     mutating func reap() {
         let time = now.wallMilliseconds
         if reaper.isCheckDue(at: now) {

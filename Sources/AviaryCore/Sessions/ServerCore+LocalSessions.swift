@@ -1,8 +1,8 @@
 import AviaryWire
 import NIOCore
 
-/// Sessions that only their own server knows: they begin and end without a transaction, and cannot be
-/// moved. In read-only mode there are no others.
+/// Local sessions are known only to their own server: they are created and closed without a
+/// transaction, and cannot move. In read-only mode all sessions are local.
 ///
 /// Source: UpgradeableSessionTracker, LearnerSessionTracker and QuorumZooKeeperServer, ZooKeeper 3.9.5.
 extension ServerCore {
@@ -15,9 +15,9 @@ extension ServerCore {
         sessionCreated(on: slot, reply: &reply)
     }
 
-    /// A write of a session that the other servers do not know.
+    /// Handles a write from a local session.
     ///
-    /// - Returns: whether it now is for the ensemble; otherwise it was dealt with.
+    /// - Returns: true if the write must still be proposed; false if it was handled here.
     mutating func localWrite(
         _ header: RequestHeader, _ code: OpCode, _ reader: JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
@@ -35,7 +35,7 @@ extension ServerCore {
             connections[slot].session, for: header, code, reader, on: slot, reply: &reply)
     }
 
-    /// In its turn: the replies to what was asked before come first.
+    /// Closes the session in request order, after the replies to earlier requests.
     private mutating func closeLocalSession(
         _ header: RequestHeader, _ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer
     ) {
@@ -53,9 +53,9 @@ extension ServerCore {
         sessionEnded(connections[slot].session)
     }
 
-    /// Makes a local session one that all servers know, if a request needs that.
+    /// Upgrades a local session to a global one, if the request needs that.
     ///
-    /// - Returns: false if it may not, and the request was refused.
+    /// - Returns: false if upgrading is disabled and the request was rejected.
     private mutating func upgradeIfNeeded(
         _ id: SessionID, for header: RequestHeader, _ code: OpCode, _ reader: JuteReader,
         on slot: UInt32, reply: inout ByteBuffer

@@ -1,29 +1,29 @@
 import AviaryWire
 import Zab
 
-/// Which sessions live, until when, and over which connection.
+/// Tracks live sessions, their deadlines and their owners.
 ///
-/// A leader knows all of them, and who speaks for each. A learner knows those of its own connections,
-/// lets none expire, and tells its leader which were heard.
+/// A leader tracks all sessions and their owners. A learner tracks those of its own connections,
+/// expires no global session, and reports the active ones to its leader.
 ///
-/// Deadlines are rounded up to ticks. A touch only notes the new deadline; a session is moved when
-/// the tick it was filed under comes, so a touch costs a look-up and a store.
-/// Source: SessionTrackerImpl and ExpiryQueue, ZooKeeper 3.9.5.
+/// Deadlines are rounded up to ticks. A touch only stores the new deadline; a session changes
+/// bucket when its current one is due, so a touch costs a look-up and a store. Source:
+/// SessionTrackerImpl and ExpiryQueue, ZooKeeper 3.9.5.
 struct SessionTracker: Sendable {
     struct Session: Sendable {
         var timeoutMilliseconds: Int32
         var expiresAt: Int64
-        /// The tick whose list holds the session.
+        /// The expiry bucket that holds the session.
         fileprivate var filedAt: Int64
-        /// A closeSession is on its way.
+        /// A closeSession is in flight.
         var isClosing = false
         /// Its connection to this server has closed. Requests from an earlier connection may still be in flight.
         var isDetached = false
-        /// Who may speak for the session; nil: whoever comes first.
+        /// Who may send requests for the session; if nil, the first sender claims it.
         var owner: Owner?
         /// Only this server knows of it; see `ServerSettings.localSessions`.
         fileprivate(set) var isLocal = false
-        /// It was heard since the last `takeTouched`.
+        /// It has been active since the last `takeTouched`.
         fileprivate var isTouched = true
 
         var connection: ConnectionID? {
@@ -43,7 +43,7 @@ struct SessionTracker: Sendable {
     private var ticks: [Int64: [SessionID]] = [:]
     private var nextTick: Int64?
     private var nextID: SessionID
-    /// Nobody expires for now.
+    /// Expiry is suspended.
     private var isPaused = false
 
     init(server: ServerID, tickMilliseconds: Int64, at now: Now) {
@@ -57,7 +57,7 @@ struct SessionTracker: Sendable {
 
     subscript(id: SessionID) -> Session? { sessions[id] }
 
-    /// The number for a new session: never 0 or the mark of containers.
+    /// A new session id: never 0 or the owner value that marks containers.
     mutating func makeID() -> SessionID {
         defer { nextID.rawValue &+= 1 }
         if nextID.rawValue == 0 || nextID.rawValue == .min { nextID.rawValue &+= 1 }
@@ -81,8 +81,9 @@ struct SessionTracker: Sendable {
         file(id, at: expiresAt)
     }
 
-    /// Takes a session over from another leader, whose side may answer the client for `overlap` more
-    /// milliseconds. A client trusts a silent server for two thirds of its timeout, and the session outlives that.
+    /// Takes over a session from the previous leader, whose partition may keep serving the client
+    /// for `overlap` more milliseconds. A client waits two thirds of its timeout for a silent
+    /// server, and the session must outlive that.
     mutating func inherit(_ id: SessionID, timeoutMilliseconds: Int32, overlap: Int64, at now: Now)
     {
         let grace = max(0, overlap - Int64(timeoutMilliseconds) / 3)
@@ -98,19 +99,19 @@ struct SessionTracker: Sendable {
     }
 
     mutating func touch(_ id: SessionID, at now: Now) {
-        // Found once: that is the greater part of the work.
+        // Look it up only once: the look-up is most of the cost.
         guard let place = sessions.index(forKey: id) else { return }
         let expiresAt = deadline(sessions.values[place].timeoutMilliseconds, now)
         sessions.values[place].expiresAt = expiresAt
         sessions.values[place].isTouched = true
     }
 
-    /// From now on all servers know of the session.
+    /// Makes a local session global.
     mutating func upgrade(_ id: SessionID) { sessions[id]?.isLocal = false }
 
     mutating func markClosing(_ id: SessionID) { sessions[id]?.isClosing = true }
 
-    /// The session goes on with this owner, and a timeout negotiated anew.
+    /// Gives the session a new owner and a renegotiated timeout.
     mutating func attach(
         _ id: SessionID, to owner: Owner, timeoutMilliseconds: Int32, at now: Now
     ) {
@@ -132,16 +133,16 @@ struct SessionTracker: Sendable {
         sessions[id]?.isDetached = true
     }
 
-    /// What a session is to one who speaks for it.
+    /// The result of checking a session and its owner.
     enum Standing {
         case unknown
         case closing
-        /// Someone else speaks for it.
+        /// The session has another owner, or was detached.
         case moved
         case valid
     }
 
-    /// This one speaks for the session from now on if nobody did before.
+    /// Checks a session. `owner` claims it if it has not had an owner yet.
     ///
     /// Source: SessionTrackerImpl.checkSession, ZooKeeper 3.9.5.
     mutating func standing(of id: SessionID, to owner: Owner) -> Standing {
@@ -155,8 +156,8 @@ struct SessionTracker: Sendable {
         return current == owner ? .valid : .moved
     }
 
-    /// For a learner: the sessions that were heard since the last time, sorted. Those that nobody here
-    /// speaks for any more are forgotten. O(sessions).
+    /// For a learner: the sessions that were active since the last call, sorted. Drops sessions
+    /// that no longer have an owner here. O(sessions).
     mutating func takeTouched() -> [SessionTouch] {
         var touched: [SessionTouch] = []
         for (id, session) in sessions where !session.isLocal {
@@ -173,7 +174,7 @@ struct SessionTracker: Sendable {
         return touched.sorted { $0.session < $1.session }
     }
 
-    /// Forgets all sessions, but not which numbers were given out.
+    /// Forgets all sessions, but not which ids were issued.
     mutating func removeAll() {
         sessions = [:]
         ticks = [:]
@@ -181,11 +182,11 @@ struct SessionTracker: Sendable {
         isPaused = false
     }
 
-    /// Nobody expires until `resume`: a client whose write waits for the disk may not be read, and so
-    /// cannot be heard.
+    /// Suspends expiry until `resume`: a connection whose write waits for the disk may be
+    /// throttled, so its heartbeats are not read.
     mutating func pause() { isPaused = true }
 
-    /// Everyone gets a full timeout. O(sessions).
+    /// Restarts every session's timeout. O(sessions).
     mutating func resume(at now: Now) {
         isPaused = false
         for id in sessions.keys { touch(id, at: now) }

@@ -1,4 +1,4 @@
-/// A token bucket that holds one second's worth, kept as the time at which it is no longer in debt.
+/// A token bucket with a one-second burst, stored as the time at which its balance returns to zero.
 struct RateLimiter: Sendable {
     private static let nanosecondsPerMillisecond: Int64 = 1_000_000
     private static let burstMilliseconds: Int64 = 1000

@@ -20,9 +20,9 @@ extension ServerCore {
 
     // MARK: Connections
 
-    /// Determines a connection's tenant, and counts the connection if there is room.
+    /// Determines a connection's tenant, and counts the connection if it is within the limit.
     ///
-    /// - Returns: the tenant, if it has no room.
+    /// - Returns: the tenant, if it is at its connection limit.
     @discardableResult
     mutating func joinTenant(_ slot: UInt32) -> Tenant.ID? {
         var membership = connections[slot].membership
@@ -42,9 +42,10 @@ extension ServerCore {
         return nil
     }
 
-    /// Why a connection gets no new session. One that resumes a session is let in, and only its requests are refused.
+    /// The reason to refuse a new session. A connection that resumes a session is accepted, and
+    /// only its requests are rejected.
     mutating func tenantRefusal(ofNewSessionOn slot: UInt32) -> ConnectionEnd? {
-        // Who is known only by address may be about to log in as somebody else.
+        // A client identified only by address may still authenticate as another tenant.
         guard !tenants.isEmpty, let id = joinTenant(slot),
             case .identity(let identity) = tenants[id].tenant.scope,
             identity.scheme == X509Policy.scheme
@@ -62,12 +63,13 @@ extension ServerCore {
 
     // MARK: Rates
 
-    /// Only a request that is taken renews a session, and a client's pings are behind the one that waits.
+    /// Caps a delay at this fraction of the session timeout, because the client's pings queue
+    /// behind the delayed request and cannot renew the session.
     private static let longestDelaysPerTimeout: Int32 = 8
 
-    /// Charges a request, once, and takes its place in line if a rate is exceeded.
+    /// Charges a request once, and delays it if a rate is exceeded.
     ///
-    /// - Returns: who pays for its bytes; nil if it has to wait.
+    /// - Returns: the tenants to charge for its bytes; nil if it has to wait.
     mutating func admitByRate(_ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer) -> [Tenant
         .ID]?
     {
@@ -202,7 +204,7 @@ extension ServerCore {
         return change
     }
 
-    /// Of the ephemeral nodes that a write creates, and of all nodes that it deletes.
+    /// The paths of the ephemeral nodes that a write creates, and of all nodes that it deletes.
     private static func paths(in body: borrowing WriteBody) -> (
         created: [[UInt8]], deleted: Set<[UInt8]>
     ) {
@@ -233,7 +235,7 @@ extension ServerCore {
 }
 
 extension OpCode {
-    /// Not what a client needs to keep, resume or end its session.
+    /// False for the requests that a client needs to keep, resume or close its session.
     fileprivate var isMetered: Bool {
         kind != .authentication && self != .ping && self != .closeSession && !setsWatches
     }

@@ -1,11 +1,12 @@
 package import AviaryWire
 
-/// An application whose use of a server is measured, and perhaps limited. A limit of 0 is none.
+/// An application whose use of a server is measured, and perhaps limited. A limit of 0 means no
+/// limit.
 package struct Tenant: Hashable, Sendable {
     package enum Scope: Hashable, Sendable {
         /// The connections that this ACL identity matches.
         case identity(Identity)
-        /// The requests for a child of the root, by its name, and for all below it.
+        /// The requests for the top-level node with this name, and for its subtree.
         case subtree(ByteString)
     }
 
@@ -30,10 +31,10 @@ package struct Tenant: Hashable, Sendable {
 /// What a tenant uses on this server.
 package struct TenantUsage: Hashable, Sendable {
     package var requests = 0
-    /// Of requests and their replies.
+    /// Bytes of requests and their replies.
     package var bytes = 0
     package var delayedRequests = 0
-    /// Requests and new sessions.
+    /// Rejected requests and new sessions.
     package var refusals = 0
     package var connections = 0
     package var watches = 0
@@ -57,7 +58,7 @@ struct TenantPair: Hashable, Sendable {
     var ids: [Tenant.ID] { [identity, subtree].filter { $0 != .max } }
 }
 
-/// A number for each tenant.
+/// A counter for each tenant.
 struct TenantCounts: Hashable, Sendable {
     private var counts: [Int] = []
 

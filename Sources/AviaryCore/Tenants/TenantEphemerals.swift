@@ -25,7 +25,7 @@ struct TenantEphemerals: Sendable {
 }
 
 extension DataTree {
-    /// Starts over. O(ephemeral nodes) if there are tenants by subtree.
+    /// Recounts from scratch. O(ephemeral nodes) if there are tenants by subtree.
     mutating func countEphemerals(for subtrees: SubtreeTenants) {
         var tally = TenantEphemerals(subtrees: subtrees)
         var cursor = PathCursor()

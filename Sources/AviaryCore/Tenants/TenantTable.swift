@@ -1,7 +1,7 @@
 import AviaryWire
 import HeapModule
 
-/// What a server knows of its tenants, beside the watches and nodes that their tables count.
+/// A server's per-tenant state, except for the counts that the watch table and the tree keep.
 struct TenantTable: ~Copyable, Sendable {
     struct Account: Sendable {
         let tenant: Tenant
@@ -10,20 +10,20 @@ struct TenantTable: ~Copyable, Sendable {
         var bytes: RateLimiter
     }
 
-    /// A connection's standing.
+    /// A connection's tenant state.
     struct Membership: Sendable {
         var tenant: Tenant.ID?
-        /// Whether it is one of the connections that its tenant may have.
+        /// Whether it is counted against its tenant's connection limit.
         var isCounted = false
         /// How many identities it had when its tenant was determined; they only ever grow.
         var identityCount = 0
-        /// When its next request, which is paid for, may go; in monotonic milliseconds.
+        /// When its next request, already charged, may proceed; in monotonic milliseconds.
         var resumeAt: Int64?
         /// When it is next sent a ping reply, if it is delayed then.
         var heartbeatAt = Int64.min
     }
 
-    /// What a write does to the counts of ephemeral nodes: each tenant once for each of its nodes.
+    /// A write's effect on the ephemeral counts: each tenant is listed once per node.
     struct EphemeralChange: Sendable {
         var added: [Tenant.ID] = []
         var removed: [Tenant.ID] = []
@@ -44,7 +44,7 @@ struct TenantTable: ~Copyable, Sendable {
     private(set) var accounts: [Account]
     let isEmpty: Bool
     let subtrees: SubtreeTenants
-    /// Users before addresses, and those before `world:anyone`.
+    /// In matching order: users, then addresses, then `world:anyone`.
     private let identities: [(identity: Identity, tenant: Tenant.ID)]
     var delays = Heap<Delay>()
     /// Proposed and not applied.
@@ -79,7 +79,7 @@ struct TenantTable: ~Copyable, Sendable {
 
     var deadline: Int64 { isEmpty ? .max : delays.min?.resumeAt ?? .max }
 
-    /// The superuser is nobody's, so that an operator always gets in.
+    /// The superuser belongs to no tenant, so that an operator always gets in.
     func tenant(of own: [Identity], _ access: AccessControl) -> Tenant.ID? {
         if own.contains(.superUser) { return nil }
         return identities.first { access.matches($0.identity, own) }?.tenant

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// The distinct access control lists of the tree; nodes hold a number.
+/// Interns the tree's ACLs; nodes hold an id.
 package struct ACLTable: Sendable {
     package struct ID: Hashable, Sendable {
         let rawValue: UInt32
@@ -19,7 +19,7 @@ package struct ACLTable: Sendable {
 
     package subscript(id: ID) -> [ACL] { entries[Int(id.rawValue)].list }
 
-    /// The number of a list, which one more node now uses.
+    /// Interns an ACL, and increments its reference count.
     mutating func use(_ list: [ACL]) -> ID {
         if list == ACL.openToAll { return .openToAll }
         if let id = numbers[list] {
@@ -39,7 +39,7 @@ package struct ACLTable: Sendable {
         return id
     }
 
-    /// One more node uses a list that has a number.
+    /// Increments the reference count of an interned ACL.
     mutating func useAgain(_ id: ID) {
         if id != .openToAll { entries[Int(id.rawValue)].uses += 1 }
     }
@@ -66,7 +66,7 @@ package struct ACLTable: Sendable {
         vacancies.add(id.rawValue, below: entries.count)
     }
 
-    /// The lists in use but for `openToAll`, with the keys they have in a snapshot.
+    /// The ACLs in use except `openToAll`, with the keys they have in a snapshot.
     package var keyed: [(key: Int64, list: [ACL])] {
         entries.indices.dropFirst().filter { entries[$0].uses > 0 }.map {
             (key: Int64($0), list: entries[$0].list)

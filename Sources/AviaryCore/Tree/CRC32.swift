@@ -1,8 +1,8 @@
 import AviaryWire
 import CChecksums
 
-/// CRC-32 as zlib computes it, with the running register in the open so that a node's checksum can
-/// be continued from what its path and data gave.
+/// CRC-32 as zlib computes it. The running state is exposed, so that a node's checksum can be
+/// resumed after its path and data.
 struct CRC32: Hashable, Sendable {
     private(set) var register: UInt32
 
@@ -49,10 +49,10 @@ struct CRC32: Hashable, Sendable {
         if !isDone { updateByTables(words) }
     }
 
-    /// The same, as numbers whose most significant byte comes first; of the first, the lower half.
+    /// The same 60 bytes as big-endian words; only the low half of the first word is used.
     @inline(__always)
     static func words(of stat: StatPersisted) -> InlineArray<8, UInt64> {
-        /// The lower half of a number and the upper one of that behind it.
+        /// The low half of one field followed by the high half of the next.
         func joined(_ first: UInt64, _ second: UInt64) -> UInt64 { first << 32 | second >> 32 }
         let czxid = UInt64(bitPattern: stat.czxid.rawValue)
         let mzxid = UInt64(bitPattern: stat.mzxid.rawValue)
@@ -73,7 +73,7 @@ struct CRC32: Hashable, Sendable {
     mutating func updateByTables(_ words: InlineArray<8, UInt64>) {
         var words = words
         for index in words.indices { words[index] = words[index].bigEndian }
-        // Integers have no bytes between them.
+        // An array of integers has no padding.
         updateByTables(unsafe words.span.bytes.extracting(droppingFirst: 4))
     }
 

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// What applying an operation gave, for the reply to whoever asked.
+/// The result of applying an operation, for the client's reply.
 package enum OperationResult: Hashable, Sendable {
     case done
     /// The stat right after the operation.
@@ -13,11 +13,11 @@ package enum OperationResult: Hashable, Sendable {
 }
 
 extension DataTree {
-    /// Applies a committed transaction: of this server's log, or decided just now.
+    /// Applies a committed transaction, either replayed from the log or just committed.
     ///
-    /// A transaction may already be in the tree (Apache writes snapshots while it applies), so
-    /// nothing here fails: what does not fit is left alone.
-    /// Source: DataTree.processTxn, ZooKeeper 3.9.5.
+    /// A transaction may already be in the tree (Apache's snapshots are fuzzy), so nothing here
+    /// fails: operations that do not apply are skipped. Source: DataTree.processTxn, ZooKeeper
+    /// 3.9.5.
     package mutating func apply(_ header: TxnHeader, _ txn: Txn) {
         var events = WatchEvents()
         defer { if !unfreed.isEmpty { unfreed = [] } }
@@ -35,9 +35,11 @@ extension DataTree {
         if header.zxid > lastProcessedZxid { lastProcessedZxid = header.zxid }
     }
 
-    /// The same from where it stands: no arrays are made of paths and data.
+    /// Applies a transaction directly from its encoded form, without copying paths and data into
+    /// arrays.
     ///
-    /// - Parameter reader: after the header of what is not a multi; then after the record.
+    /// - Parameter reader: positioned after the header, and advanced past the record. Not for a
+    ///   multi.
     mutating func apply(
         _ header: TxnHeader, from reader: inout JuteReader, _ prepared: inout PreparedWrites,
         firing events: inout WatchEvents
@@ -72,7 +74,8 @@ extension DataTree {
         return results
     }
 
-    /// So that a multi is not applied in part: throws whatever `applyRecord` would throw.
+    /// Parses a record and throws whatever `applyRecord` would, so that a multi is never partly
+    /// applied.
     private static func readOver(
         _ type: OpCode, _ reader: inout JuteReader
     ) throws(WireError) {
@@ -296,7 +299,7 @@ extension DataTree {
     /// About half a millisecond's work.
     private static let nodesFreedAtOnce = 4096
 
-    /// Frees a slice of what a large session has left.
+    /// Frees a batch of the nodes that a large session left behind.
     mutating func freeDeletedNodes() {
         unfreed.removeLast(min(unfreed.count, Self.nodesFreedAtOnce))
         if unfreed.isEmpty { unfreed = [] }
@@ -368,7 +371,7 @@ extension DataTree {
         return nodes.remove(id)
     }
 
-    /// The last node of the session's list takes this one's place. A session that is ending has no list.
+    /// Swap-removes a node from its session's list. A session that is ending has no list.
     private mutating func unlist(_ id: NodeID, of session: SessionID) {
         guard let place = ephemerals.index(forKey: session) else { return }
         let last = ephemerals.values[place].removeLast()
@@ -382,8 +385,8 @@ extension DataTree {
         }
     }
 
-    /// Apache writes snapshots while it applies: they may show children under a node that the log
-    /// deletes first, and creates again, with those children, later.
+    /// Apache's snapshots are fuzzy: they may show children under a node that the log deletes
+    /// first, and creates again, with those children, later.
     private mutating func removeDescendants(of id: NodeID) {
         while descendantCount(of: id) > 0 {
             var leaf = nodes[id].firstChild
@@ -433,7 +436,7 @@ extension DataTree {
 }
 
 extension CreateRecord {
-    /// Who the node belongs to, which also says what kind it is.
+    /// The node's ephemeral owner, which also encodes container and TTL nodes.
     func owner(_ type: OpCode, session: SessionID) -> NodeOwner {
         if type == .createContainer { return .container }
         if type == .createTTL { return .ttl(milliseconds: ttlMilliseconds & NodeOwner.maximumTTL) }

@@ -1,8 +1,8 @@
 import AviaryWire
 
 extension DataTree {
-    /// Counts again everything that is kept up to date change by change, and stops the program if
-    /// it differs. For tests and fuzzing. O(nodes).
+    /// Recomputes all incrementally maintained state, and traps on a mismatch. For tests and
+    /// fuzzing. O(nodes).
     package func checkInvariants() {
         var count = Recount()
         visit(.root, [], &count)
@@ -10,7 +10,7 @@ extension DataTree {
         precondition(count.nodes == nodes.count, "every node hangs from the root")
         precondition(index.count == nodes.count - 1, "every node but the root is in the index")
         precondition(digest == count.digest, "the digest is the sum of the nodes' digests")
-        // The root's own path is empty, and counts.
+        // The root's stored path is empty, but counts as `/`.
         precondition(approximateDataSize == count.bytes + 1, "the size is that of paths and data")
         precondition(
             ephemerals.mapValues(Set.init) == count.ephemerals,

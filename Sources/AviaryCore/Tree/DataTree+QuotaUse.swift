@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// The quotas below one node at the top of the tree, added up.
+/// The sum of the quotas under one top-level node.
 package struct QuotaUse: Hashable, Sendable {
     package let namespace: ByteString
     /// -1: there is no limit.
@@ -11,7 +11,7 @@ package struct QuotaUse: Hashable, Sendable {
 }
 
 extension DataTree {
-    /// By name. Source: QuotaMetricsUtils, ZooKeeper 3.9.5.
+    /// Sorted by namespace. Source: QuotaMetricsUtils, ZooKeeper 3.9.5.
     package var quotaUse: [QuotaUse] {
         var uses: [QuotaUse] = []
         for root in quotas.sorted {

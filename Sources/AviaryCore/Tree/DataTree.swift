@@ -1,7 +1,7 @@
 package import AviaryWire
 package import NIOCore
 
-/// The znodes, and where each path leads.
+/// The znodes, indexed by path.
 package struct DataTree: ~Copyable, Sendable {
     var nodes = NodeTable()
     package internal(set) var acls = ACLTable()
@@ -12,14 +12,14 @@ package struct DataTree: ~Copyable, Sendable {
     var ephemerals: [SessionID: [NodeID]] = [:]
     package internal(set) var ephemeralCount = 0
     var tenantEphemerals = TenantEphemerals()
-    /// The deleted nodes of large sessions, until `freeDeletedNodes` has come to them.
+    /// The deleted nodes of large sessions, until `freeDeletedNodes` frees them.
     var unfreed: [Znode.Remains] = []
     /// Containers and nodes with a time to live.
     var reapable: Set<NodeID> = []
     /// Parents that have used many of their sequence numbers.
     var busyParents: Set<NodeID> = []
     var quotas = QuotaTable()
-    /// What was applied since this server started.
+    /// Write traffic since this server started.
     package internal(set) var writes = NamespaceTraffic()
     /// The timeouts, in milliseconds, of the sessions that live at `lastProcessedZxid`.
     package internal(set) var sessions: [SessionID: Int32] = [:]
@@ -30,7 +30,7 @@ package struct DataTree: ~Copyable, Sendable {
     package internal(set) var approximateDataSize = 1
     /// Whether owners with the top byte 0xff are TTL nodes (`extendedTypesEnabled`).
     let extendedTypes: Bool
-    /// See the same in `ServerCore`.
+    /// See `ServerCore.isHandedOnByAddress`.
     private let isHandedOnByAddress: any Sendable = true
 
     /// A tree with no node at all, for a snapshot to be loaded into.
@@ -54,14 +54,14 @@ package struct DataTree: ~Copyable, Sendable {
             path: ReservedPath.config.bytes, data: [], acl: ACL.readableByAll, stat: configStat)
     }
 
-    /// O(1): what is shared is copied chunk by chunk when it changes.
+    /// O(1): the node table is copy-on-write, chunk by chunk.
     package var snapshot: TreeSnapshot {
         TreeSnapshot(
             zxid: lastProcessedZxid, digest: digest, sessions: sessions, acls: acls, nodes: nodes,
             extendedTypes: extendedTypes)
     }
 
-    /// Nodes without counting the root twice.
+    /// The number of nodes. Unlike Apache's, it counts the root once.
     package var nodeCount: Int { nodes.count }
 
     // MARK: Looking up
@@ -98,7 +98,7 @@ package struct DataTree: ~Copyable, Sendable {
         return end == 0
     }
 
-    /// The root's is `/`.
+    /// The path of a node; `/` for the root.
     package func path(of id: NodeID) -> Path {
         if id == .root { return .root }
         var names: [NodeID] = []
@@ -128,7 +128,7 @@ package struct DataTree: ~Copyable, Sendable {
 
     package func data(of id: NodeID) -> [UInt8]? { nodes[id].dataBytes }
 
-    /// The data as a buffer, in which null stays null, and what a client sees besides.
+    /// Writes the data as a jute buffer, preserving null, followed by the `Stat`.
     package func writeDataAndStat(of id: NodeID, to reply: inout ByteBuffer) {
         nodes.read(id) { node in
             reply.writeFields(byteCount: node.dataFieldByteCount + Stat.byteCount) { fields in
@@ -144,12 +144,12 @@ package struct DataTree: ~Copyable, Sendable {
         nodes.writeNames(from: nodes[id].firstChild, to: &reply)
     }
 
-    /// All nodes below one.
+    /// The number of nodes below a node.
     package func descendantCount(of id: NodeID) -> Int {
         Int(nodes.read(id) { $0.descendantCount })
     }
 
-    /// Not the node itself.
+    /// Visits all nodes below `top`, excluding `top` itself.
     func forEachDescendant(of top: NodeID, _ body: (NodeID) -> Void) {
         var id = nodes[top].firstChild
         while id != .none {
@@ -174,7 +174,7 @@ package struct DataTree: ~Copyable, Sendable {
 
     // MARK: Loading a snapshot
 
-    /// Puts in a node of a snapshot; parents come before their children.
+    /// Inserts a node from a snapshot; parents must come before their children.
     ///
     /// - Parameter path: empty for the root.
     /// - Returns: false if the parent is not there.
@@ -200,12 +200,12 @@ package struct DataTree: ~Copyable, Sendable {
         sessions[session] = timeoutMilliseconds
     }
 
-    /// A new leader's epoch has begun: nothing is missing up to here.
+    /// Advances the last zxid to the start of a new leader's epoch; all earlier history is applied.
     mutating func startEpoch(_ zxid: Zxid) {
         lastProcessedZxid = max(lastProcessedZxid, zxid)
     }
 
-    /// Sets what this server shows as its ensemble. The node is in no digest.
+    /// Sets the data of `/zookeeper/config`, which the digest does not cover.
     ///
     /// - Parameter time: wall clock, milliseconds since 1970.
     mutating func setConfiguration(_ text: [UInt8], at time: Int64) {
@@ -218,7 +218,7 @@ package struct DataTree: ~Copyable, Sendable {
             extendedTypes: extendedTypes)
     }
 
-    /// The zxid with which a configuration came to be; nil if it was only read from a file.
+    /// The zxid that created a configuration; nil if it was only read from a file.
     private static func version(in text: [UInt8]) -> Zxid? {
         let lines = String(decoding: text, as: UTF8.self).split(separator: "\n")
         let version = lines.last { $0.hasPrefix("version=") }?.dropFirst("version=".count)
@@ -232,7 +232,7 @@ package struct DataTree: ~Copyable, Sendable {
     }
 }
 
-/// Nodes that a server makes for itself.
+/// Nodes that the server creates itself.
 package enum ReservedPath {
     package static let zookeeper: Path = "/zookeeper"
     package static let quota: Path = "/zookeeper/quota"
@@ -245,7 +245,8 @@ package enum ReservedPath {
         path == zookeeper || path.bytes.starts(with: prefix)
     }
 
-    /// False for nearly all other paths, at less than it costs to reach a static array.
+    /// A fast pre-check that rules out nearly all other paths, and is cheaper than accessing a
+    /// static array.
     @inline(__always)
     static func mayCover(_ path: RawSpan) -> Bool {
         path.byteCount > 1 && path.byte(at: 1) == UInt8(ascii: "z")
@@ -269,7 +270,7 @@ extension Znode {
         isCounted ? NodeDigest.value(content: content, stat: stat) : 0
     }
 
-    /// - Returns: what is to be added to the tree's digest.
+    /// - Returns: the change to the tree's digest.
     mutating func changeStat(_ change: (inout StatPersisted) -> Void) -> UInt64 {
         let before = stat
         var after = before
@@ -289,8 +290,8 @@ extension Znode {
 extension StatPersisted {
     /// What a client sees of a node. Source: DataNode.copyStat, ZooKeeper 3.9.5.
     ///
-    /// - Parameter extendedTypes: whether there are TTL nodes. If not, an owner that looks like the mark
-    ///   of one is a session of server 255.
+    /// - Parameter extendedTypes: whether there are TTL nodes. If not, an owner that looks like a
+    ///   TTL marker is a session of server 255.
     func clientStat(dataLength: Int, numChildren: Int32, extendedTypes: Bool) -> Stat {
         var result = Stat()
         result.czxid = czxid

@@ -1,18 +1,18 @@
-/// Open addressing from a 32-bit hash to a 32-bit number. What the number stands for, and whether it
-/// is the one looked for, is the caller's to say, so no key is stored.
+/// An open-addressing table from a 32-bit hash to a 32-bit id. It stores no keys: the caller
+/// decides whether an id matches.
 ///
-/// A large one is in parts, by the first bits of the hash. Each grows by itself, so that nobody waits
-/// until millions of entries have moved.
+/// A large index is sharded by the top bits of the hash. Each shard grows on its own, so no
+/// insertion has to rehash millions of entries.
 package struct HashIndex: Sendable {
     private var parts = [Part(bits: 0)]
-    /// How many bits of a hash say which part it is in.
+    /// The number of hash bits that select the shard.
     private var bits: UInt64 = 0
     package private(set) var count = 0
-    /// Of all parts.
+    /// Summed over all shards.
     private(set) var slotCount = Part.smallestSize
 
     private static let bitsOfLarge: UInt64 = 8
-    /// One with more is in parts.
+    /// An index with more entries is sharded.
     private static let largestWhole = 8192
 
     package init() {}
@@ -22,13 +22,13 @@ package struct HashIndex: Sendable {
 
     @inline(__always)
     package func find(hash: UInt32, where matches: (UInt32) -> Bool) -> UInt32? {
-        // Looked at where it is: what comes out of an array is retained and released.
+        // Access the shard in place: subscripting the array would retain and release it.
         unsafe parts.withUnsafeBufferPointer { parts in
             unsafe parts[part(of: hash)].find(hash, where: matches)
         }
     }
 
-    /// - Precondition: no number that matches is in already.
+    /// - Precondition: no matching id is present.
     package mutating func insert(hash: UInt32, _ number: UInt32) {
         if count == Self.largestWhole && bits == 0 { divide() }
         let part = part(of: hash)
@@ -36,7 +36,7 @@ package struct HashIndex: Sendable {
         count += 1
     }
 
-    /// - Precondition: the number is in under this hash.
+    /// - Precondition: the id is present under this hash.
     package mutating func remove(hash: UInt32, _ number: UInt32) {
         let part = part(of: hash)
         parts[part].remove(Part.slot(hash, number))
@@ -57,7 +57,7 @@ package struct HashIndex: Sendable {
     }
 }
 
-/// The entries whose hashes begin with certain bits.
+/// A shard: the entries whose hashes share a prefix.
 private struct Part: Sendable {
     /// The hash in the high half, the number plus one in the low; 0 is free.
     private(set) var slots = [UInt64](repeating: 0, count: smallestSize)
@@ -78,8 +78,8 @@ private struct Part: Sendable {
 
     static func hash(of slot: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: slot >> 32) }
 
-    /// Where a hash belongs: as far in as it is among all hashes. So the slots are in about the order
-    /// of the hashes, and those of another size are filled from one end to the other.
+    /// A hash's home slot, proportional to its value. Slots are therefore roughly in hash order,
+    /// and a resize fills the new array sequentially.
     @inline(__always)
     private func home(of hash: UInt32) -> Int {
         let others = UInt32(truncatingIfNeeded: UInt64(hash) &<< bits)
@@ -107,7 +107,7 @@ private struct Part: Sendable {
         }
     }
 
-    /// - Returns: how many slots there are more.
+    /// - Returns: the number of slots added.
     mutating func insert(_ slot: UInt64) -> Int {
         let before = slots.count
         if (count + 1) * 4 > before * 3 { resize(to: before + before / 4) }
@@ -126,7 +126,7 @@ private struct Part: Sendable {
         count -= 1
     }
 
-    /// - Returns: how many slots there are more, which are fewer.
+    /// - Returns: the change in the number of slots, zero or negative.
     mutating func giveBackRoom() -> Int {
         let before = slots.count
         if count < before / 8 { resize(to: max(Self.smallestSize, before / 4)) }
@@ -180,7 +180,7 @@ package struct ByteHasher: Sendable {
         }
         var tail: UInt64 = 0
         if count >= 8, offset < count {
-            // Some of these are in already.
+            // Overlaps bytes that are already hashed.
             tail = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: count - 8, as: UInt64.self)
             offset = count
         }

@@ -1,18 +1,18 @@
 import AviaryWire
 
-/// A node's name and data in one piece of memory, which takes 20 bytes more than they are long (an
-/// array takes 32), or 28 where a length is unusual.
+/// A node's name and data in one allocation, with 20 bytes of overhead (an array has 32), or 28 if
+/// either is very long.
 struct NodeBytes: Sendable {
-    /// The first four bytes: the name's length in 8 bits, the data's in 22, and two marks. Where one of
-    /// the lengths does not fit, both follow in four bytes each.
+    /// The first four bytes: the name's length in 8 bits, the data's in 22, and two flags. Where
+    /// one of the lengths does not fit, both follow in four bytes each.
     ///
-    /// Not the buffer's own header, each look at which Swift guards against a second one at the same
-    /// time.
+    /// Not stored in the buffer's own header, because Swift checks every access to that for
+    /// exclusivity.
     private struct Tag: BitwiseCopyable {
         private(set) var bits: UInt32
 
         static let longestData = (1 << 22) - 1
-        /// Stands for a name's length where the lengths follow.
+        /// The name length that means that both lengths follow the tag.
         static let long: UInt32 = 0xff
         private static let uncountedMark: UInt32 = 1 << 30
         private static let nullDataMark: UInt32 = 1 << 31
@@ -25,7 +25,7 @@ struct NodeBytes: Sendable {
         }
 
         var isLong: Bool { bits & Self.long == Self.long }
-        /// If it is not long, like `dataLength`.
+        /// Valid only if not `isLong`, like `dataLength`.
         var nameLength: Int { Int(bits & Self.long) }
         var dataLength: Int { Int(bits >> 8) & Self.longestData }
         var isCounted: Bool { bits & Self.uncountedMark == 0 }
@@ -36,7 +36,7 @@ struct NodeBytes: Sendable {
         mutating func noteData() { bits &= ~Self.nullDataMark }
     }
 
-    /// Changed only by who alone refers to it, as with an array's memory.
+    /// Mutated only while uniquely referenced, like an array's storage.
     nonisolated(unsafe) private var storage: ManagedBuffer<Void, UInt8>
 
     init(name: RawSpan, data: RawSpan?, isCounted: Bool) {
@@ -56,7 +56,7 @@ struct NodeBytes: Sendable {
         if let data { unsafe Self.copy(data, to: raw, at: name.byteCount) }
     }
 
-    /// Of a place that holds no node.
+    /// The value in a vacant slot.
     static let none = NodeBytes(name: RawSpan(), data: nil, isCounted: false)
 
     private var start: UnsafeMutableRawPointer {
@@ -94,14 +94,14 @@ struct NodeBytes: Sendable {
         }
     }
 
-    /// Name and data, for as long as this is there.
+    /// Name and data; valid only while this value is alive.
     private var memory: UnsafeMutableRawBufferPointer {
         unsafe UnsafeMutableRawBufferPointer(
             start: start + tag.byteCount, count: nameLength + dataLength)
     }
 
     mutating func setData(_ data: RawSpan?) {
-        // As most new values are as long as the old one, this saves a piece of memory its way.
+        // Most new values are as long as the old one, so overwriting in place saves an allocation.
         if let data, data.byteCount == dataLength, unsafe isKnownUniquelyReferenced(&storage) {
             tag.noteData()
             unsafe Self.copy(data, to: memory, at: nameLength)

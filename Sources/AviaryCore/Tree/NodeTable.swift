@@ -19,8 +19,7 @@ struct NodeTable: Sendable {
         }
     }
 
-    /// Reads a node where it is: what is reached through the subscript is copied, and what it refers to
-    /// retained and released.
+    /// Reads a node in place. The subscript would copy it, and retain and release its references.
     @inline(__always)
     func read<Value>(_ id: NodeID, _ body: (borrowing Znode) -> Value) -> Value {
         unsafe chunks.withUnsafeBufferPointer { unsafe Self.read(id, in: $0, body) }
@@ -40,7 +39,7 @@ struct NodeTable: Sendable {
         }
     }
 
-    /// A step further down a path.
+    /// Appends a slash and the node's name to a path.
     func appendName(of id: NodeID, to path: inout [UInt8]) {
         path.append(UInt8(ascii: "/"))
         read(id) { path.append($0.name) }
@@ -48,8 +47,8 @@ struct NodeTable: Sendable {
 
     /// The names of a node and the siblings that come after it.
     ///
-    /// As many at a time as there is room for, because each write to a buffer makes sure of it anew,
-    /// and there may be 100,000 of them.
+    /// Writes them in batches, because every buffer write checks the capacity again and there may
+    /// be 100,000 names.
     func writeNames(from first: NodeID, to reply: inout ByteBuffer) {
         var id = first
         while id != .none {
@@ -60,7 +59,7 @@ struct NodeTable: Sendable {
         }
     }
 
-    /// - Returns: the next sibling; nil if there is no room for the name.
+    /// - Returns: the next sibling; nil if the name does not fit.
     private func writeName(of id: NodeID, to fields: inout JuteFields) -> NodeID? {
         read(id) { node in
             guard fields.hasRoom(for: node.name) else { return nil }
@@ -91,7 +90,7 @@ struct NodeTable: Sendable {
         return NodeID(UInt32(end - 1))
     }
 
-    /// How many places there are.
+    /// The number of slots, including vacant ones.
     private var end: Int {
         guard let last = chunks.last else { return 0 }
         return (chunks.count - 1) * Self.chunkSize + last.count
@@ -103,7 +102,8 @@ struct NodeTable: Sendable {
         used[chunk] -= 1
         count -= 1
         if used[chunk] == 0 {
-            // One is kept, or a node that comes and goes would take a new chunk each time.
+            // Keep one empty chunk, or creating and deleting one node would allocate a chunk each
+            // time.
             used.cutEnd(keeping: 1) { $0 == 0 }
             chunks.cut(to: used.count)
         }

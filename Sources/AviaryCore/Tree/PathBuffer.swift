@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// Room for one path after another. Its array is never shortened, because changing an array's length costs more than
-/// copying a path.
+/// A reusable buffer for paths. Its array is never shortened, because changing an array's length
+/// costs more than copying a path.
 struct PathBuffer: Sendable {
     private var storage: [UInt8] = []
     private var count = 0

@@ -1,6 +1,7 @@
 import AviaryWire
 
-/// The paths of many nodes, one after the other. A sibling of the last node costs no allocation and no walk to the root.
+/// Builds the paths of many nodes in turn. A sibling of the last node costs no allocation and no
+/// walk to the root.
 struct PathCursor {
     private var buffer = PathBuffer()
     private(set) var parent = NodeID.none
@@ -11,7 +12,8 @@ struct PathCursor {
         @_lifetime(borrow self) get { unsafe _overrideLifetime(buffer.path, borrowing: self) }
     }
 
-    /// - Returns: whether the node has another parent than the last. The root has none, and its path is "/".
+    /// - Returns: whether the node has a different parent from the previous node. The root has
+    ///   none, and its path is "/".
     @discardableResult
     mutating func move(to id: NodeID, in tree: borrowing DataTree) -> Bool {
         let next = tree.nodes.read(id) { $0.parent }

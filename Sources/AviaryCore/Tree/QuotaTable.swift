@@ -9,7 +9,7 @@ struct QuotaTable: Sendable {
 
     var isEmpty: Bool { roots.isEmpty }
 
-    /// By their paths.
+    /// The quota roots, sorted.
     var sorted: [Path] { roots.sorted() }
 
     mutating func add(_ root: Path) { roots.insert(root) }
@@ -26,7 +26,8 @@ struct QuotaTable: Sendable {
         return nil
     }
 
-    /// The path whose quota a node below `/zookeeper/quota` is about, if its name is the given one.
+    /// The quota root that a node under `/zookeeper/quota` refers to, if the node has the given
+    /// name.
     static func root(named name: [UInt8], at path: Path) -> Path? {
         let prefix = ReservedPath.quota.bytes
         let count = path.bytes.count
@@ -45,10 +46,10 @@ struct QuotaTable: Sendable {
     }
 }
 
-// MARK: - Keeping count
+// MARK: - Usage accounting
 
 extension DataTree {
-    /// Notes that a node came.
+    /// Accounts for a created node.
     mutating func countQuota(ofCreated path: RawSpan, bytes: Int) {
         if Self.isQuotaNode(path) {
             noteQuotaNode(created: Path([UInt8](copying: path)))
@@ -57,7 +58,7 @@ extension DataTree {
         }
     }
 
-    /// Notes that a node went.
+    /// Accounts for a deleted node.
     mutating func countQuota(ofDeleted path: RawSpan, bytes: Int) {
         if Self.isQuotaNode(path) {
             noteQuotaNode(deleted: Path([UInt8](copying: path)))
@@ -74,7 +75,7 @@ extension DataTree {
             && path.extracting(first: prefix.count).isEqual(to: prefix.raw)
     }
 
-    /// Notes that a node came, went or changed its size.
+    /// Accounts for a node that was created, deleted or resized.
     mutating func countQuota(at path: RawSpan, nodes countChange: Int64, bytes bytesChange: Int) {
         if quotas.isEmpty { return }
         let path = Path([UInt8](copying: path))
@@ -103,7 +104,7 @@ extension DataTree {
         }
     }
 
-    /// Finds the quotas of a tree that was loaded, and counts what they are about.
+    /// Finds the quotas of a loaded tree, and recomputes their usage.
     package mutating func recountQuotas() {
         guard let top = find(ReservedPath.quota) else { return }
         var found: [NodeID] = []

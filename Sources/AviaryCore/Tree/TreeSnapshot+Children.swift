@@ -1,7 +1,7 @@
 package import AviaryWire
 
 extension TreeSnapshot {
-    /// The names of a node's children, sorted by their bytes, with where the nodes are.
+    /// The names and ids of a node's children, sorted bytewise by name.
     package func childNames(of parent: NodeID) -> [(name: ByteString, id: NodeID)] {
         var children: [(name: ByteString, id: NodeID)] = []
         var id = nodes[parent].firstChild

@@ -15,7 +15,7 @@ extension TreeSnapshot {
     }
 
     package struct SortedWalk: Sendable {
-        /// A node on the way, and how long the path of its parent is.
+        /// A node to visit, and the length of its parent's path.
         private struct Step: Sendable {
             let id: NodeID
             let parentLength: Int
@@ -23,9 +23,9 @@ extension TreeSnapshot {
 
         private let nodes: NodeTable
         private let extendedTypes: Bool
-        /// What is still to be visited, the next one last.
+        /// The stack of nodes still to visit.
         private var ahead = [Step(id: .root, parentLength: 0)]
-        /// Of the node that was visited last; empty for the root.
+        /// The path of the last visited node; empty for the root.
         package private(set) var path: [UInt8] = []
 
         fileprivate init(_ snapshot: TreeSnapshot) {
@@ -33,7 +33,7 @@ extension TreeSnapshot {
             extendedTypes = snapshot.extendedTypes
         }
 
-        /// Goes to the next node, which `path` then leads to; nil at the end.
+        /// Advances to the next node and updates `path`; nil at the end.
         package mutating func next() -> TreeSnapshot.Node? {
             guard let step = ahead.popLast() else { return nil }
             path.removeLast(path.count - step.parentLength)
@@ -59,10 +59,10 @@ extension TreeSnapshot {
 }
 
 extension Path {
-    /// Whether a node at this path comes before another in a sorted walk: by the bytes of the names
-    /// on the way, and a node before those below it.
+    /// Whether this path comes before another in a sorted walk: bytewise by component, with a node
+    /// before its descendants.
     package func precedesInWalk(_ other: Path) -> Bool {
-        // No name holds a byte 0, so that a slash can count as one.
+        // Names contain no NUL byte, so a slash can sort as NUL.
         func rank(_ byte: UInt8) -> UInt8 { byte == UInt8(ascii: "/") ? 0 : byte }
         for (left, right) in zip(bytes, other.bytes) where left != right {
             return rank(left) < rank(right)

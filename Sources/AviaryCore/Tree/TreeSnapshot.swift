@@ -80,7 +80,7 @@ package struct TreeSnapshot: Sendable {
                 + StatPersisted.byteCount
         }
 
-        /// How many bytes the nodes take from here on.
+        /// The encoded size of the remaining nodes.
         package var byteCount: Int {
             var walk = self
             var count = 0
@@ -91,7 +91,8 @@ package struct TreeSnapshot: Sendable {
             return count
         }
 
-        /// Writes nodes as a snapshot has them, path and record, until there are so many bytes.
+        /// Writes nodes in snapshot format, path and record, until the buffer holds at least
+        /// `count` bytes.
         ///
         /// - Returns: false when all nodes are written.
         package mutating func writeNext(to buffer: inout ByteBuffer, atLeast count: Int) -> Bool {

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// A node's number: its place in the `NodeTable`.
+/// A node's index in the `NodeTable`.
 package struct NodeID: Hashable, Comparable, Sendable {
     package let rawValue: UInt32
 
@@ -14,10 +14,11 @@ package struct NodeID: Hashable, Comparable, Sendable {
     package static func < (left: NodeID, right: NodeID) -> Bool { left.rawValue < right.rawValue }
 }
 
-/// A node of the tree: 72 bytes here, and a piece of memory with its name and data. What a leaf that
-/// is nobody's does not need is in a second piece. The children form a list that runs through them.
+/// A node of the tree: 72 bytes inline, plus an allocation for its name and data. Fields that a
+/// persistent leaf does not need are in a second allocation. Children form an intrusive linked
+/// list.
 struct Znode: Sendable {
-    /// What most nodes do not have.
+    /// Fields that most nodes do not need.
     fileprivate struct Extras {
         var pzxid: Zxid
         var owner = NodeOwner.none
@@ -34,10 +35,10 @@ struct Znode: Sendable {
     private var ctime: Int64
     private var mtime: Int64
     private(set) var bytes: NodeBytes
-    /// One or none. Without it `pzxid` is `czxid`.
+    /// Zero or one element. If empty, `pzxid` equals `czxid`.
     private var extras: [Extras] = []
     private var version: Int32
-    /// After path and data; see `NodeDigest`.
+    /// The checksum state after path and data; see `NodeDigest`.
     var content: CRC32
     var acl: ACLTable.ID
     var parent: NodeID
@@ -66,7 +67,7 @@ struct Znode: Sendable {
         fileprivate let extras: [Extras]
     }
 
-    /// Its place holds no node afterwards.
+    /// Leaves the slot vacant, and returns the node's allocations.
     mutating func vacate() -> Remains {
         var (formerBytes, formerExtras) = (NodeBytes.none, [Extras]())
         swap(&formerBytes, &bytes)
@@ -87,15 +88,15 @@ struct Znode: Sendable {
         @_lifetime(borrow self) get { bytes.data }
     }
     var dataBytes: [UInt8]? { dataIsNull ? nil : [UInt8](copying: data) }
-    /// What `writeData` takes.
+    /// The number of bytes that `writeData` writes.
     var dataFieldByteCount: Int { 4 + dataLength }
 
-    /// The data as a buffer, in which null stays null.
+    /// Writes the data as a jute buffer, preserving null.
     func writeData(to fields: inout JuteFields) {
         if dataIsNull { fields.write(Int32(-1)) } else { fields.write(data) }
     }
 
-    /// The data alone, of a node whose data no digest covers.
+    /// Sets only the data. For nodes that the digest does not cover.
     mutating func setData(_ data: RawSpan?) { bytes.setData(data) }
 
     /// What a setData changed.
@@ -103,13 +104,13 @@ struct Znode: Sendable {
         let acl: ACLTable.ID
         /// In bytes.
         let growth: Int
-        /// To be added to the tree's.
+        /// The change to the tree's digest.
         let digest: UInt64
         let stat: Stat
     }
 
-    /// All of it where the node is: what leaves the table is copied, and what it refers to retained and
-    /// released.
+    /// Does the whole update in place: reading the node out of the table would copy it, and retain
+    /// and release its references.
     @discardableResult
     mutating func setData(
         _ data: RawSpan?, content: CRC32, digestBefore: UInt64? = nil, version: Int32,
@@ -146,7 +147,7 @@ struct Znode: Sendable {
             return stat
         }
         set {
-            // Before anything that they are compared with.
+            // Set the extras before the fields that they are compared with.
             setExtras(of: newValue)
             czxid = newValue.czxid
             mzxid = newValue.mzxid
@@ -194,7 +195,7 @@ struct Znode: Sendable {
         set { extras[0].ownerIndex = UInt32(newValue) }
     }
 
-    /// A child has come or gone, and `first` is the first one now.
+    /// Records an added or removed child; `first` is the new first child.
     ///
     /// - Returns: the parent, whose count of descendants changes too.
     mutating func changeChildren(by change: Int32, first: NodeID) -> NodeID {

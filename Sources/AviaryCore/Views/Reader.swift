@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// Somebody who looks at trees without the server's lock, and what access control lists let them see.
+/// A user who reads tree snapshots without the server's lock, subject to ACLs.
 package struct Reader: Sendable {
     fileprivate let access: AccessControl
     fileprivate let identities: [Identity]

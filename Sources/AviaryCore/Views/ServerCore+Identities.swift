@@ -1,10 +1,11 @@
 package import AviaryWire
 
-/// Those who ask by HTTP, and have no connection of their own here.
+/// Authentication of HTTP callers, who have no client connection.
 extension ServerCore {
-    /// The identities that follow from what somebody says, as from an auth packet of a client. Nil: it is refused.
+    /// The identities that credentials grant, as for a client's auth packet; nil if they are
+    /// refused.
     ///
-    /// - Parameter own: those that the asker has already.
+    /// - Parameter own: the caller's current identities.
     package func identities(
         scheme: ByteString, auth: [UInt8]?, from remote: RemoteAddress, own: [Identity]
     ) -> [Identity]? {
@@ -17,8 +18,8 @@ extension ServerCore {
 
     package var sasl: SASLPolicy { authentication.sasl }
 
-    /// Whether these are the superuser's, or the ACL of `/` names them with all permissions. That it grants
-    /// everybody everything, as it does unless somebody has changed it, makes nobody an administrator.
+    /// Whether the identities include the superuser, or the ACL of `/` names them with all
+    /// permissions. The default `world:anyone` entry makes nobody an administrator.
     package func isAdministrator(_ identities: [Identity]) -> Bool {
         identities.contains(.superUser)
             || preparer.access.granted(tree.acl(of: .root), toNamed: identities)
@@ -30,7 +31,8 @@ extension ServerCore {
         tree.acls.useCount(naming: identities)
     }
 
-    /// The client of a connection is known by another way than what it sends, and may ask.
+    /// Adds identities that were established outside the connection, and exempts it from enforced
+    /// authentication.
     package mutating func identify(_ id: ConnectionID, as identities: [Identity]) {
         guard connections.contains(id) else { return }
         connections[id.slot].isVisitor = true

@@ -2,12 +2,12 @@ package import AviaryWire
 
 /// What the console shows of the tree: no more than a client of these identities could read.
 extension ServerCore {
-    /// One node, with who is concerned by it.
+    /// One node, with its owner and watchers.
     package struct NodeView: Sendable {
         package let data: [UInt8]?
         package let stat: Stat
         package let acl: [ACL]
-        /// Where the client of an ephemeral node's session is, if it is connected to this server.
+        /// The address of an ephemeral node's owner, if it is connected to this server.
         package let owner: RemoteAddress?
         /// Sessions with this server that are notified when the node changes.
         package let watchers: [SessionID]
@@ -40,7 +40,7 @@ extension ServerCore {
         return true
     }
 
-    /// The tree as it is now and where a node is in it, to list its children without the lock.
+    /// A snapshot and the node's id in it, for listing its children without the lock.
     package func children(
         at path: Path, for identities: [Identity]
     ) throws(ZooKeeperError) -> (TreeSnapshot, NodeID) {

@@ -1,7 +1,7 @@
 package import AviaryWire
 package import Zab
 
-/// What administrators ask for, copied out so that it can be put into words without the lock.
+/// Status for administrators, copied out so that it can be formatted without the lock.
 extension ServerCore {
     /// One client connection, as `cons` lists it.
     package struct ConnectionView: Sendable {
@@ -25,13 +25,13 @@ extension ServerCore {
         }
     }
 
-    /// How far it is to the next snapshot.
+    /// Progress towards the next snapshot.
     package struct SnapshotDue: Sendable {
         /// Appended since the last one, or the start.
         package let transactions: Int
         package let isWriting: Bool
         package let transactionsLeft: Int
-        /// Nil: the size of the log does not matter.
+        /// Nil if there is no size limit.
         package let bytesLeft: Int?
     }
 
@@ -68,7 +68,7 @@ extension ServerCore {
         watches.allWatchers.map { ($0.path, $0.modes, sessions(ofWatchers: $0.slots)) }
     }
 
-    /// A four letter word came in place of a request, and counts as one.
+    /// Counts a four letter word as a request.
     ///
     /// Source: NIOServerCnxn.checkFourLetterWord, ZooKeeper 3.9.5.
     package mutating func countWord(on id: ConnectionID) {

@@ -1,8 +1,9 @@
 import AviaryWire
 
-/// The watches of closed connections that had too many to remove in one step. They fire for nobody meanwhile.
+/// The watches of closed connections that had too many to remove in one step. Their events are
+/// dropped meanwhile.
 struct AbandonedWatches: Sendable {
-    /// What is removed at once, and then in each later step: about a millisecond's work.
+    /// The number of watches removed per step: about a millisecond's work.
     static let sliceSize = 4096
 
     fileprivate var connections: [(slot: UInt32, numbers: [UInt32])] = []
@@ -38,7 +39,7 @@ extension ServerCore {
         abandonedWatches.deadline = abandonedWatches.isEmpty ? .max : now.monotonicMilliseconds + 2
     }
 
-    /// The sessions of watchers, without those that have gone.
+    /// The sessions of watchers, excluding closed connections.
     func sessions(ofWatchers slots: [UInt32]) -> [SessionID] {
         slots.filter { connections[$0].exists }.map { connections[$0].session }
     }

@@ -1,5 +1,6 @@
-/// What somebody who looks at the console is told of: so many changes one by one, until he asks for more, and the
-/// rest as a number. Else fast writes would pay for what nobody can read.
+/// Limits the changes reported to the console: a fixed number individually until the allowance is
+/// renewed, and the rest as a count. Otherwise a high write rate would pay for events that nobody
+/// can read.
 package struct ObservedChanges: Sendable {
     private static let mostAtOnce = 1000
 
@@ -9,7 +10,7 @@ package struct ObservedChanges: Sendable {
 
     package init() {}
 
-    /// Asked for each transaction.
+    /// Whether to report a transaction's changes. Call once for each transaction.
     mutating func take() -> Bool {
         if room > 0 { return true }
         skipped += 1
@@ -18,7 +19,7 @@ package struct ObservedChanges: Sendable {
 
     mutating func told(_ count: Int) { room -= count }
 
-    /// Begins anew.
+    /// Resets the allowance.
     ///
     /// - Returns: how many transactions were left out.
     package mutating func renew() -> Int {

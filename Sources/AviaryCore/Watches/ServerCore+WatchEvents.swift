@@ -35,7 +35,7 @@ extension ServerCore {
                 continue
             }
             if connections[slot].outbox.readableBytes == 0 {
-                // All who watch and have nothing else to hear share one frame.
+                // Watchers with an empty outbox share one frame.
                 connections[slot].outbox = frame
             } else {
                 connections[slot].outbox.writeImmutableBuffer(frame)
@@ -60,7 +60,7 @@ extension ServerCore {
         buffer.endFrame(start)
     }
 
-    /// A client that does not read what it is sent loses its connection, not our memory.
+    /// Disconnects a client that does not read its replies, to bound memory use.
     mutating func limitOutbox(of slot: UInt32) {
         if connections[slot].outbox.readableBytes > settings.maximumOutboxBytes {
             connections[slot].outbox.clear()

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// What watchers may want to know of a transaction, in the order it happened.
+/// The watch events of a transaction, in order.
 ///
 /// All paths are in one array, so that nothing is allocated for each.
 struct WatchEvents: Sendable {
@@ -11,7 +11,7 @@ struct WatchEvents: Sendable {
         let acl: [ACL]
     }
 
-    /// Nothing is noted where nobody watches.
+    /// Events are recorded only if there is a watcher.
     var areWanted = false
     private(set) var list: [Event] = []
     private var paths: [UInt8] = []
@@ -25,7 +25,7 @@ struct WatchEvents: Sendable {
         list.append(Event(type: type, path: start..<paths.count, acl: acl()))
     }
 
-    /// - Parameter parentLength: as `RawSpan.parentLength` has it.
+    /// - Parameter parentLength: see `RawSpan.parentLength`.
     mutating func add(
         _ type: WatchEventType, atParentOf path: RawSpan, parentLength: Int,
         acl: @autoclosure () -> [ACL]

@@ -41,7 +41,7 @@ package struct WatchTable: Sendable {
     private var index = HashIndex()
     private let hasher: ByteHasher
     private var recursiveCount = 0
-    /// How many recursive watches there are on paths of so many components.
+    /// The number of recursive watches at each path depth.
     private var recursiveCounts: [Int] = []
     /// Watches in Apache's two tables: a persistent one counts in both.
     package private(set) var count = 0
@@ -108,7 +108,8 @@ package struct WatchTable: Sendable {
 
     // MARK: Firing
 
-    /// The connections that are to hear of a change, each once; watches that fire once are gone.
+    /// Collects the connections to notify of a change, without duplicates, and removes the one-time
+    /// watches that fire.
     mutating func fire(
         _ type: WatchEventType, at path: RawSpan, into slots: inout [UInt32]
     ) {
@@ -164,7 +165,7 @@ package struct WatchTable: Sendable {
         while end > 1 {
             repeat { end -= 1 } while end > 0 && path.byte(at: end) != UInt8(ascii: "/")
             depth -= 1
-            // Only what can be watched is looked up: a path may be very deep.
+            // Skip depths without recursive watches: a path may be very deep.
             guard depth < recursiveCounts.count, recursiveCounts[depth] > 0,
                 let number = find(path.extracting(first: max(end, 1)))
             else { continue }
@@ -227,7 +228,7 @@ package struct WatchTable: Sendable {
         return (connections: slots.count, paths: pathCount, watches: watches)
     }
 
-    /// What `wchp` lists: the watched paths, sorted, each with the slots of who watches its data.
+    /// What `wchp` lists: the watched paths, sorted, each with the slots of its data watchers.
     var dataWatchers: [(path: Path, slots: [UInt32])] {
         paths.compactMap { watched in
             let slots = watched.watchers.filter { $0.modes != .child }.map(\.slot)
@@ -243,7 +244,7 @@ package struct WatchTable: Sendable {
         }
     }
 
-    // MARK: Inside
+    // MARK: Internals
 
     private func find(_ path: RawSpan) -> UInt32? {
         index.find(hash: hasher.hash(path)) { number in
