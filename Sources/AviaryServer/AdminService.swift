@@ -6,7 +6,7 @@ package import Logging
 package protocol AdminService: Sendable {
     /// Opens the ports that the configuration asks for; nil if it asks for none.
     ///
-    /// - Parameter clients: of the client port, whose superuser is accepted here too.
+    /// - Parameter clients: the client port's TLS context, whose superuser is accepted here too.
     static func start(_ monitor: Monitor, clients: TLSContext?, _ logger: Logger)
         async throws(LaunchError) -> Self?
 

@@ -60,7 +60,7 @@ package struct ConsoleLogHandler: LogHandler {
         }
     }
 
-    /// A client chooses some of what is logged: a blank or a quote must not look like a new key.
+    /// Clients control some logged values, so a space or a quote must not be able to forge a key.
     private static func quotedIfNeeded(_ value: String) -> String {
         let isPlain = !value.isEmpty && !value.contains { $0 == " " || $0 == "\"" || $0 == "=" }
         return isPlain ? escaped(value) : "\"" + escaped(value, quotes: true) + "\""

@@ -5,10 +5,10 @@ import NIOCore
 import Synchronization
 import Zab
 
-/// What only a member of an ensemble does: its disk tells what it has done, and its links are on
-/// loop 0.
+/// The parts that only ensemble members use: disk completions for the quorum peer, and the peer
+/// links on loop 0.
 extension Host {
-    /// The disk has done what the quorum peer ordered; told in the order of the orders.
+    /// Reports a completed disk operation to the quorum peer, in request order.
     func done(_ event: QuorumPeer.Event) {
         loops[0].execute {
             self.enter { core, effects, now in core.step(.quorum(event), at: now, into: &effects) }
@@ -32,10 +32,10 @@ extension Host {
 
     // MARK: Other servers
 
-    /// On loop 0, before the first event.
+    /// Call on loop 0, before the first event.
     func use(_ links: PeerLinks) { self.links.value = links }
 
-    /// What the links have brought, all in one hold of the lock.
+    /// Passes events from the links to the core under one lock acquisition.
     func receive(_ events: [PeerLinks.Event]) {
         enter { core, effects, now in
             for event in events {
@@ -58,7 +58,7 @@ extension Host {
         links.value?.carryOut(orders)
     }
 
-    /// To be called every second: says which voters a server without a leader waits for.
+    /// Logs which voters a server without a leader is waiting for. Call every second.
     func reportMissingVoters() {
         loops[0].execute {
             let (ensemble, waiting, now, waited) = self.enter { core, _, now in

@@ -8,19 +8,19 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// Runs one `ServerCore` against the real world. `enter` and `receive` are the only ways in, from
-/// any thread.
+/// Drives one `ServerCore` with real sockets, disks and timers. `enter` and `receive` are the only
+/// entry points, from any thread.
 ///
-/// Two things here keep the order that clients see. Effects go into their queues before the lock is
-/// let go, else two threads could carry them out in the wrong order. And each connection has one
-/// outbox for replies and events alike, emptied only by its own loop: a client never sees new data
-/// before the event that announces it.
+/// Two things here preserve the order that clients see. Effects go into their queues before the
+/// lock is released, or two threads could carry them out in the wrong order. And each connection
+/// has one outbox for replies and events alike, emptied only by its own loop: a client never sees
+/// new data before the event that announces it.
 final class Host: Sendable {
     struct State: ~Copyable {
         var core: ServerCore
         var effects = StepEffects()
-        /// Whether loop 0 is about to take the orders for the log thread, and those for the links. They gather in
-        /// `effects` until then.
+        /// Whether loop 0 is already scheduled to collect the disk effects, and the peer effects.
+        /// They accumulate in `effects` until then.
         var isDiskDue = false
         var arePeersDue = false
         /// For each loop, the connections whose outboxes it is to empty.
@@ -28,19 +28,19 @@ final class Host: Sendable {
         /// The loop of each connection, by slot.
         var loops: [UInt8] = []
         var timerDue: Int64?
-        /// The last deadline was given more time.
+        /// The last timer was late, and was already postponed once.
         var hasWaited = false
         var isStopped = false
-        /// How long this process was held up, each time that it was for a second at least.
+        /// The durations of process pauses of a second or more.
         var pauses = Distribution()
     }
 
-    /// What the log thread takes. It has a lock of its own, so that the thread never waits for the
-    /// core; only loop 0 puts orders in, which keeps them in order.
+    /// The log thread's queue. It has its own lock, so the thread never waits for the core. Only
+    /// loop 0 enqueues, which preserves the order.
     private struct DiskQueue: Sendable {
-        /// In the lists in which they came, since joining those would copy each.
+        /// Kept in their original batches, since concatenating them would copy each effect.
         var orders: [[StepEffects.Disk]] = []
-        /// When the first of them came, in monotonic milliseconds.
+        /// When the first batch was queued, in monotonic milliseconds.
         var since: Int64 = 0
         var isThreadBusy = false
         var isStopped = false
@@ -56,14 +56,14 @@ final class Host: Sendable {
     /// The links to the other servers, on loop 0; nil in a standalone server.
     let links: NIOLoopBoundBox<PeerLinks?>
     let logger: Logger
-    /// Locked only when there is something to say.
+    /// Locked only when there is something to log.
     private let clientReports: Mutex<ClientReports>
     let auditLog: AuditLog?
     /// See `Monitor.observeChanges`.
     let treeObserver = Mutex<(any TreeObserver)?>(nil)
     private let voterNotices = Mutex(NoticePace(perMinute: 1))
     private let lastWaiting = Mutex<QuorumPeer.Waiting?>(nil)
-    /// What to do when this server must not go on.
+    /// Called on a fatal error.
     private let failed: @Sendable (LaunchError) -> Void
 
     init(
@@ -95,7 +95,7 @@ final class Host: Sendable {
 
     // MARK: Entering
 
-    /// Does something with the core, and then has its effects carried out.
+    /// Runs `body` on the core under the lock, and then executes its effects.
     func enter<Result>(
         _ body: (inout ServerCore, inout StepEffects, Now) -> Result
     ) -> Result {
@@ -109,7 +109,7 @@ final class Host: Sendable {
         return result
     }
 
-    /// Passes on what a socket read brought.
+    /// Passes the bytes of a socket read to the core.
     ///
     /// - Returns: what is to be sent at once, and the work that it took.
     func receive(_ input: inout ByteBuffer, on id: ConnectionID) -> (
@@ -127,12 +127,12 @@ final class Host: Sendable {
         return turn
     }
 
-    /// What is to be sent to a client that takes it again.
+    /// The outbox of a connection that has become writable again.
     func takeOutbox(of id: ConnectionID) -> ServerCore.Outbox {
         state.withLock { $0.core.takeOutbox(of: id, at: Clock.now) }
     }
 
-    /// Nil if the connection is one too many.
+    /// Nil if a connection limit is reached.
     func connect(
         _ client: ClientConnectionHandler, from remote: RemoteAddress, on loop: any EventLoop
     ) -> ConnectionID? {
@@ -144,7 +144,7 @@ final class Host: Sendable {
         return id
     }
 
-    /// A client without a socket has its replies on the first loop.
+    /// An in-process client receives its replies on loop 0.
     func connect(
         _ client: InProcessClient, from remote: RemoteAddress, as identities: [Identity]
     ) -> ConnectionID? {
@@ -170,20 +170,20 @@ final class Host: Sendable {
         return id
     }
 
-    /// The connection is encrypted, and its client has shown this certificate, if any.
+    /// The connection is encrypted, and its client has presented this certificate, if any.
     func secured(_ id: ConnectionID, certificate name: ByteString?) {
         state.withLock { $0.core.secured(id, certificate: name) }
     }
 
-    /// Reports a connection that came to nothing before it reached the core.
+    /// Reports a connection that failed before it reached the core.
     ///
-    /// - Parameter kind: of each a few are reported in a minute.
+    /// - Parameter kind: reports are rate-limited by kind.
     func report(_ kind: String, of remote: RemoteAddress, _ message: String) {
         let now = Clock.now.monotonicMilliseconds
         clientReports.withLock { $0.log(kind, message, of: remote, to: logger, at: now) }
     }
 
-    /// - Parameter byClient: the client has gone, and was not sent away.
+    /// - Parameter byClient: the client closed the connection, not the server.
     func disconnect(_ id: ConnectionID, byClient: Bool, on loop: any EventLoop) {
         if let number = loops.firstIndex(where: { $0 === loop }) {
             clients[number].value.remove(id)
@@ -212,7 +212,7 @@ final class Host: Sendable {
 
     func countRefusedCredential() { enter { core, _, _ in core.countRefusedCredential() } }
 
-    /// A new reason is logged at once, and a lasting one now and then.
+    /// A new reason is logged at once, and an unchanged one once a minute.
     func admitsNotice(of waiting: QuorumPeer.Waiting) -> Bool {
         let isNew = lastWaiting.withLock { exchange(&$0, with: waiting) } != waiting
         return admitsNoticeOfVoters() || isNew
@@ -222,15 +222,15 @@ final class Host: Sendable {
         voterNotices.withLock { $0.admits(at: Clock.now.monotonicMilliseconds) }
     }
 
-    /// To be called now and then.
+    /// Logs the counts of suppressed messages. Call periodically.
     func reportHeldBack() {
         clientReports.withLock { $0.logHeldBack(to: logger, at: Clock.now.monotonicMilliseconds) }
     }
 
-    /// The log thread asks for what has gathered. Nil when there is nothing: then the next order
-    /// wakes it again.
+    /// Called by the log thread to drain its queue. Nil if the queue is empty; the next effect then
+    /// wakes the thread again.
     ///
-    /// - Returns: the orders, and since when the first of them has waited.
+    /// - Returns: the effects, and when the first was queued.
     func takeDiskOrders() -> ([[StepEffects.Disk]], since: Int64)? {
         diskQueue.withLock { queue in
             if queue.orders.isEmpty || queue.isStopped {
@@ -243,9 +243,9 @@ final class Host: Sendable {
         }
     }
 
-    /// The log thread has made everything up to here durable. A loop tells the core: it has to be
-    /// woken for the replies anyway, and two threads that both work in the core would only wait for
-    /// each other.
+    /// The log thread has synced everything up to this zxid. An event loop informs the core: it
+    /// must wake for the replies anyway, and a second thread in the core would only contend for the
+    /// lock.
     func persisted(_ zxid: Zxid) {
         loops[0].execute {
             self.enter { core, effects, now in
@@ -254,7 +254,7 @@ final class Host: Sendable {
         }
     }
 
-    /// Writes cannot be made durable for now, or can again.
+    /// Reports that log syncs have stalled or resumed.
     func storage(isStalled: Bool) {
         enter { core, effects, now in
             core.step(isStalled ? .storageStalled : .storageResumed, at: now, into: &effects)
@@ -281,7 +281,7 @@ final class Host: Sendable {
         disk.resetStatistics()
     }
 
-    /// Breaks all client connections, without a word.
+    /// Resets all client connections.
     func resetConnections() async {
         for (loop, clients) in zip(loops, clients) {
             do {
@@ -294,7 +294,7 @@ final class Host: Sendable {
 
     // MARK: Effects
 
-    /// What is left to do after the lock is let go.
+    /// The work to do after the lock is released.
     private struct WakeUps {
         var loops: [Int] = []
         var showsDisk = false
@@ -388,7 +388,7 @@ final class Host: Sendable {
         }
     }
 
-    /// Hands the log thread what has gathered, and wakes it if it is idle.
+    /// Passes the accumulated disk effects to the log thread, and wakes it if it is idle.
     ///
     /// This runs when the loop has read every socket that was ready: the writes of all of them go
     /// into one sync.
@@ -409,8 +409,8 @@ final class Host: Sendable {
         if wasIdle { disk.wake(self) }
     }
 
-    /// On the loop: sends what the outboxes hold, all taken in one hold of the lock. What a client
-    /// does not take stays in its outbox, which the core bounds, until the client can be written to.
+    /// Sends the listed outboxes, all taken under one lock acquisition. An unwritable client's
+    /// bytes stay in its outbox, which the core bounds. Call on the loop.
     private func emptyOutboxes(ofLoop loop: Int) {
         let clients = clients[loop].value
         let outboxes = state.withLock { state in
@@ -450,8 +450,8 @@ final class Host: Sendable {
         }
         if isStopped { return }
         if isLate {
-            // The process was stopped, or starved. What clients sent meanwhile is heard first, or
-            // their sessions would expire while their pings lie in the sockets.
+            // The process was suspended or starved. Read the sockets first, or sessions would
+            // expire while their pings are still unread.
             logger.warning("the server was paused; delaying session expiry")
             return scheduleTimer(now + Self.graceMilliseconds)
         }

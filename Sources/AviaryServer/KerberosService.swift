@@ -38,7 +38,7 @@ struct KerberosService {
         }
     }
 
-    /// The keys with which this server accepts callers.
+    /// The keys with which this server accepts logins.
     func acceptor() throws(ConfigurationError) -> (acceptor: KerberosAcceptor, principal: String) {
         guard login.usesKeytab else {
             throw login.error("needs a keytab to accept logins; add useKeyTab=true keyTab=\"PATH\"")
@@ -51,7 +51,7 @@ struct KerberosService {
         return try findInKeytab(written)
     }
 
-    /// Where this server gets its tickets when it calls another member.
+    /// Where this server gets its tickets when it connects to another member.
     func ticketSource() throws(ConfigurationError) -> KerberosTickets.Source {
         guard login.prefersKeytab else {
             let principal = login.principal.flatMap { candidates(for: $0).first }
@@ -83,8 +83,8 @@ struct KerberosService {
                 + "list its keys with: klist -k \(keytab)")
     }
 
-    /// The principals that `_HOST` may stand for: the hosts of this member's line, then the machine's
-    /// name, each followed by its name in reverse DNS.
+    /// The principals that `_HOST` may stand for: the hosts of this member's `server.N` line, then
+    /// the machine's name, each followed by its name in reverse DNS.
     ///
     /// Deviation: Apache does not replace `_HOST` in a JAAS file.
     private func candidates(for principal: String) -> [String] {

@@ -2,19 +2,19 @@ import AviaryCore
 package import AviaryWire
 import Zab
 
-/// What tests do to a server that runs, and how they see what came of it.
+/// Hooks with which tests inject faults into a running server, and inspect it.
 extension Server {
-    /// Stops as a process that is killed does: connections are broken without a word, and what the
-    /// log thread has not been shown is lost.
+    /// Stops like a killed process: connections are reset, and writes not yet passed to the log
+    /// thread are lost.
     package func kill() async {
         host.stop()
         await host.resetConnections()
         await stop()
     }
 
-    /// Ends a session as if its time were up.
+    /// Expires a session as if it had timed out.
     ///
-    /// - Returns: false if there is no such session, or it is not for this server to end it.
+    /// - Returns: false if there is no such session, or this server may not expire it.
     package func expire(_ session: SessionID) -> Bool {
         host.enter { core, effects, now in core.expire(session, at: now, into: &effects) }
     }
@@ -26,7 +26,7 @@ extension Server {
         host.enter { core, effects, _ in core.cutOff(session, into: &effects) }
     }
 
-    /// These sessions cannot connect here, until others are barred.
+    /// Blocks these sessions from connecting here, replacing the previous set.
     package func bar(_ sessions: Set<SessionID>) {
         host.enter { core, _, _ in core.barred = sessions }
     }
@@ -36,7 +36,7 @@ extension Server {
         host.enter { core, _, _ in core.hasSession(session) }
     }
 
-    /// Whether the server decides what is written; one that is alone does.
+    /// Whether the server is the leader; a standalone server always is.
     package var isLeading: Bool { host.enter { core, _, _ in core.role == .leading } }
 
     /// Whether clients that write are served.

@@ -44,7 +44,7 @@ package struct Server: Sendable {
         let replayed = data.replayed
         configuration.adopt(data.membership)
         if tls == nil, configuration.encryption.isUsedByClients {
-            // Only the stored members name the secure port.
+            // The secure port appears only in the stored dynamic configuration.
             authentication = try Self.authentication(configuration) { logger.warning("\($0)") }
             tls = try ClientPortTLS(configuration, logger)
         }
@@ -125,7 +125,7 @@ package struct Server: Sendable {
         }
     }
 
-    /// What is to be done now and then, as long as the server runs.
+    /// Schedules the server's periodic housekeeping.
     private static func lookAfter(
         _ host: Host, _ disk: DiskThreads, on loop: any EventLoop, _ logger: Logger
     ) {
@@ -156,7 +156,7 @@ package struct Server: Sendable {
     /// The port that clients connect to; 0 once it is closed.
     package var port: Int { clients.plain?.number ?? clients.secure?.number ?? 0 }
 
-    /// The port for clients without it; nil: there is none.
+    /// The plaintext client port; nil if there is none.
     package var plainPort: Int? { clients.plain?.number }
 
     /// The port for clients with TLS; nil: there is none.
@@ -164,10 +164,10 @@ package struct Server: Sendable {
 
     package var monitor: Monitor { words.monitor }
 
-    /// To be called once it is said where clients connect.
+    /// Call after the client port has been announced.
     package func announceAdminServer() { admin?.announce() }
 
-    /// What the words `mntr` and `cons` say, one line a value and one a connection.
+    /// The output of `mntr` and `cons`: one line per value and per connection.
     package var report: String { words.report() }
 
     /// Closes the port and every connection; the sessions live on in the data.
@@ -191,7 +191,7 @@ package struct Server: Sendable {
         host.stop()
         await host.part()
         do {
-            // The disk's threads tell the loops what they have done, so they end first.
+            // The disk threads report to the event loops, so they must stop first.
             try await disk.stop(committed: host.enter { core, _, _ in core.commitPoint })
             try await group.shutdownGracefully()
         } catch {

@@ -2,14 +2,14 @@ import AviaryCore
 import AviaryText
 import AviaryWire
 
-/// A change as Apache's audit log has it: fields with tabs between them, empty ones left out.
+/// A line in the format of Apache's audit log: tab-separated fields, with empty ones omitted.
 ///
 /// Source: AuditEvent and Slf4jAuditLogger, ZooKeeper 3.9.5.
 struct AuditLine: Sendable {
     let isFailure: Bool
     let text: String
 
-    /// - Parameter owner: the user that the server runs as, who ends sessions.
+    /// - Parameter owner: the user that the server runs as, to whom session ends are attributed.
     init(_ entry: AuditEntry, owner: String) {
         var fields = [("session", "\(entry.session)")]
         if entry.host.bytes.isEmpty {
@@ -31,7 +31,7 @@ struct AuditLine: Sendable {
             fields, isFailure: !entry.isSuccess, result: entry.isSuccess ? "success" : "failure")
     }
 
-    /// The server's own beginning or end.
+    /// A line for the server's start or stop.
     init(server operation: String, result: String, owner: String) {
         self.init([("user", owner), ("operation", operation)], isFailure: false, result: result)
     }
@@ -48,13 +48,14 @@ struct AuditLine: Sendable {
         5: "persistent_with_ttl", 6: "persistent_sequential_with_ttl",
     ]
 
-    /// Addresses come last, as they say least.
+    /// Lists `ip` identities last, since they are the least informative.
     private static func users(_ identities: [Identity]) -> String {
         let named = identities.filter { $0.scheme != "ip" }
         return (named + identities.filter { $0.scheme == "ip" }).map { identity in
             let id = "\(identity.id)"
             switch identity.scheme {
-            // Anybody can choose such a name, so it must not pass for a list or a certificate's subject.
+            // Anybody can choose a digest user name, so it must not resemble a list or a
+            // certificate subject.
             case "digest": return escaped("\(identity.digestUser ?? "")", also: ",=")
             case "unverified": return "unverified:\(id)"
             case "super": return "super"
@@ -63,7 +64,7 @@ struct AuditLine: Sendable {
         }.joined(separator: ",")
     }
 
-    /// So that no node's name can look like another field, or another line.
+    /// Escapes control characters, so that a node name cannot forge a field or a line.
     private static func escaped(_ text: String, also others: String = "") -> String {
         let isSpecial = { (scalar: Unicode.Scalar) in
             scalar.isControl || others.unicodeScalars.contains(scalar)

@@ -6,11 +6,12 @@ import Logging
 import NIOPosix
 import Synchronization
 
-/// Writes down who has changed what. Lines are made by a thread of their own; a client never waits for them.
+/// Records who changed what. A dedicated thread formats and writes the lines, so clients never wait
+/// for them.
 final class AuditLog: Sendable {
     /// Marks its lines in the server's log.
     static let source = "audit"
-    /// Of lines that wait for the disk; those beyond are dropped, and counted.
+    /// The limit on queued lines; further ones are dropped and counted.
     private static let maximumQueueBytes = 64 << 20
 
     private struct State: Sendable {
@@ -27,7 +28,7 @@ final class AuditLog: Sendable {
     private let logger: Logger
     private let owner: String
 
-    /// Nil: nothing is to be written down.
+    /// Nil if auditing is disabled.
     ///
     /// - Throws: if `audit.file` cannot be written.
     init?(_ configuration: ServerConfiguration, _ logger: Logger) throws(LaunchError) {
@@ -52,7 +53,7 @@ final class AuditLog: Sendable {
         thread.start()
     }
 
-    /// How many lines did not fit into the queue or onto the disk.
+    /// The number of lines lost to a full queue or a failed write.
     var droppedCount: Int { state.withLock { $0.dropped } }
 
     func write(_ entry: AuditEntry, for host: Host) {

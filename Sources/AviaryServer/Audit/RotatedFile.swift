@@ -1,6 +1,6 @@
 import AviarySystem
 
-/// A file for lines that is put aside when it is long: `name`, `name.1`, and so on, the oldest last.
+/// A log file that is rotated by size: `name`, `name.1`, and so on, with the oldest last.
 ///
 /// Source: the appender RFAAUDIT of ZooKeeper's logback.xml, 3.9.5: ten files of 10 MB.
 struct RotatedFile: Sendable {

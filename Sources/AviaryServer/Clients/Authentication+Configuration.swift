@@ -8,10 +8,10 @@ extension Authentication {
     /// Reads the files that the configuration names.
     ///
     /// - Parameters:
-    ///   - certificates: whether clients can show some.
-    ///   - membersUseJAAS: whether a JAAS file may be for the members alone.
-    ///   - kerberos: begins a Kerberos login; nil if there are none.
-    ///   - warn: is told what an operator should know.
+    ///   - certificates: whether clients can present certificates.
+    ///   - membersUseJAAS: whether the JAAS file may contain only sections for quorum members.
+    ///   - kerberos: begins a Kerberos login; nil if Kerberos is disabled.
+    ///   - warn: receives warnings for the operator.
     init(
         _ security: SecurityConfiguration, certificates: Bool = false,
         membersUseJAAS: Bool = false, kerberos: (@Sendable () -> any KerberosExchange)? = nil,
@@ -46,7 +46,7 @@ extension SASLPolicy {
         if let file = security.jaasFile {
             let text = try Self.read(file)
             let section = security.jaasSection
-            // Many such files are for clients. Apache's server then starts without SASL.
+            // Many JAAS files have only a client section. Apache's server then starts without SASL.
             let hasSection = try SASLUsers.has(section: section, jaas: text, file: file)
             if hasSection || security.asksForSASL {
                 passwords = try SASLUsers.parse(jaas: text, section: section, file: file)

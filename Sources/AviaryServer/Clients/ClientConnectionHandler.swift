@@ -4,7 +4,7 @@ import AviaryTLS
 import AviaryWire
 package import NIOCore
 
-/// One client's socket: bytes in, bytes out. What they mean is the core's to say.
+/// Moves bytes between one client's socket and the core, which interprets them.
 final class ClientConnectionHandler: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = Never
@@ -12,9 +12,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     typealias OutboundOut = ByteBuffer
 
     private enum State: Equatable {
-        /// Left when the first four bytes show a frame or a four letter word.
+        /// Until the first four bytes identify a frame or a four letter word.
         case new
-        /// Left when the core, the client or an error ends the connection.
+        /// Until the core, the client or an error ends the connection.
         case open
         /// The last bytes are being sent.
         case closing(byClient: Bool)
@@ -23,21 +23,21 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private let host: Host
     private let words: FourLetterWords
     private let buffers: ReadBuffers
-    /// The port knows no TLS.
+    /// The port does not support TLS.
     private let isPlain: Bool
     private var id: ConnectionID?
     /// The name in the client's verified certificate.
     private var certificate: ByteString?
     private var context: ChannelHandlerContext?
-    /// What has come and is not a whole frame yet.
+    /// Received bytes that the core has not consumed yet.
     private var pending = ByteBuffer()
     private var state = State.new
-    /// A read was asked for when none was to be made.
+    /// NIO requested a read while reading was paused.
     private var hasHeldRead = false
     private var needsFlush = false
-    /// What the core said last.
+    /// The core's latest instruction for this socket.
     private var next = ServerCore.Outbox.Next.read
-    /// That of its event loop, once the core knows the connection.
+    /// The event loop's scheduler; set once the core knows the connection.
     var scheduler: TurnScheduler?
     private var account = TurnScheduler.Account()
     private var isQueued = false
@@ -67,14 +67,14 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     private func connected(_ context: ChannelHandlerContext) {
         if id != nil { return }
-        // The channel's is the one it asked for as it came; the context asks the system again.
+        // The channel caches the address on accept; the context would make another system call.
         let remote = RemoteAddress(context.channel.remoteAddress)
         id = host.connect(self, from: remote, on: context.eventLoop)
         if isPlain { host.count { $0.addPlain(from: remote) } }
         if id == nil { close() }
     }
 
-    /// What came of the TLS handshake, before which nothing is read.
+    /// Handles the result of the TLS handshake. Nothing is read before it.
     func secured(_ result: Result<TLSPeer?, TLSFailure>) {
         guard let id, let context else { return }
         switch result {
@@ -120,7 +120,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
     }
 
-    /// Hands the core what is pending. What it leaves waits for another turn, and for the client to take the replies.
+    /// Passes pending bytes to the core. Frames that it leaves wait for another turn, and for the
+    /// client to read the replies.
     private func takeTurn() {
         guard let id else { return }
         let (outbox, work) = host.receive(&pending, on: id)
@@ -139,7 +140,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     func takeQueuedTurn() {
         isQueued = false
         guard let context, !isClosing else { return }
-        // Otherwise it is queued again when the client has taken its replies.
+        // An unwritable connection is queued again once the client has read its replies.
         if next == .takeMore, !isWritable { return }
         takeTurn()
         flush()
@@ -156,8 +157,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         context.fireChannelReadComplete()
     }
 
-    /// A client that does not read its replies is not read from either. While a connection ends, TLS waits for what the
-    /// client says last.
+    /// A client that does not read its replies is not read from either. A closing connection is
+    /// still read, because TLS waits for the client's close_notify.
     func read(context: ChannelHandlerContext) {
         if isClosing || wantsInput {
             context.read()
@@ -187,10 +188,10 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     private var isClosing: Bool { if case .closing = state { true } else { false } }
 
-    /// Whether the client takes what it is sent.
+    /// Whether the client is keeping up with its replies.
     var isWritable: Bool { !isClosing && context?.channel.isWritable == true }
 
-    /// On the loop: what the core has for this client, from whichever thread.
+    /// Sends an outbox that any thread may have filled. Call on the event loop.
     func send(_ outbox: ServerCore.Outbox) {
         take(outbox)
         guard let context else { return }
@@ -228,7 +229,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         context?.flush()
     }
 
-    /// After everything that was written is sent, or the client has had time enough to take it.
+    /// Closes the connection once all written bytes are sent, or after `longestClose`.
     private func close(after farewell: ByteBuffer = ByteBuffer(), byClient: Bool = false) {
         if isClosing { return }
         state = .closing(byClient: byClient)
@@ -237,7 +238,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if hasHeldRead { context.read() }
         hasHeldRead = false
         let channel = context.channel
-        // This may end at once, and the connection with it.
+        // This may complete synchronously, and close the connection.
         channel.writeAndFlush(farewell).whenComplete { _ in
             // Otherwise TLS keeps waiting for the close_notify of a client that has hung up without one.
             try? channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: false)
@@ -249,8 +250,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
     }
 
-    /// On the loop: ends the connection without a farewell, as a machine that fails does. What was
-    /// written and not sent is lost.
+    /// Resets the connection, as a failing machine would. Unsent bytes are lost. Call on the event
+    /// loop.
     func reset() {
         guard let channel = context?.channel else { return }
         if !isClosing { state = .closing(byClient: false) }
@@ -260,8 +261,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var closeLimit: Scheduled<Void>?
     private static let longestClose = TimeAmount.seconds(5)
 
-    /// - Returns: whether the connection was one for a four letter word; nil if that cannot be told
-    ///   yet.
+    /// - Returns: whether the connection sent a four letter word; nil if more bytes are needed.
     private func takeWord() -> Bool? {
         guard let word = pending.getString(at: pending.readerIndex, length: 4) else { return nil }
         if word == SnapshotSender.word {
@@ -293,7 +293,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 }
 
 extension RemoteAddress {
-    /// Who comes over a Unix socket is on this machine.
+    /// A Unix socket client is treated as localhost.
     package init(_ address: SocketAddress?) {
         if case .unixDomainSocket = address {
             self.init(ipAddress: "127.0.0.1", port: 0)

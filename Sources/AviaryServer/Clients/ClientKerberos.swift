@@ -54,7 +54,7 @@ struct ClientKerberos: KerberosExchange {
 }
 
 extension Host {
-    /// Has a client's token checked off the event loops, and hands the result to the core.
+    /// Checks a client's token off the event loops, and passes the result to the core.
     func checkKerberosToken(of id: ConnectionID) {
         guard let check = state.withLock({ $0.core.kerberosCheck(of: id) }) else { return }
         check.exchange.step(check.token) { [self, remote = check.remote] step in

@@ -5,12 +5,12 @@ import AviaryTLS
 import NIOCore
 import NIOPosix
 
-/// Makes what clients' connections need, on a port with TLS, without it, or with both.
+/// Sets up client connections on a port that is TLS, plaintext or both.
 struct ClientListener: Sendable {
     enum Encryption: Sendable {
         case none
         case required(ClientPortTLS)
-        /// The first byte tells.
+        /// Detected from the first byte (port unification).
         case optional(ClientPortTLS)
     }
 
@@ -21,8 +21,7 @@ struct ClientListener: Sendable {
     private let backlog: CInt
     private let buffers: [(loop: any EventLoop, buffers: ReadBuffers)]
 
-    /// Clients that arrive at once and wait to be accepted. Deviation: Java's default of 50 drops
-    /// them when thousands reconnect.
+    /// The listen backlog. Deviation: Java's default of 50 drops clients when thousands reconnect.
     private static let defaultBacklog = 8192
 
     init(
@@ -64,15 +63,15 @@ struct ClientListener: Sendable {
         }
     }
 
-    /// What a client's socket is set to, and who looks after it. The bootstrap would do it as well, but
-    /// by a chain of futures, which is a sixth of what a connection costs.
+    /// Sets a client socket's options and handlers. The bootstrap could do this too, but its chain
+    /// of futures is a sixth of a connection's cost.
     private func prepare(_ channel: any Channel, _ queue: HandshakeQueue?) throws {
         try channel.keepFromChildren()
         let loop = channel.eventLoop
         let own = buffers.first { $0.loop === loop }?.buffers ?? ReadBuffers()
         let options = channel.syncOptions
         try options?.setOption(.allowRemoteHalfClosure, value: true)
-        // A second read to find that there is no more would cost each single request dearly.
+        // A second read that finds nothing would add noticeably to the cost of every request.
         try options?.setOption(.maxMessagesPerRead, value: 1)
         let client = ClientConnectionHandler(
             host: host, words: words, buffers: own, isPlain: tls == nil)

@@ -4,7 +4,8 @@ import NIOCore
 import Synchronization
 import Zab
 
-/// The port on which clients connect. A reconfiguration can move it; who is connected stays so.
+/// The port on which clients connect. A reconfiguration can move it; existing connections stay
+/// open.
 final class ClientPort: Sendable {
     private struct State {
         var endpoint: PeerAddress.Endpoint
@@ -28,7 +29,7 @@ final class ClientPort: Sendable {
         self.logger = logger
     }
 
-    /// The port that is listened on; nil: none is.
+    /// The bound port; nil if not listening.
     var number: Int? { state.withLock { $0.sockets?.channels.first?.localAddress?.port } }
 
     func open() async throws {
@@ -46,7 +47,7 @@ final class ClientPort: Sendable {
         if latest != endpoint { reopen() }
     }
 
-    /// If the new address cannot be had, the old one stays.
+    /// If the new address cannot be bound, the old one is kept.
     func move(to address: EnsembleConfiguration.ClientAddress) {
         let isEverywhere = HostText.isWildcard(canonical: address.host)
         let endpoint = PeerAddress.Endpoint(isEverywhere ? "::" : address.host, address.port)
@@ -65,7 +66,7 @@ final class ClientPort: Sendable {
         guard bound?.port == endpoint.port, let loop = channels.first?.eventLoop else {
             return open(at: endpoint, fallback: nil)
         }
-        // On the same port, the old sockets are in the way of the new ones.
+        // The old sockets must close before the same port can be bound again.
         EventLoopFuture.andAllComplete(channels.map { $0.close() }, on: loop)
             .whenComplete { _ in self.open(at: endpoint, fallback: bound) }
     }

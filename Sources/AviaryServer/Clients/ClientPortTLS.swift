@@ -6,20 +6,21 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// How clients' connections are encrypted.
+/// TLS for client connections.
 struct ClientPortTLS: Sendable {
     let context: TLSContext
     let handshakeLimit: Int
     let handshakeTime: TimeAmount
     private let checksAddress: Bool
     private let allowsReverseLookup: Bool
-    /// Where checks that do not speak TLS can go; nil: nowhere.
+    /// The plaintext endpoint to suggest to health checks; nil if there is none.
     private let plainEndpoint: PeerAddress.Endpoint?
 
-    /// Source: NettyServerCnxnFactory, ZooKeeper 3.9.5, which closes a client that does not finish.
+    /// Source: NettyServerCnxnFactory, ZooKeeper 3.9.5, which closes a client that does not
+    /// complete its handshake.
     private static let handshakeTime = TimeAmount.seconds(10)
 
-    /// Reads the files that the configuration names. Nil: clients connect without TLS only.
+    /// Reads the files that the configuration names. Nil if clients do not use TLS.
     init?(_ configuration: ServerConfiguration, _ logger: Logger) throws(LaunchError) {
         guard configuration.encryption.isUsedByClients else { return nil }
         let own = configuration.clientPort >= 0 && !configuration.encryption.clientPortUnification
@@ -31,9 +32,9 @@ struct ClientPortTLS: Sendable {
         context = try TLSContext(configuration, .clients, as: [.server], logger)
     }
 
-    /// What a client's certificate must be, whose connection this is.
+    /// The requirements on the certificate of this connection's client.
     ///
-    /// Deviation: Apache compares it with a name of the server's own.
+    /// Deviation: Apache checks the certificate against one of the server's own names.
     func expectation(of channel: any Channel) -> TLSExpectation {
         var expectation = TLSExpectation(roles: [.client])
         guard checksAddress, let address = channel.remoteAddress, address.ipAddress != nil
@@ -48,7 +49,8 @@ struct ClientPortTLS: Sendable {
         return expectation
     }
 
-    /// Adds what there is to compare with a client's settings.
+    /// Adds the server's certificate or protocols to a failure, for comparison with the client's
+    /// settings.
     func explained(_ failure: TLSFailure) -> TLSFailure {
         let settings = context.settings
         switch failure.cause {
@@ -66,13 +68,13 @@ struct ClientPortTLS: Sendable {
         return failure
     }
 
-    /// Somebody speaks to a port for TLS without it.
+    /// Rejects a plaintext client on a TLS-only port.
     ///
     /// - Returns: false, as there is nothing to pass on.
     func refuse(_ byte: UInt8, on channel: any Channel, _ host: Host) -> Bool {
         let remote = RemoteAddress(channel.remoteAddress)
         let port = channel.localAddress?.port ?? 0
-        // A word begins with a letter, a client with the length of a short message.
+        // A four letter word starts with a letter, a ZooKeeper client with a small frame length.
         guard byte >= UInt8(ascii: " ") else {
             host.report(
                 "plain client", of: remote,

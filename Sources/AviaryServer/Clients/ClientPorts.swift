@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 import Zab
 
-/// Where clients connect: the port, the one for TLS, and the Unix socket, as far as there are any.
+/// The configured client endpoints: the plaintext port, the TLS port and the Unix socket.
 struct ClientPorts: Sendable {
     let plain: ClientPort?
     let secure: ClientPort?
@@ -27,7 +27,7 @@ struct ClientPorts: Sendable {
             let listener = listener(encryption)
             return ClientPort(endpoint, logger: logger) { endpoint in
                 loop.flatSubmit {
-                    // A socket that is accepted has this from the one that listens.
+                    // Accepted sockets inherit this option from the listening socket.
                     let bootstrap = listener.bootstrap
                         .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
                     return ListeningSockets.open([endpoint], with: bootstrap, on: loop)
@@ -52,7 +52,7 @@ struct ClientPorts: Sendable {
         }
     }
 
-    /// - Returns: the Unix socket, if there is to be one.
+    /// - Returns: the Unix socket, if one is configured.
     func open() async throws(LaunchError) -> ClientSocket? {
         var socket: ClientSocket?
         if let path = configuration.clientSocket {
@@ -64,7 +64,7 @@ struct ClientPorts: Sendable {
                         + "directory, or set another clientSocket", exitCode: 1)
             }
         }
-        // Scripts wait for the plain port, and go on to the other.
+        // Open the plain port last: scripts wait for it, and then use the secure one.
         try await open(secure, "secureClientPort", configuration.secureClientEndpoint)
         try await open(
             plain, "clientPort", configuration.clientEndpoint(port: configuration.clientPort))
@@ -87,7 +87,8 @@ struct ClientPorts: Sendable {
         }
     }
 
-    /// Follows a change of this server's line. A port that the line no longer names stays open.
+    /// Applies a change to this server's `server.N` line. A port that the line no longer names
+    /// stays open.
     func move(from old: EnsembleConfiguration.Member?, to new: EnsembleConfiguration.Member) {
         for (port, before, after) in [
             (plain, old?.clientAddress, new.clientAddress),
@@ -111,7 +112,7 @@ struct ClientPorts: Sendable {
 }
 
 extension ServerConfiguration {
-    /// Where clients with TLS connect.
+    /// The endpoint for TLS clients.
     package var secureClientEndpoint: PeerAddress.Endpoint {
         PeerAddress.Endpoint(
             encryption.secureClientPortAddress?.withoutBrackets ?? "::", encryption.secureClientPort

@@ -4,8 +4,8 @@ import AviarySystem
 import AviaryWire
 import Logging
 
-/// Reports to the log which clients were refused, cut off or lost: of each kind a few lines a minute,
-/// and then how many more there were.
+/// Logs refused, closed and lost clients: a few lines a minute of each kind, and then a count of
+/// the suppressed ones.
 struct ClientReports {
     private struct Kind {
         let level: Logger.Level
@@ -39,7 +39,7 @@ struct ClientReports {
         logger.log(level: level, "\(message)", metadata: metadata)
     }
 
-    /// Another kind of end, which only the network knows of.
+    /// Logs a failure that the network layer detected, and the core did not.
     mutating func log(
         _ kind: String, _ message: String, of remote: RemoteAddress, to logger: Logger,
         at time: Int64
@@ -65,7 +65,7 @@ struct ClientReports {
         return kinds[kind, default: Kind(level: level)].pace.admits(at: time)
     }
 
-    /// To be called now and then: tells how much was held back in minutes that are over.
+    /// Logs how many messages were suppressed in past minutes. Call periodically.
     mutating func logHeldBack(to logger: Logger, at time: Int64) {
         for kind in kinds.keys.sorted() { logHeldBack(kind, to: logger, at: time) }
     }
@@ -79,7 +79,7 @@ struct ClientReports {
 }
 
 extension RemoteAddress {
-    /// With the port, and an address of IPv6 in brackets.
+    /// `host:port`, with an IPv6 address in brackets.
     package var text: String { PeerAddress.Endpoint("\(host)", Int(port)).description }
 }
 
@@ -92,7 +92,7 @@ extension ConnectionEnd {
         }
     }
 
-    /// In a few words, without what differs from one client to the next.
+    /// A short label without per-client details.
     var kind: String {
         switch self {
         case .sessionOver: "session closed"
@@ -121,8 +121,8 @@ extension ConnectionEnd {
         }
     }
 
-    /// The cause, and what to change. Some begin with the words of ZooKeeper's log, for which people
-    /// search.
+    /// The cause, and what to change. Some messages start with ZooKeeper's wording, since people
+    /// search for it.
     fileprivate func message(to remote: RemoteAddress) -> String {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred: kind
@@ -194,7 +194,7 @@ extension ConnectionEnd {
 }
 
 extension NoticePace {
-    /// For what anybody can cause from outside: a few warnings, the rest for debugging.
+    /// The level for a remotely triggered message: a few warnings a minute, and then debug.
     mutating func level() -> Logger.Level {
         admits(at: Clock.now.monotonicMilliseconds) ? .warning : .debug
     }

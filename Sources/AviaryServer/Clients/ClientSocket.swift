@@ -2,13 +2,13 @@ import AviarySystem
 import NIOCore
 import NIOPosix
 
-/// The Unix socket on which clients of this machine connect, besides the port.
+/// The Unix socket for local clients, in addition to the port.
 struct ClientSocket: Sendable {
     private let path: String
     private let channel: any Channel
 
-    /// Whoever can reach the path may connect, as everybody on the machine can on the port: its directory
-    /// says who that is.
+    /// The socket is open to all local users, like the port. Its directory's permissions control
+    /// access.
     init(_ path: String, with bootstrap: ServerBootstrap) async throws {
         self.path = path
         channel = try await bootstrap.bind(

@@ -4,8 +4,8 @@ package import AviaryWire
 
 /// The server's side of SASL DIGEST-MD5 (RFC 2831), as ZooKeeper's clients speak it.
 ///
-/// The client's first token is empty; it answers a challenge; the server's proof ends it. Only
-/// authentication is offered, no protection of what follows.
+/// The client sends an empty token, answers a challenge, and receives the server's proof. Only
+/// authentication is offered, without integrity or confidentiality protection.
 package struct DigestMD5: SASLExchange {
     private enum State {
         case new
@@ -13,7 +13,7 @@ package struct DigestMD5: SASLExchange {
         case ended
     }
 
-    /// What the client may send, in bytes. Source: DigestMD5Server, Java 17.
+    /// The maximum size of a client token, in bytes. Source: DigestMD5Server, Java 17.
     static let maximumTokenBytes = 4096
 
     private let passwords: [ByteString: ByteString]
@@ -25,7 +25,7 @@ package struct DigestMD5: SASLExchange {
 
     /// - Parameters:
     ///   - passwords: by user.
-    ///   - nonce: never used before; of characters that need no quoting.
+    ///   - nonce: must be fresh, and contain only characters that need no quoting.
     package init(
         passwords: [ByteString: ByteString], nonce: [UInt8], realm: String = "zk-sasl-md5",
         digestURI: String = "zookeeper/zk-sasl-md5"
@@ -72,12 +72,12 @@ package struct DigestMD5: SASLExchange {
         return response.realm == realm && response.nonce == nonce
             && response.nonceCount == first && response.quality == "auth"
             && response.digestURI.lowercased() == digestURI
-            // Deviation: Java lets a user authenticate as itself and names it so, whatever it asks
-            // to be; here who asks to be somebody else is told no.
+            // Deviation: Java ignores the requested authorization id and uses the authenticated
+            // user. Here a client that asks to act as another user is refused.
             && response.authorizationID.map { $0 == response.user } ?? true
     }
 
-    /// Takes as long for a proof that is nearly right as for one that is all wrong.
+    /// Compares in constant time.
     private static func isEqual(_ one: [UInt8], _ other: [UInt8]) -> Bool {
         guard one.count == other.count else { return false }
         return zip(one, other).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
@@ -96,7 +96,7 @@ struct DigestResponse {
     let proof: [UInt8]
     let authorizationID: ByteString?
 
-    /// Nil if it cannot be read, or lacks what it must have, or says something twice.
+    /// Nil if the token is malformed, lacks a required directive, or repeats one.
     init?(_ token: [UInt8]) {
         guard let values = SASLDirectives.read(token), let user = values["username"],
             let nonce = values["nonce"], let clientNonce = values["cnonce"],

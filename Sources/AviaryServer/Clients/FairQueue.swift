@@ -1,7 +1,7 @@
 import HeapModule
 
-/// Weighted fair queuing: of the clients that wait, the one that will have used least after its turn goes first. A turn is
-/// expected to cost what the last one did. Idle time earns no credit.
+/// Weighted fair queuing: the waiting client with the earliest virtual finish time goes first. A
+/// turn is expected to cost what the last one did. Idle time earns no credit.
 struct FairQueue<Client> {
     /// What one client has used.
     struct Account {
@@ -26,9 +26,10 @@ struct FairQueue<Client> {
     private var arrivals = 0
     /// The start time of the latest turn, in units of work.
     private var virtualTime = 0
-    /// Of the client that was dequeued last, until it is charged.
+    /// The start time of the last dequeued client, until it is charged.
     private var dequeuedStartTime: Int?
-    /// The most that one turn is charged, so that a client is not silenced for long after a huge request.
+    /// The most that one turn is charged, so that a client is not starved for long after a huge
+    /// request.
     private let maximumCharge: Int
 
     init(maximumCharge: Int) { self.maximumCharge = maximumCharge }

@@ -1,24 +1,24 @@
 import NIOCore
 import Synchronization
 
-/// Keeps handshakes of TLS from taking the time of clients that are connected: beyond a limit, no more
-/// connections are accepted for a moment. They wait in the system's queue.
+/// Keeps TLS handshakes from starving connected clients: above a limit, accepting is paused, and
+/// new connections wait in the listen backlog.
 final class HandshakeQueue: Sendable {
     private struct State {
         var count = 0
-        /// The sockets that connections come from.
+        /// The listening sockets.
         var channels: [any Channel] = []
         var isPaused = false
     }
 
-    /// Whoever takes longer, or says nothing, does not keep others waiting.
+    /// A slow or silent client stops counting against the limit after this time.
     private static let longestStay = TimeAmount.seconds(1)
 
     private let limit: Int
     private let host: Host
     private let state = Mutex(State())
 
-    /// - Parameter limit: below 1: there is none.
+    /// - Parameter limit: less than 1 means no limit.
     init(limit: Int, _ host: Host) {
         self.limit = limit
         self.host = host
@@ -51,7 +51,7 @@ final class HandshakeQueue: Sendable {
             return state.channels
         }
         for channel in changed {
-            // Changes may come here in another order than they were made in: the latest state counts.
+            // These tasks may run out of order, so each applies the latest state.
             channel.eventLoop.execute {
                 let isPaused = self.state.withLock { $0.isPaused }
                 channel.setOption(.autoRead, value: !isPaused).whenFailure { _ in
@@ -61,7 +61,7 @@ final class HandshakeQueue: Sendable {
         }
     }
 
-    /// One connection's, until it leaves.
+    /// One connection's slot, held until `leave`.
     final class Place: Sendable {
         private let queue: HandshakeQueue
         fileprivate let isTaken = Mutex(false)

@@ -2,20 +2,20 @@ import AviaryCore
 package import AviaryWire
 package import NIOCore
 
-/// A client without a socket, for one request: it opens a session, asks, and closes the session, all in one go. Its
-/// request takes the way of any other, so that ACLs, quotas, the audit log and the ensemble make no difference.
+/// A client without a socket that pipelines a connect, one request and a closeSession. The request
+/// takes the normal path, so ACLs, quotas, the audit log and replication all apply.
 package final class InProcessClient {
     package enum Outcome: Hashable, Sendable {
         case done
         case refused(ZooKeeperError)
         case tooLarge
-        /// There is no session, or not the one that was asked for.
+        /// The session could not be created or resumed.
         case noSession
         /// Whether the request was carried out is not known.
         case noAnswer
     }
 
-    /// A member may have lost its leader, or the log its disk.
+    /// Bounds the wait, since the leader may be lost or the log stalled.
     private static let longestWait = TimeAmount.seconds(15)
     private static let sessionTimeoutMilliseconds: Int32 = 30_000
     private static let xid: Int32 = 1
@@ -24,7 +24,7 @@ package final class InProcessClient {
     private let promise: EventLoopPromise<Outcome>
     private let isMulti: Bool
     private var id: ConnectionID?
-    /// Frames that the server has not taken yet.
+    /// Frames that the server has not consumed yet.
     private var requests: ByteBuffer
     private var replies = ByteBuffer()
     private var limit: Scheduled<Void>?
@@ -38,7 +38,7 @@ package final class InProcessClient {
         self.promise = promise
     }
 
-    // MARK: Asking
+    // MARK: Requests
 
     /// Carries out one request in a session of its own.
     package static func ask(
@@ -99,13 +99,13 @@ package final class InProcessClient {
         if let id { take(host.receive(&requests, on: id).outbox) }
     }
 
-    /// What the server has for this client, and how it goes on.
+    /// Collects the server's replies, and follows its next instruction.
     func take(_ outbox: ServerCore.Outbox) {
         replies.writeImmutableBuffer(outbox.bytes)
         switch outbox.next {
         case .close: end()
         case .takeMore:
-            // After the connections that have waited longer.
+            // Yield to connections that have waited longer.
             host.loops[0].assumeIsolated().execute { self.handIn() }
         case .read, .wait: break
         }
@@ -141,8 +141,8 @@ package final class InProcessClient {
         }
     }
 
-    /// The one for which the others were not carried out; 0: all were. A multi consists of deletes here, whose
-    /// results are headers alone.
+    /// The error of the operation that failed the multi; 0 if it succeeded. A multi here contains
+    /// only deletes, whose results are bare headers.
     private static func error(ofMulti reader: inout JuteReader) throws(WireError) -> Int32 {
         while true {
             let header = try MultiHeader(from: &reader)

@@ -5,8 +5,9 @@ import Logging
 import NIOCore
 import Zab
 
-/// Gives a new ensemble its closed root and its applications' subtrees. These are ordinary writes of the
-/// superuser, so they reach every member, Apache's too. Several members may make them at once.
+/// Restricts the root ACL of a new ensemble, and creates its applications' subtrees. These are
+/// ordinary writes of the superuser, so they reach every member, Apache's too. Several members may
+/// make them at once.
 ///
 /// The ACL of `/` is written last, and its version says that the work is done: a later change is never undone.
 struct InitialTreeWriter: Sendable {
@@ -72,7 +73,7 @@ struct InitialTreeWriter: Sendable {
             let request = CreateRequest(
                 path: subtree.path, data: [], acl: acl, flags: 0, ttlMilliseconds: nil)
             var outcome = try await ask(.create, request)
-            // A client may have been faster.
+            // A client may have created it first.
             if outcome == .refused(.nodeExists) { outcome = try await set(acl, of: subtree.path) }
             guard isSettled(outcome, subtree.path) else { return false }
         }
@@ -87,7 +88,7 @@ struct InitialTreeWriter: Sendable {
         return true
     }
 
-    /// Whether asking again would change nothing.
+    /// Whether the outcome is final, so that a retry is pointless.
     private func isSettled(_ outcome: InProcessClient.Outcome, _ path: Path) -> Bool {
         switch outcome {
         case .done, .refused(.badVersion): return true

@@ -1,9 +1,9 @@
 import AviaryCore
 
-/// Those who take the replies of one loop's connections, touched only on that loop.
+/// The reply handlers of one event loop's connections. Accessed only on that loop.
 final class LoopClients {
     private var handlers: [ConnectionID: ClientConnectionHandler] = [:]
-    /// Few, and asked after the others: those have no time to lose.
+    /// Rare, so they are looked up after `handlers`, which are on the hot path.
     private var innerClients: [ConnectionID: InProcessClient] = [:]
     private let scheduler = TurnScheduler()
 
@@ -26,7 +26,7 @@ final class LoopClients {
         }
     }
 
-    /// Each takes itself out as its channel closes.
+    /// Each handler removes itself as its channel closes.
     func resetAll() {
         for handler in Array(handlers.values) { handler.reset() }
     }

@@ -1,12 +1,12 @@
 import NIOCore
 import Synchronization
 
-/// What the sockets of one event loop are read into: a buffer belongs to a connection only while what
-/// it has read is looked at, so that one that is idle has none.
+/// The pool of read buffers for one event loop. A connection holds a buffer only while its bytes
+/// are being processed, so an idle connection holds none.
 final class ReadBuffers: Sendable {
-    /// A buffer's bytes.
+    /// The size of a buffer, in bytes.
     private static let capacity = 64 << 10
-    /// How many are kept: one is enough unless reads come while others are looked at.
+    /// The pool size. One is enough unless a read occurs while another is being processed.
     private static let kept = 2
 
     private let free = Mutex<[ByteBuffer]>([])
@@ -15,7 +15,8 @@ final class ReadBuffers: Sendable {
         free.withLock { $0.popLast() } ?? allocator.buffer(capacity: Self.capacity)
     }
 
-    /// Takes a buffer back, or what is left of it: then the rest is what remains, in memory of its own.
+    /// Returns a buffer to the pool. Unread bytes are copied into a separate allocation, which
+    /// replaces `buffer`.
     func giveBack(_ buffer: inout ByteBuffer) {
         guard buffer.storageCapacity == Self.capacity else {
             if buffer.readableBytes == 0 { buffer = ByteBuffer() }
@@ -24,17 +25,17 @@ final class ReadBuffers: Sendable {
         var returned = buffer
         buffer = ByteBuffer()
         if returned.readableBytes > 0 { buffer.writeImmutableBuffer(returned) }
-        // Not `clear`, which makes a new one while NIO refers to this one.
+        // Not `clear`, which would allocate while NIO still references this storage.
         returned.moveReaderIndex(to: 0)
         returned.moveWriterIndex(to: 0)
         free.withLock { [returned] in if $0.count < Self.kept { $0.append(returned) } }
     }
 }
 
-/// How NIO gets at them.
+/// Supplies NIO with buffers from the pool.
 struct ReadBufferAllocator: RecvByteBufferAllocator {
-    /// NIO keeps the first buffer of each connection, and uses it no more because it might be too
-    /// small: it is as large as what comes first, a ConnectRequest.
+    /// NIO keeps each connection's first buffer, and stops using it because it might be too small.
+    /// So it is only large enough for the first message, a ConnectRequest.
     private static let firstCapacity = 64
 
     let buffers: ReadBuffers
@@ -48,7 +49,7 @@ struct ReadBufferAllocator: RecvByteBufferAllocator {
         isFirst ? allocator.buffer(capacity: Self.firstCapacity) : buffers.take(allocator)
     }
 
-    /// - Returns: that the next buffer may be larger, or NIO would not ask for it.
+    /// - Returns: always true (the next buffer may be larger), or NIO would not ask for a new one.
     mutating func record(actualReadBytes: Int) -> Bool {
         isFirst = false
         return true

@@ -3,9 +3,9 @@ import AviaryDigests
 import AviaryWire
 
 extension SASLPolicy {
-    /// Checks a password that is given as it is, as by a browser. Nil: there is no such user.
+    /// Checks a plaintext password, such as a browser sends. Nil if the user is unknown.
     ///
-    /// It goes the way of a client's, so that one place compares passwords.
+    /// It runs a full DIGEST-MD5 exchange, so that passwords are compared in one place only.
     package func isCorrect(user: String, password: String) -> Bool? {
         guard var server = begin?(), case .challenge(let challenge) = server.step([]) else {
             return nil

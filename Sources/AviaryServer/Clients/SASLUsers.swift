@@ -3,10 +3,10 @@ package import AviaryWire
 
 /// Who may authenticate by SASL DIGEST-MD5, and with which password.
 package enum SASLUsers {
-    /// Reads `user:password`, one a line, without blanks at its end; blank lines and lines that begin
-    /// with `#` are left out.
+    /// Parses one `user:password` per line, ignoring trailing whitespace, blank lines and lines
+    /// that begin with `#`.
     ///
-    /// - Parameter file: what messages call the text.
+    /// - Parameter file: the file name for error messages.
     package static func parse(
         lines text: String, file: String
     ) throws(ConfigurationError) -> [ByteString: ByteString] {
@@ -55,7 +55,8 @@ package enum SASLUsers {
         package let password: String
     }
 
-    /// Reads whom a server is to authenticate as: `username` and `password` of its `DigestLoginModule`.
+    /// Reads the credentials that a server logs in with: `username` and `password` of its
+    /// `DigestLoginModule`.
     package static func login(
         jaas text: String, section: String, file: String
     ) throws(ConfigurationError) -> Login {
@@ -79,7 +80,7 @@ package enum SASLUsers {
         return Login(user: user, password: password)
     }
 
-    /// Whether a JAAS file has a section, as one for clients alone has not.
+    /// Whether a JAAS file has this section; a client-only file does not.
     static func has(
         section: String, jaas text: String, file: String
     ) throws(ConfigurationError) -> Bool {

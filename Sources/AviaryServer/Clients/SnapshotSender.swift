@@ -75,7 +75,7 @@ final class SnapshotSender {
         channel.writeAndFlush(piece).assumeIsolated().whenComplete { result in
             stall.cancel()
             guard hasMore, case .success = result else { return self.channel.close(promise: nil) }
-            // A task for now would run before the loop's other sockets are polled.
+            // An immediate task would run before the loop's other sockets are polled.
             loop.scheduleTask(in: .microseconds(20)) { self.sendNext() }
         }
     }

@@ -10,7 +10,7 @@ final class TurnScheduler {
 
     /// In the units of `ServerSettings.maximumTurnWork`: about half a millisecond.
     private static let sliceWork = 5000
-    /// A turn's system calls.
+    /// The fixed cost of a turn's system calls.
     private static let workPerTurn = 60
     /// NIO runs all tasks that are due before it polls.
     private static let pause = TimeAmount.microseconds(10)

@@ -2,14 +2,14 @@ import AviaryConfiguration
 import AviarySystem
 package import AviaryWire
 
-/// What the admin server says of settings and files.
+/// The settings and file information that the admin server reports.
 extension ConfigurationText {
     /// The `zoo.cfg` as it is now, without its secrets.
     package var initialText: String {
         guard let file = configuration.file, let text = try? readTextFile(file, mayBeLatin1: true)
         else { return "" }
         return PropertiesText.rewriting(text) { key, lines in
-            // A password is still one if it is commented out, or its key is misspelled.
+            // A password must be masked even if it is commented out or its key is misspelled.
             let isKnown = key.map {
                 ConfigurationKey.named(ConfigurationKey.canonicalName(of: $0)) != nil
             }
@@ -31,7 +31,7 @@ extension ConfigurationText {
         return (String(newest.zxid.rawValue, radix: 16), newest.seconds)
     }
 
-    /// With its bytes, and when it was written.
+    /// The newest snapshot's zxid, size in bytes and modification time.
     package var newestSnapshot: (zxid: Zxid, size: Int, seconds: Int64)? {
         let directory = configuration.snapshotDirectory
         let prefix = "snapshot."
@@ -45,7 +45,7 @@ extension ConfigurationText {
         return (Zxid(newest.0), file.size, file.modified)
     }
 
-    /// Room on the disk of each data directory, in bytes.
+    /// The free space and size of each data directory's disk, in bytes.
     package var disks: [(directory: String, free: Int, size: Int)] {
         Set([configuration.dataDir, configuration.dataLogDir]).sorted().compactMap { directory in
             Files.space(at: directory).map { (directory, $0.free, $0.size) }

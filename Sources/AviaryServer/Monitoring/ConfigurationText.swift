@@ -4,18 +4,18 @@ import AviarySystem
 import AviaryTLS
 import Zab
 
-/// What `conf`, `dirs` and `mntr` say of the server's surroundings.
+/// The configuration and environment details that `conf`, `dirs` and `mntr` report.
 package struct ConfigurationText: Sendable {
     package let configuration: ServerConfiguration
     private let tls: [TLSContext]
 
-    /// - Parameter tls: what clients and other members are shown, as far as there is something.
+    /// - Parameter tls: the TLS contexts for clients and members; nil where TLS is off.
     init(_ configuration: ServerConfiguration, _ tls: [TLSContext?] = []) {
         self.configuration = configuration
         self.tls = tls.compactMap(\.self)
     }
 
-    /// Until the first of this server's certificates ends; nil: it has none.
+    /// Days until the first of this server's certificates expires; nil if it has none.
     var certificateDaysLeft: Int? { tls.compactMap(\.daysLeft).min() }
 
     /// `ensembleAuthName`, or else the name that `aviary init` gave the ensemble's CAs.
@@ -39,7 +39,7 @@ package struct ConfigurationText: Sendable {
     /// The answer to `conf`.
     ///
     /// - Parameters:
-    ///   - port: the one that is listened on.
+    ///   - port: the bound client port.
     ///   - ensemble: the members; nil: the server is standalone.
     func text(port: Int, _ ensemble: EnsembleConfiguration?) -> String {
         let data = configuration.snapshotDirectory
@@ -61,7 +61,7 @@ package struct ConfigurationText: Sendable {
             """ + (ensemble.map(text) ?? "")
     }
 
-    /// What `conf` says of an ensemble, without a line's end at the last line.
+    /// The ensemble's part of `conf`, without a final newline.
     ///
     /// Source: QuorumZooKeeperServer.dumpConf, ZooKeeper 3.9.5.
     private func text(of ensemble: EnsembleConfiguration) -> String {
@@ -98,7 +98,7 @@ package struct ConfigurationText: Sendable {
         )
     }
 
-    /// The answer to `envi`: Apache's keys, less those of a Java machine.
+    /// The answer to `envi`: Apache's keys, without the JVM-specific ones.
     func environment(version: String) -> String {
         let values = environmentValues(version: version)
         return "Environment:\n" + values.map { "\($0.0)=\($0.1)\n" }.joined()
@@ -109,7 +109,7 @@ package struct ConfigurationText: Sendable {
         return [
             ("zookeeper.version", version),
             ("host.name", machine.host),
-            // Some look for the key.
+            // Some tools expect this key.
             ("java.version", "none, this is Swift"),
             ("os.name", machine.system),
             ("os.arch", machine.architecture),
@@ -120,7 +120,8 @@ package struct ConfigurationText: Sendable {
         ] + Self.memory
     }
 
-    /// Apache's keys for the heap: resident and not used, what there could be, resident in all.
+    /// Apache's heap keys, mapped to resident but unused memory, the memory limit, and total
+    /// resident memory.
     private static var memory: [(String, String)] {
         guard let (idle, used) = Memory.idle else { return [] }
         return [

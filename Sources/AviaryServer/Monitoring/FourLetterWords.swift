@@ -8,7 +8,8 @@ import Zab
 
 /// The four letter words, answered on the client port in place of a handshake.
 ///
-/// Source: org.apache.zookeeper.server.command, ZooKeeper 3.9.5, whose text monitoring reads.
+/// Source: org.apache.zookeeper.server.command, ZooKeeper 3.9.5, whose output monitoring tools
+/// parse.
 final class FourLetterWords: Sendable {
     private let whitelist: FourLetterWordWhitelist
     let monitor: Monitor
@@ -22,13 +23,14 @@ final class FourLetterWords: Sendable {
         self.monitor = monitor
     }
 
-    /// Deviation: Aviary's own word, which says what a member without a leader is waiting for. Like `srvr`
-    /// it is always allowed. It is no line of `srvr`, because scripts compare that answer as a whole.
+    /// Deviation: Aviary's own word, which says what a member without a leader is waiting for. Like
+    /// `srvr` it is always allowed. It is not a line in `srvr`, because scripts compare that answer
+    /// as a whole.
     static let waitingWord = "wait"
 
     func allows(_ word: String) -> Bool { word == Self.waitingWord || whitelist.allows(word) }
 
-    /// The whole answer, or nil if this is no word but the beginning of a frame.
+    /// The full response, or nil if the bytes are not a command but the start of a frame.
     ///
     /// - Parameter mask: what follows `stmk`.
     func answer(
@@ -145,7 +147,7 @@ final class FourLetterWords: Sendable {
 
     private static func line(_ view: ServerCore.ConnectionView, brief: Bool) -> String {
         let statistics = view.statistics
-        // One that asks for a word is not read from any more.
+        // A connection that has sent a four letter word is no longer read.
         let isReading = view.session == .none && statistics.received > 0 ? 0 : 1
         var line =
             " /\(view.remote.host):\(view.remote.port)[\(isReading)]"
@@ -226,7 +228,7 @@ final class FourLetterWords: Sendable {
 
     // MARK: mntr, hash
 
-    /// What `mntr` and `cons` say, whether or not clients may ask for it.
+    /// The output of `mntr` and `cons`, regardless of the whitelist.
     func report() -> String { MonitorText(monitor.metrics).text + cons() }
 
     private func digests() -> String {
@@ -237,12 +239,12 @@ final class FourLetterWords: Sendable {
 }
 
 extension ServerCore {
-    /// An ensemble, that is.
+    /// Whether this server leads an ensemble; false if it is standalone.
     fileprivate var leads: Bool { role == .leading && isMember }
 }
 
 extension OpCode {
-    /// As `cons` shows the last operation.
+    /// The abbreviation that `cons` shows for the last operation.
     package var shortName: String {
         switch self {
         case .createSession: "SESS"

@@ -3,7 +3,7 @@ import Logging
 import NIOCore
 import Synchronization
 
-/// Warns while there is still room: a snapshot, or a tree from the leader, can double the memory in use.
+/// Warns early: a snapshot, or a tree received from the leader, can double the memory in use.
 struct MemoryWarning: Sendable {
     /// Also in the doctor's check `memory`, and in docs/alerts.yml.
     private static let firstPercent = 60

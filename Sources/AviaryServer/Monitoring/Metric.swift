@@ -2,21 +2,21 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// A value that monitoring asks for, by ZooKeeper's name, and apart from how any page shows it.
+/// A metric under ZooKeeper's name, independent of the output format.
 package struct Metric: Sendable {
     enum Value: Sendable {
         case text(String)
-        /// Goes up only, until a reset.
+        /// Only increases, until a reset.
         case counter(Int)
         case gauge(Int)
         case fraction(Double)
-        /// `mntr` has no percentiles of it.
+        /// `mntr` reports no percentiles for it.
         case summary(Distribution)
         case distribution(Distribution)
     }
 
     package let name: String
-    /// The namespace, or the number of the learner, that the value is about.
+    /// The namespace, tenant or learner id that the value applies to.
     let key: String?
     let value: Value
 }

@@ -1,6 +1,6 @@
-/// What the metrics mean, for the page that Prometheus reads.
+/// Help texts for the Prometheus endpoint.
 enum MetricHelp {
-    /// Aviary's own in `mntr`, which are called `aviary_…` on the page.
+    /// Aviary's own metrics, which get the prefix `aviary_` in Prometheus.
     static let own: Set<String> = [
         "data_dir_writable",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
@@ -10,7 +10,7 @@ enum MetricHelp {
         "tenant_ephemerals",
     ]
 
-    /// In `mntr` for collectors that ask for them; the page has the same under other names.
+    /// Only in `mntr`, for collectors that expect them; Prometheus has them under other names.
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
         "memory_resident_bytes", "tls_crl_bytes", "leader_id",
@@ -19,7 +19,7 @@ enum MetricHelp {
     /// Gauges that stay while a member is not serving, since they may be the reason.
     static let withoutQuorum: Set<String> = ["log_writable", "data_dir_writable"]
 
-    /// Those that have a key, and so no samples before there is one.
+    /// Keyed metrics, which have no samples until a key exists.
     static let keyed: [(String, PrometheusText.Kind)] = [
         ("ack_latency", .summary), ("learner_handler_qp_size", .summary),
         ("learner_handler_qp_time_ms", .summary), ("read_per_namespace", .summary),

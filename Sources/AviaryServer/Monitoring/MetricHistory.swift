@@ -1,7 +1,8 @@
 import Zab
 
-/// Remembers of metrics what a page for Prometheus needs and `mntr` does not: what a reset took away, since
-/// counters there go up only, and how values were spread some minutes ago, since percentiles there are of late.
+/// State that Prometheus needs and `mntr` does not: the totals before each reset, since its
+/// counters must never decrease, and earlier distributions, since its percentiles cover a recent
+/// window.
 struct MetricHistory: Sendable {
     private struct Name: Hashable {
         let name: String
@@ -26,7 +27,7 @@ struct MetricHistory: Sendable {
     /// Oldest first.
     private var marks: [Mark] = []
 
-    /// To be called before everything that is counted begins at 0 again.
+    /// Call before the statistics are reset.
     mutating func carry(_ metrics: Metrics) {
         for metric in metrics.list { carried[Name(metric)] = total(metric) }
     }
@@ -42,14 +43,15 @@ struct MetricHistory: Sendable {
         }
     }
 
-    /// Each metric with its value since the start, and the spread from which its late values count.
+    /// Each metric's total since startup, and its distribution at the start of the percentile
+    /// window.
     ///
     /// - Parameter time: monotonic milliseconds.
     mutating func totals(
         of metrics: Metrics, at time: Int64
     ) -> [(metric: Metric, earlier: Distribution?)] {
         var all = metrics.list.map { Metric(name: $0.name, key: $0.key, value: total($0)) }
-        // What has a key is not listed again before it is counted again.
+        // After a reset, a keyed metric is missing from the list until it is next counted.
         let names = Set(metrics.list.map { Name($0) })
         for (name, value) in carried where name.key != nil && !names.contains(name) {
             all.append(Metric(name: name.name, key: name.key, value: value))
@@ -61,7 +63,7 @@ struct MetricHistory: Sendable {
         if marks.last.map({ time - $0.time >= Self.partMilliseconds }) ?? true {
             marks.append(Mark(time: time, distributions: Self.distributions(in: all)))
         }
-        // With nothing to compare with, all values are late ones.
+        // Until a full window has passed, all values count as recent.
         let isPast = earliest.map { time - $0.time >= Self.windowMilliseconds } ?? false
         return all.map { ($0, isPast ? earliest?.distributions[Name($0)] : nil) }
     }

@@ -2,9 +2,9 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// What the core knows of clients, tree and ensemble. Copied under its lock, and put into words later.
+/// The core's metrics of clients, tree and ensemble. Copied under its lock, and formatted later.
 extension Metrics {
-    /// The tree, the clients and what they asked for.
+    /// Metrics of the tree, clients and requests.
     mutating func add(_ core: borrowing ServerCore) {
         let s = core.statistics
         gauge("ephemerals_count", core.tree.ephemeralCount)
@@ -61,7 +61,7 @@ extension Metrics {
         counter("ensemble_auth_skip", s.ensembleNames.skipped)
     }
 
-    /// What a member of an ensemble has besides.
+    /// Additional metrics of an ensemble member.
     ///
     /// Source: Leader, Follower and ObserverZooKeeperServer.dumpMonitorValues, ZooKeeper 3.9.5.
     mutating func addEnsemble(_ core: borrowing ServerCore, at now: Now) {
@@ -94,7 +94,7 @@ extension Metrics {
         gauge("max_proposal_size", sizes.maximum)
     }
 
-    /// Elections, and what goes between leader and learners. In a standalone server all but one are 0.
+    /// Metrics of elections and replication. On a standalone server all but one are 0.
     mutating func addQuorumTimes(_ core: borrowing ServerCore) {
         let elections = core.quorumStatistics
         let times = core.statistics.quorum

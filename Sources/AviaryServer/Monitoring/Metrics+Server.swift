@@ -4,7 +4,7 @@ import AviaryWire
 import Zab
 
 extension Metrics {
-    /// Everything that there is to measure.
+    /// Collects all metrics.
     ///
     /// - Parameter startedAt: in monotonic milliseconds.
     init(_ host: Host, _ configuration: ConfigurationText, startedAt: Int64) {
@@ -80,7 +80,8 @@ extension Metrics {
         counter("restore_rate_limited_count", ports.restorationsRefused)
     }
 
-    /// ZooKeeper's names for parts that Aviary does not have: a dashboard that asks for one finds it.
+    /// Adds ZooKeeper's metrics for components that Aviary lacks, as zeros, so that dashboards find
+    /// them.
     private mutating func addIdle() {
         for name in Self.idleCounters { counter(name, 0) }
         for name in Self.idleSummaries { summary(name, Distribution()) }
@@ -121,7 +122,7 @@ extension Metrics {
 }
 
 extension ServerCore {
-    /// As monitoring knows it.
+    /// The mode as `srvr` and `mntr` report it.
     package var mode: String {
         switch role {
         case .leading: isMember ? "leader" : "standalone"

@@ -4,7 +4,7 @@ package import NIOCore
 import NIOPosix
 import Synchronization
 
-/// The answers that diagnose a member, this one or another.
+/// The status of this or another member, for diagnosis.
 extension Monitor {
     /// `conf` and `dirs` list directories, which takes forever on a hung disk.
     private static let diskTimeout = TimeAmount.seconds(1)
@@ -20,8 +20,8 @@ extension Monitor {
         }.hop(to: loop)
     }
 
-    /// This server's answers by word, whatever the whitelist says; on a hung disk only `srvr`.
-    /// Concurrent calls share one result, so they occupy one thread at most.
+    /// This server's responses by four letter word, ignoring the whitelist; on a hung disk only
+    /// `srvr`. Concurrent calls share one result, so they occupy one thread at most.
     package func ownStatus(on loop: any EventLoop) -> EventLoopFuture<[String: String]> {
         let collected = pendingStatus.withLock { pending in
             let collected = pending ?? collectStatus(on: loop)

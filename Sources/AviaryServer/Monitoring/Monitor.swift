@@ -6,7 +6,7 @@ package import NIOCore
 package import Synchronization
 import Zab
 
-/// What the four letter words, the admin server and Prometheus tell of a server's values.
+/// The source of the values that the four letter words, the admin server and Prometheus report.
 package final class Monitor: Sendable {
     let host: Host
     package let configuration: ConfigurationText
@@ -14,7 +14,7 @@ package final class Monitor: Sendable {
     private let history = Mutex(MetricHistory())
     /// See `ownStatus`.
     let pendingStatus = Mutex<EventLoopFuture<[String: String]?>?>(nil)
-    /// What `stmk` set. Nothing is traced by it; 306 is Apache's at rest.
+    /// The mask that `stmk` set. It has no effect; 306 is Apache's default.
     package let traceMask = Mutex<Int64>(306)
 
     init(_ host: Host, _ configuration: ConfigurationText) {
@@ -43,7 +43,7 @@ package final class Monitor: Sendable {
 
     package var metrics: Metrics { Metrics(host, configuration, startedAt: startedAt) }
 
-    /// Begins to count anew, but for Prometheus.
+    /// Resets the statistics, except as Prometheus sees them.
     package func reset() {
         let before = metrics
         history.withLock { $0.carry(before) }
@@ -52,7 +52,7 @@ package final class Monitor: Sendable {
 
     /// The page for Prometheus.
     ///
-    /// - Parameter names: the samples that are wanted; none: all.
+    /// - Parameter names: the samples to include; empty means all.
     package func page(of names: [String], where isVisible: (Metric) -> Bool) -> String {
         let now = Clock.now.monotonicMilliseconds
         let current = metrics
@@ -65,7 +65,7 @@ package final class Monitor: Sendable {
         ).text
     }
 
-    /// Those that Apache does not have.
+    /// Metrics that Apache does not have.
     private var ownMetrics: [PrometheusText.Family] {
         let (leads, zxid, isMember) = host.enter { core, _, _ in
             (core.role == .leading, core.tree.lastProcessedZxid, core.isMember)

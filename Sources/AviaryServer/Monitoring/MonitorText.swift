@@ -11,9 +11,9 @@ package struct MonitorText {
         case fraction(Double)
     }
 
-    /// By the names without `zk_`.
+    /// Names are without the prefix `zk_`.
     package private(set) var values: [(name: String, value: Value)] = []
-    /// The key that each word stands for.
+    /// Maps each sanitized name to its original key.
     private var keys: [String: [UInt8]] = [:]
 
     package init(_ metrics: Metrics) {
@@ -48,7 +48,7 @@ package struct MonitorText {
         }
     }
 
-    /// `a b` must not take the lines of `a_b`.
+    /// `a b` must not collide with `a_b`.
     private mutating func uniqueWord(_ key: String) -> String {
         let bytes = Array(key.utf8)
         var word = Self.word(key)
@@ -57,8 +57,8 @@ package struct MonitorText {
         return word
     }
 
-    /// The names of nodes may hold anything, and some readers give up at a line that they cannot take
-    /// apart.
+    /// Sanitizes a key: node names may contain anything, and some parsers stop at a line that they
+    /// cannot split.
     private static func word(_ key: String) -> String {
         String(
             key.unicodeScalars.map { scalar in

@@ -1,6 +1,6 @@
 import AviarySystem
 
-/// What every exporter for Prometheus tells of its process.
+/// The standard Prometheus `process_*` metrics.
 enum ProcessFigures {
     static var families: [PrometheusText.Family] {
         let memory = Memory.processBytes

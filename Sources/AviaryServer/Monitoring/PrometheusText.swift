@@ -1,6 +1,6 @@
 import Zab
 
-/// The page that Prometheus reads: names, types and meaning as on Apache's.
+/// The Prometheus exposition text, with the same names, types and meanings as Apache's.
 ///
 /// Source: PrometheusMetricsProvider, ZooKeeper 3.9.5, with the Prometheus client 0.9.0; its format is
 /// "text/plain; version=0.0.4".
@@ -31,9 +31,9 @@ struct PrometheusText {
     private let names: Set<String>
 
     /// - Parameters:
-    ///   - totals: as `MetricHistory` has them.
+    ///   - totals: from `MetricHistory.totals`.
     ///   - isServing: without a quorum, gauges are left out: people have alerts on their absence.
-    ///   - names: the samples that are wanted; none: all.
+    ///   - names: the samples to include; empty means all.
     init(
         _ totals: [(metric: Metric, earlier: Distribution?)], own: [Family], isServing: Bool,
         names: Set<String>
@@ -117,7 +117,7 @@ struct PrometheusText {
 }
 
 extension Metric.Value {
-    /// Nil for what is no number.
+    /// Nil for a non-numeric value.
     fileprivate var kind: PrometheusText.Kind? {
         switch self {
         case .text: nil

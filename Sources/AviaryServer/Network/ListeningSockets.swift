@@ -6,14 +6,14 @@ package import NIOPosix
 
 /// The sockets of a port: one for each address that its host names have.
 ///
-/// Deviation: Java listens on one address of a name, IPv4's if there is one, and connects to that one
-/// too. Who takes another one first would find nobody.
+/// Deviation: Java listens on one address of a name, IPv4's if there is one, and connects to that
+/// one too. A client that tried another address first would find no listener.
 package struct ListeningSockets: Sendable {
     struct Failure: Error, CustomStringConvertible {
         enum Reason: Hashable {
             /// The name has no address, at least for now.
             case unknownName
-            /// The address is another machine's, or of a family that this one does not have.
+            /// The address is not local, or its family is unsupported here.
             case absentAddress
             case other(Errno)
         }
@@ -26,14 +26,15 @@ package struct ListeningSockets: Sendable {
     }
 
     package let channels: [any Channel]
-    /// What this machine does not have of the names and their addresses.
+    /// The names that did not resolve, and the addresses that are not local.
     let absences: [Failure]
 
-    /// Fails with a `Failure` if an address is taken, or none is this machine's; nothing is open then.
+    /// Fails with a `Failure` if an address is in use or none is local, and then leaves no socket
+    /// open.
     package static func open(
         _ endpoints: [PeerAddress.Endpoint], with bootstrap: ServerBootstrap, on loop: any EventLoop
     ) -> EventLoopFuture<ListeningSockets> {
-        // Who asks a name server may wait for many seconds.
+        // A DNS lookup may block for many seconds.
         NIOThreadPool.singleton.runIfActive(eventLoop: loop) { Targets(endpoints) }
             .assumeIsolated()
             .flatMap { targets in
@@ -46,13 +47,13 @@ package struct ListeningSockets: Sendable {
     private static func bind(
         _ address: SocketAddress, with bootstrap: ServerBootstrap, on loop: any EventLoop
     ) -> EventLoopFuture<any Channel> {
-        // Not by name: where only IPv4 leads out of the machine, as in most containers, the system has no address
-        // for "::".
+        // Do not resolve the wildcard: on a host with only IPv4 routes, as in most containers, "::"
+        // resolves to nothing.
         guard address.isWildcard, let port = address.port,
             let both = try? SocketAddress(ipAddress: "::", port: port),
             let ipv4 = try? SocketAddress(ipAddress: "0.0.0.0", port: port)
         else { return bootstrap.bind(to: address) }
-        // A socket for IPv6 takes IPv4 too, as Java's does, but there may be no IPv6.
+        // Use a dual-stack socket as Java does, and fall back to IPv4 if there is no IPv6.
         return bootstrap.bind(to: both).assumeIsolated().flatMapError { error in
             guard Failure.Reason(error) == .absentAddress else {
                 return loop.makeFailedFuture(error)
@@ -86,7 +87,7 @@ package struct ListeningSockets: Sendable {
     }
 }
 
-/// The addresses that host names stand for, each once.
+/// The distinct addresses that the host names resolve to.
 private struct Targets: Sendable {
     private(set) var list: [(endpoint: PeerAddress.Endpoint, address: SocketAddress)] = []
     private(set) var unknown: [ListeningSockets.Failure] = []
@@ -119,7 +120,7 @@ private struct Targets: Sendable {
             throw ListeningSockets.Failure(
                 endpoint: endpoint, reason: .unknownName, description: error.description)
         }
-        // If the system is to choose the port, only one address can have it.
+        // An ephemeral port can be bound on only one address.
         return endpoint.port == 0 ? Array(addresses.prefix(1)) : addresses
     }
 }

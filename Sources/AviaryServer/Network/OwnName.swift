@@ -1,10 +1,10 @@
 import AviaryCore
 import Logging
 
-/// Opens ports, and waits while a name of this server has no address: that of a pod may come some time
-/// after its start.
+/// Opens ports, retrying while this server's name does not resolve: a pod's DNS record may appear
+/// some time after it starts.
 ///
-/// - Throws: what `open` throws otherwise, and `CancellationError`.
+/// - Throws: any other error of `open`, or `CancellationError`.
 func awaitingOwnName<Result: Sendable>(
     _ logger: Logger, _ open: () async throws -> Result
 ) async throws -> Result {

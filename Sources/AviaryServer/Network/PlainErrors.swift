@@ -4,8 +4,7 @@ import AviaryWire
 import NIOCore
 import NIOPosix
 
-/// What went wrong on the network, as the system names it: not which function of which library has
-/// noticed.
+/// Describes a network error by its OS-level cause, without the library function that reported it.
 package func plainText(of error: any Error) -> String {
     switch error {
     case let error as IOError: Errno(error.errnoCode).description
@@ -47,7 +46,7 @@ extension WireError {
 }
 
 extension ListeningSockets.Failure {
-    /// What to do about a port that cannot be had.
+    /// Advice for a port that cannot be bound.
     ///
     /// - Parameters:
     ///   - port: how to choose another one, as an imperative.

@@ -7,7 +7,7 @@ import NIOPosix
 extension TLSContext {
     private static let refreshInterval = TimeAmount.seconds(10)
 
-    /// Reads files that change again, and warns before a certificate expires.
+    /// Reloads changed certificate files, and warns before a certificate expires.
     package func lookAfter(
         _ checks: CertificateChecks, trial: HandshakeTrial? = nil, on loop: any EventLoop,
         _ logger: Logger
@@ -22,7 +22,7 @@ extension TLSContext {
             NIOThreadPool.singleton.submit { state in
                 guard case .active = state else { return }
                 var isNew = false
-                // Revocation lists count even if new keys beside them are refused.
+                // New revocation lists apply even if new keys loaded with them are rejected.
                 defer { if isNew || self.hasFailedReload { self.closeRevoked(logger) } }
                 do throws(TLSFileError) {
                     isNew = try self.refresh { next throws(TLSFileError) in
