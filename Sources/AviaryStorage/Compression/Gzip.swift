@@ -1,13 +1,13 @@
 import CZlib
 
-/// A gzip stream that is read in pieces. Its pointers are set for the length of a call only.
+/// A streaming gzip decompressor. Its buffer pointers are valid only during a call.
 @safe final class Gunzip {
     private var stream = unsafe z_stream()
     private let isReady: Bool
     private(set) var isAtEnd = false
 
     private static let windowBits: Int32 = 15
-    /// Added to the window's bits: the stream has gzip's head and checksum.
+    /// Added to the window bits to select the gzip header and checksum.
     private static let gzip: Int32 = 16
     private static let pieceByteCount = 256 << 10
 
@@ -19,8 +19,8 @@ import CZlib
 
     deinit { _ = unsafe inflateEnd(&stream) }
 
-    /// - Parameter take: what the bytes hold, in pieces.
-    /// - Returns: false if the bytes do not go on as a gzip stream.
+    /// - Parameter take: receives the decompressed data in chunks.
+    /// - Returns: false if the bytes are not valid gzip.
     func add(_ bytes: [UInt8], _ take: ([UInt8]) -> Void) -> Bool {
         guard isReady else { return false }
         var input = bytes
@@ -45,7 +45,7 @@ import CZlib
     }
 }
 
-/// A gzip stream that is written in pieces. Its pointers are set for the length of a call only.
+/// A streaming gzip compressor. Its buffer pointers are valid only during a call.
 @safe final class Gzip {
     private var stream = unsafe z_stream()
     private let isReady: Bool
@@ -65,8 +65,8 @@ import CZlib
 
     deinit { _ = unsafe deflateEnd(&stream) }
 
-    /// - Parameter isLast: the stream ends behind the bytes.
-    /// - Returns: what is to be written next; it may be nothing.
+    /// - Parameter isLast: these bytes end the stream.
+    /// - Returns: the compressed output, which may be empty.
     func add(_ bytes: [UInt8], isLast: Bool) -> [UInt8] {
         precondition(isReady, "zlib has the memory it asks for")
         var output: [UInt8] = []

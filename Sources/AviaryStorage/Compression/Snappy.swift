@@ -1,4 +1,4 @@
-/// Snappy's block format: literals, and copies of what came before.
+/// Snappy's block format: literals and back-references.
 ///
 /// Source: google/snappy, format_description.txt.
 enum Snappy {
@@ -6,7 +6,7 @@ enum Snappy {
         case invalid
     }
 
-    /// - Parameter limit: the most bytes that a block may hold; nothing is allocated for more.
+    /// - Parameter limit: the maximum decompressed size, checked before allocating.
     static func decompress(_ block: RawSpan, limit: Int) throws(Damage) -> [UInt8] {
         var reader = BlockReader(block)
         let count = try reader.varint()
@@ -39,7 +39,7 @@ enum Snappy {
         guard offset > 0, offset <= bytes.count, bytes.count + length <= count else {
             throw .invalid
         }
-        // What is copied may overlap with what is made.
+        // Source and destination may overlap.
         let start = bytes.count - offset
         for index in start..<start + length { bytes.append(bytes[index]) }
     }
@@ -119,7 +119,7 @@ enum Snappy {
     }
 }
 
-/// A place in a compressed block.
+/// A cursor over a compressed block.
 private struct BlockReader: ~Escapable {
     private let bytes: RawSpan
     private var position = 0
@@ -154,7 +154,7 @@ private struct BlockReader: ~Escapable {
         throw .invalid
     }
 
-    /// One less than the length, as the format has it.
+    /// The length minus one, as the format encodes it.
     mutating func literalLength(_ tag: Int) throws(Snappy.Damage) -> Int {
         let short = tag >> 2
         return short < 60 ? short : try integer(short - 59)

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// How a snapshot is packed; its name says so.
+/// A snapshot's compression, which its file suffix indicates.
 ///
 /// Source: SnapStream, ZooKeeper 3.9.5 (`snapshot.compression.method`).
 package enum SnapshotCompression: String, Hashable, Sendable, CaseIterable {
@@ -8,7 +8,7 @@ package enum SnapshotCompression: String, Hashable, Sendable, CaseIterable {
     case gz
     case snappy
 
-    /// What a file that begins so is packed with.
+    /// Detects the compression from a file's magic bytes.
     package init(startingWith bytes: some Sequence<UInt8>) {
         if bytes.starts(with: SnappyStream.magic) {
             self = .snappy
@@ -21,7 +21,7 @@ package enum SnapshotCompression: String, Hashable, Sendable, CaseIterable {
     package var suffix: String { self == .none ? "" : ".\(rawValue)" }
 }
 
-/// Packs the pieces of a snapshot as they are written.
+/// Compresses a snapshot's chunks as they are written.
 struct SnapshotCompressor {
     private enum Method {
         case gz(Gzip)
@@ -29,10 +29,10 @@ struct SnapshotCompressor {
     }
 
     private let method: Method
-    /// What does not fill a block yet.
+    /// Buffered input that does not fill a block yet.
     private var rest: [UInt8] = []
 
-    /// Nil for a snapshot that is not packed.
+    /// Nil for an uncompressed snapshot.
     init?(_ compression: SnapshotCompression) {
         switch compression {
         case .none: return nil
@@ -41,13 +41,13 @@ struct SnapshotCompressor {
         }
     }
 
-    /// What stands before the first piece.
+    /// The stream header, written before the first chunk.
     var head: [UInt8] {
         if case .snappy = method { return SnappyStream.head }
         return []
     }
 
-    /// - Returns: what is to be written next; it may be nothing.
+    /// - Returns: the compressed output, which may be empty.
     mutating func add(_ bytes: [UInt8], isLast: Bool) -> [UInt8] {
         switch method {
         case .gz(let stream): return stream.add(bytes, isLast: isLast)
@@ -69,14 +69,14 @@ struct SnapshotCompressor {
     }
 }
 
-/// The stream of snappy-java around the blocks: a head, then each block with its length before it.
+/// The framing of snappy-java: a header, and then length-prefixed blocks.
 enum SnappyStream {
     static let magic: [UInt8] = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0]
-    /// The magic, a version, and the least version that can read it.
+    /// The magic, a version, and the minimum compatible version.
     static let head = magic + length(1) + length(1)
     /// Uncompressed.
     static let blockByteCount = 32 << 10
-    /// What is taken for a block when it is read.
+    /// The largest block accepted when reading.
     static let maximumBlockByteCount = 1 << 20
 
     static func length(_ count: Int) -> [UInt8] {
@@ -84,10 +84,10 @@ enum SnappyStream {
     }
 }
 
-/// All that a compressed snapshot holds.
+/// The decompressed contents of a snapshot.
 ///
-/// It is held in memory while it is read: the sections behind the tree are told by how many bytes are
-/// left.
+/// It is held in memory, because the sections after the tree are identified by the number of bytes
+/// remaining.
 struct DecompressedSnapshot: Sendable {
     private var pieces: [[UInt8]] = []
     /// Where each piece begins.
@@ -110,7 +110,7 @@ struct DecompressedSnapshot: Sendable {
         if count > maximumBytes { throw .treeTooLarge }
     }
 
-    /// Fewer bytes than asked for at the end, and only there.
+    /// Returns fewer bytes than requested only at the end.
     func read(at offset: Int, count: Int) -> [UInt8] {
         var result: [UInt8] = []
         result.reserveCapacity(min(count, max(0, self.count - offset)))
@@ -188,7 +188,8 @@ struct DecompressedSnapshot: Sendable {
 }
 
 extension [Int] {
-    /// The first index whose element is so; those before it are not, and those after it are.
+    /// Binary search for the first index that satisfies the predicate. The array must be
+    /// partitioned by it.
     fileprivate func partitioningIndex(_ isSo: (Int) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {

@@ -1,7 +1,7 @@
 import AviaryWire
 import CChecksums
 
-/// Adler-32 (RFC 1950), as the log has it for each transaction and a snapshot for all before it.
+/// Adler-32 (RFC 1950), the checksum of each log entry and of snapshots.
 package struct Adler32: Hashable, Sendable {
     /// One more than the sum of the bytes.
     private var low: UInt64 = 1
@@ -9,12 +9,12 @@ package struct Adler32: Hashable, Sendable {
     private var high: UInt64 = 0
 
     private static let modulus: UInt64 = 65521
-    /// So many bytes can be added before 64 bits could overflow, and many more.
+    /// The bytes to add between reductions, well below what would overflow 64 bits.
     private static let runByteCount = 1 << 24
 
     package init() {}
 
-    /// As the files hold it: never negative.
+    /// The checksum as stored in files; never negative.
     package var value: Int64 { Int64(high << 16 | low) }
 
     package mutating func update(_ bytes: RawSpan) {

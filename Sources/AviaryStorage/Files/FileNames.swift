@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// `log.` and `snapshot.` and the hexadecimal zxid that the file begins with or shows.
+/// File names: `log.` or `snapshot.`, and the hexadecimal zxid of the first entry or of the tree.
 enum FileNames {
     static let logPrefix = "log."
     static let snapshotPrefix = "snapshot."
@@ -11,9 +11,9 @@ enum FileNames {
     ) -> String {
         snapshotPrefix + zxid.hexadecimal + compression.suffix
     }
-    /// While it is being written; nobody takes it for a snapshot.
+    /// The temporary name of a snapshot being written, which no server mistakes for a snapshot.
     static func unfinished(_ snapshot: String) -> String { unfinishedPrefix + snapshot }
-    /// A copy of what was cut off a log, for whoever wants to look.
+    /// The name for a copy of a log's truncated tail, kept for inspection.
     static func torn(_ log: String, at offset: Int) -> String { "torn.\(log).\(offset)" }
 
     /// The zxid in a name, if the name has this prefix and nothing else.
@@ -24,7 +24,7 @@ enum FileNames {
     }
 }
 
-/// A transaction log by its name: the zxid is that of its first entry.
+/// A transaction log file; the zxid in its name is that of its first entry.
 package struct LogFile: Hashable, Sendable {
     let zxid: Zxid
     let name: String
@@ -32,7 +32,7 @@ package struct LogFile: Hashable, Sendable {
 
     init?(_ entry: FileEntry) { self.init(entry, named: entry.name) }
 
-    /// One that a leader's history has replaced.
+    /// A log that was set aside when a leader's history replaced it.
     init?(replaced entry: FileEntry) {
         guard let name = ReplacedFiles.parse(entry.name)?.original else { return nil }
         self.init(entry, named: name)
@@ -57,30 +57,31 @@ package struct LogFile: Hashable, Sendable {
         sorted(try files.list()).map(\.name)
     }
 
-    /// Whether a file of this name is a log, be it one that a leader's history has replaced.
+    /// Whether this is the name of a log, including a replaced one.
     package static func isLog(_ name: String) -> Bool {
         let entry = FileEntry(name: name, size: 0)
         return LogFile(entry) != nil || LogFile(replaced: entry) != nil
     }
 
-    /// What an operator should hear who named a directory without logs: they may be elsewhere.
+    /// A hint for an operator who named a directory without logs, which may be elsewhere.
     package static func noteThatNoneIs(in directory: String) -> String {
         "there is no log in \(directory); if the server has a dataLogDir, name it with --log-dir"
     }
 
-    /// Those that a start from a snapshot does not need.
+    /// The logs that recovery from this snapshot does not need.
     static func before(_ snapshot: Zxid, in logs: [LogFile]) -> [LogFile] {
         let firstNeeded = logs.last { $0.zxid <= snapshot }?.zxid ?? snapshot
         return logs.filter { $0.zxid < firstNeeded }
     }
 
-    /// The logs of a server that may be writing them: each but the last has its final size.
+    /// Lists the logs of a server that may be running, such that all but the last have their final
+    /// size.
     ///
-    /// A listing alone can have the size that a log had before the next one, which it has too, was
-    /// begun. So the names are of one listing, and the sizes of another after it.
+    /// A single listing could include a new log along with a stale size for its predecessor. So the
+    /// names come from one listing, and the sizes from a later one.
     ///
-    /// - Parameter chosen: the names of those that are wanted, which may be replaced ones; nil is all that
-    ///   are in use.
+    /// - Parameter chosen: the names to include, which may be replaced logs; nil means all live
+    ///   logs.
     static func settled<Files: FileSystem & ~Copyable>(
         in files: borrowing Files, named chosen: [String]? = nil
     ) throws(StorageError) -> [LogFile] {
@@ -92,7 +93,7 @@ package struct LogFile: Hashable, Sendable {
     }
 }
 
-/// A snapshot by its name: what is after the zxid has to be replayed on it.
+/// A snapshot file; transactions after the zxid in its name must be replayed on it.
 package struct SnapshotFile: Hashable, Sendable {
     let zxid: Zxid
     package let name: String
@@ -101,14 +102,14 @@ package struct SnapshotFile: Hashable, Sendable {
 
     init?(_ entry: FileEntry) { self.init(entry, named: entry.name) }
 
-    /// One that has not got its name yet.
+    /// A snapshot that still has its temporary name.
     init?(unfinished entry: FileEntry) {
         let prefix = FileNames.unfinishedPrefix
         guard entry.name.hasPrefix(prefix) else { return nil }
         self.init(entry, named: String(entry.name.dropFirst(prefix.count)))
     }
 
-    /// One that a leader's history has replaced.
+    /// A snapshot that was set aside when a leader's history replaced it.
     init?(replaced entry: FileEntry) {
         guard let name = ReplacedFiles.parse(entry.name)?.original else { return nil }
         self.init(entry, named: name)

@@ -1,10 +1,9 @@
 import AviaryWire
 
 extension FileSystem where Self: ~Copyable {
-    /// Writes a small file of text anew. Returns when that would outlive a crash; until then there is what
-    /// was there before.
+    /// Atomically replaces a small text file, and returns when the change is durable.
     ///
-    /// - Parameter prepare: gets the new file while it is empty and has another name.
+    /// - Parameter prepare: called with the new file while it is empty and has its temporary name.
     package mutating func replace(
         _ name: String, with text: String,
         prepare: (inout Self, String) throws(StorageError) -> Void = { _, _ in }
@@ -30,13 +29,13 @@ extension FileSystem where Self: ~Copyable {
         return String(decoding: try read(name, at: 0, count: min(entry.size, limit)), as: UTF8.self)
     }
 
-    /// Removes those of the files that exist, and returns when that would outlive a crash.
+    /// Removes those of the files that exist, and returns when the removal is durable.
     package mutating func removeDurably(_ names: [String]) throws(StorageError) {
         let present = try list().map(\.name).filter(names.contains).sorted()
         for name in present { try remove(name) }
         if !present.isEmpty { try syncDirectory() }
     }
 
-    /// What a crash may leave behind.
+    /// The temporary name, which a crash may leave behind.
     static func unfinishedName(of name: String) -> String { name + ".new" }
 }

@@ -3,23 +3,23 @@
 ///
 /// Offsets and sizes are in bytes.
 package protocol FileSystem: ~Copyable {
-    /// The directory, for messages; two values have the same only if they are of the same.
+    /// The directory, for messages. Equal only for values that refer to the same directory.
     var directory: String { get }
     /// The files in the directory, in no particular order.
     func list() throws(StorageError) -> [FileEntry]
-    /// Fewer bytes than asked for at the end of the file, and only there.
+    /// Returns fewer bytes than requested only at the end of the file.
     func read(_ file: String, at offset: Int, count: Int) throws(StorageError) -> [UInt8]
-    /// Makes the file empty, whether or not it is there.
+    /// Creates an empty file, truncating an existing one.
     mutating func create(_ file: String) throws(StorageError)
     mutating func write(_ bytes: RawSpan, to file: String, at offset: Int) throws(StorageError)
-    /// Makes the file at least so long, the rest zeros, and reserves the space for it.
+    /// Extends the file with zeros to at least this size, and allocates the space.
     mutating func extend(_ file: String, to size: Int) throws(StorageError)
     mutating func truncate(_ file: String, to size: Int) throws(StorageError)
-    /// Returns when everything written to the file will outlive a crash.
+    /// Returns when everything written to the file is durable.
     mutating func sync(_ file: String) throws(StorageError)
-    /// Returns when every file's name will outlive a crash, if the file system can see to that.
+    /// Returns when the directory's entries are durable, if the file system supports that.
     mutating func syncDirectory() throws(StorageError)
-    /// Takes the place of a file that has the name already.
+    /// Replaces any existing file with the new name.
     mutating func rename(_ file: String, to name: String) throws(StorageError)
     mutating func remove(_ file: String) throws(StorageError)
     /// No more is written to the file for now.
@@ -39,13 +39,13 @@ package struct FileEntry: Hashable, Sendable {
 /// What went wrong with the files, and what an operator can do.
 package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: Hashable, Sendable {
-        /// The operating system refused.
+        /// A system call failed.
         case failed
-        /// Another process has the directory.
+        /// Another process holds the directory's lock.
         case inUse
         /// The bytes are not what was written.
         case corrupt
-        /// Files that must be there are not.
+        /// Required files are missing.
         case missing
         /// A file is where it must not be.
         case misplaced
@@ -54,13 +54,13 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
     package let code: Code
     /// What happened, to which file, and what to do.
     package let message: String
-    /// The file's name in its directory, if it is about one.
+    /// The name of the file concerned, if any.
     package let file: String?
     /// Where in the file, in bytes.
     package let offset: Int?
-    /// What the operating system or the decoder said.
+    /// The error from the operating system or the decoder.
     package let cause: String?
-    /// The disk is full, or this user's part of it.
+    /// The disk is full, or the user's disk quota is exhausted.
     package let isOutOfRoom: Bool
 
     package init(
@@ -77,7 +77,7 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
 
     package var description: String { message }
 
-    /// What to do about a member's data that is of no use.
+    /// The advice for a member whose data is unusable.
     static func remedy(joiningWithout directory: String) -> String {
         "if a majority of the ensemble runs without this member, move \(directory) away, and the one "
             + "in dataLogDir if there is one, and start it again: its leader then sends it all data"

@@ -8,7 +8,7 @@ struct FileWindow: Sendable {
     private(set) var bytes: [UInt8] = []
     /// The file's offset of the first byte in the window.
     private(set) var start = 0
-    /// What the file holds, if it is compressed; offsets and the size are those of it.
+    /// The decompressed content of a compressed file; offsets and `size` then refer to it.
     private let content: DecompressedSnapshot?
 
     private static let usualByteCount = 1 << 20
@@ -21,9 +21,9 @@ struct FileWindow: Sendable {
 
     var end: Int { start + bytes.count }
 
-    /// Sees that so many bytes from an offset are in the window.
+    /// Ensures that the window holds `count` bytes from an offset.
     ///
-    /// - Returns: false if the file is shorter. Never more than the file has is allocated.
+    /// - Returns: false if the file is shorter. Never allocates more than the file's size.
     mutating func fill<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, from offset: Int, count: Int
     ) throws(StorageError) -> Bool {
@@ -82,7 +82,7 @@ struct FileWindow: Sendable {
 
     // MARK: Searching
 
-    /// The offset behind the last byte from an offset on that is not zero; nil if all are.
+    /// The offset just past the last non-zero byte at or after `offset`; nil if all are zero.
     mutating func endOfContent<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, from offset: Int
     ) throws(StorageError) -> Int? {

@@ -1,7 +1,7 @@
 package import AviaryWire
 package import NIOCore
 
-/// An entry as its bytes stand in the log and travel in a proposal: header, record and digest.
+/// An encoded entry, as stored in the log and sent in a proposal: header, record and digest.
 package struct LoggedEntry: Hashable, Sendable {
     package let zxid: Zxid
     package let payload: ByteBuffer
@@ -12,18 +12,17 @@ package struct LoggedEntry: Hashable, Sendable {
     }
 }
 
-/// What the log holds of a server's past, also while it is appended to.
+/// Reads committed history from the log, even while it is being appended to.
 package enum LogHistory {
-    /// The entries from the last one at or before a zxid through another, for a learner that lacks
-    /// what is between.
+    /// Reads from the last entry at or before `first` through `last`, to synchronize a learner.
     ///
-    /// Nothing behind the last of them is looked at: an entry may be half written there.
-    /// Source: LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
+    /// Nothing after `last` is read, since it may be half written. Source:
+    /// LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
     ///
-    /// - Precondition: `last` would outlive a crash.
-    /// - Parameter limitBytes: of all payloads together.
-    /// - Returns: nil if the log does not reach back so far, if an entry is missing (ZOOKEEPER-2418),
-    ///   or if it is too much to be worth it.
+    /// - Precondition: `last` is durable.
+    /// - Parameter limitBytes: the maximum total size of the payloads.
+    /// - Returns: nil if the log does not reach back that far, if an entry is missing
+    ///   (ZOOKEEPER-2418), or if the entries exceed `limitBytes`.
     package static func read<Files: FileSystem & ~Copyable>(
         from first: Zxid, through last: Zxid, limitBytes: Int, in files: borrowing Files
     ) throws(StorageError) -> [LoggedEntry]? {
@@ -51,8 +50,8 @@ package enum LogHistory {
         SnapshotFile.sorted(try files.list()).last?.size ?? 0
     }
 
-    /// Whether the log brings a tree from one transaction to another: nothing is missing between
-    /// them, and the second is there. O(bytes of the logs between).
+    /// Whether the log has every transaction after `first` through `last`. O(bytes of the logs
+    /// between).
     static func leads<Files: FileSystem & ~Copyable>(
         from first: Zxid, to last: Zxid, in files: borrowing Files
     ) throws(StorageError) -> Bool {
@@ -110,11 +109,11 @@ package enum LogHistory {
     }
 }
 
-/// The last entries that were read, so many and no more, and without a gap.
+/// A ring buffer of the most recently read entries, without gaps.
 struct RecentEntries: Sendable {
     private let limit: Int
     private var entries: [LoggedEntry] = []
-    /// Where in the array the first one is.
+    /// The array index of the oldest entry.
     private var start = 0
     private(set) var last: Zxid?
 

@@ -3,28 +3,28 @@ import NIOCore
 
 /// Reads a log file entry by entry, a window at a time.
 ///
-/// Where Apache takes anything odd for the end of the file, this looks behind it: no intact entry
-/// is given up in silence, and none is hidden by one damaged byte.
-/// Source: FileTxnLog.FileTxnIterator.next, ZooKeeper 3.9.5.
+/// Apache treats any anomaly as the end of the file. This reader scans past it, so that one corrupt
+/// byte cannot silently hide intact entries. Source: FileTxnLog.FileTxnIterator.next, ZooKeeper
+/// 3.9.5.
 struct LogReader: Sendable {
     private let file: LogFile
     private var window: FileWindow
     /// Where the next entry begins.
     private(set) var offset: Int
-    /// Of the last entry; in the window until the next one is read.
+    /// The last entry's payload, which stays in the window until the next read.
     private var payloadOffsets = 0..<0
 
     enum Next {
         case entry(LogEntry)
-        /// A whole entry but for its end mark, and nothing behind it: the last write stopped there.
+        /// A final entry that is complete except for its end mark: the last write stopped there.
         case unmarked(LogEntry)
-        /// Zeros, or nothing at all.
+        /// Zeros, or the end of the file.
         case end
-        /// An entry that was not written to its end.
+        /// A partially written entry.
         case torn
     }
 
-    /// What the prefix of an entry claims; nothing of it is believed yet.
+    /// An entry's checksum and extent as its prefix states them, not yet verified.
     private struct Frame {
         let checksum: Int64
         let payload: Range<Int>
@@ -38,7 +38,7 @@ struct LogReader: Sendable {
         window = FileWindow(name: file.name, size: file.size)
     }
 
-    /// The last entry's bytes as they stand in the file, without its frame.
+    /// The last entry's encoded bytes, without its frame.
     ///
     /// - Precondition: an entry was just read.
     var payload: ByteBuffer {
@@ -54,8 +54,8 @@ struct LogReader: Sendable {
     /// Calls `body` for each entry of the file, with its offset and this reader, until that returns
     /// false.
     ///
-    /// - Returns: what is to be put right at the end of the file if it is the last one; nil if there
-    ///   is nothing, or `body` stopped.
+    /// - Returns: the repair that the file's tail needs if this is the last log; nil if it needs
+    ///   none, or `body` stopped.
     mutating func readAll<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files,
         _ body: (LogEntry, _ offset: Int, LogReader) throws(StorageError) -> Bool
@@ -91,8 +91,8 @@ struct LogReader: Sendable {
         }
     }
 
-    /// - Returns: false if the file was never begun: it ends, or is all zeros, before the header is
-    ///   complete.
+    /// - Returns: false if the file was never initialized: it ends, or is all zeros, before the
+    ///   header is complete.
     mutating func checkHeader<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> Bool {
@@ -125,7 +125,7 @@ struct LogReader: Sendable {
         return .entry(try take(frame, files))
     }
 
-    /// Nil if there is no room for one, or its length is still zero.
+    /// Nil if too few bytes remain for a prefix, or its length is still zero.
     private mutating func frame<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> Frame? {
@@ -177,8 +177,8 @@ struct LogReader: Sendable {
 // MARK: - Where the entries end
 
 extension LogReader {
-    /// What stands where no entry can be read: nothing, what a crash left of the last write, or
-    /// damage.
+    /// Classifies the bytes at which no entry can be read: a clean end, a torn write, or
+    /// corruption.
     private mutating func judgeEnd<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> Next {
@@ -213,7 +213,7 @@ extension LogReader {
         return true
     }
 
-    /// Where behind the entry that cannot be read an intact one begins.
+    /// The offset of the first intact entry after the unreadable one.
     private mutating func findEntry<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, before contentEnd: Int
     ) throws(StorageError) -> Int? {
@@ -239,8 +239,8 @@ extension LogReader {
         return nil
     }
 
-    /// Whether the entry is whole if only its length were another: then that was damaged, and no
-    /// write stopped in it.
+    /// Whether the entry would be valid with a different length. If so, the length field is
+    /// corrupt, and this is not a torn write.
     private mutating func isOfAnotherLength<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, before contentEnd: Int
     ) throws(StorageError) -> Bool {

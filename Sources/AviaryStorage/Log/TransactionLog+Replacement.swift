@@ -1,11 +1,11 @@
 package import AviaryCore
 package import AviaryWire
 
-/// What a leader may ask of a learner's past.
+/// Changes to a learner's stored history that synchronization with a leader requires.
 extension TransactionLog where Files: ~Copyable {
-    /// To be called before a member's transaction is appended: sees that Apache's server will start on
-    /// what is there, also if the transaction is the first of an epoch that is not saved as current yet.
-    /// Within an epoch it does nothing.
+    /// Call before appending a member's transaction. Ensures that Apache's server can start on this
+    /// directory even if the transaction is the first of an epoch that is not yet saved as current.
+    /// Does nothing within an epoch.
     ///
     /// - Parameter epochFiles: the directory of `EpochFiles`.
     package mutating func enterEpoch(
@@ -18,15 +18,14 @@ extension TransactionLog where Files: ~Copyable {
 
     /// Drops everything after a transaction, from log and snapshots.
     ///
-    /// What is later goes from its end on, first the snapshots and then the log: after a crash there
-    /// is what was before, or a beginning of it that ends no earlier than it should. The tree is to
-    /// be recovered anew.
-    /// Source: FileTxnLog.truncate, ZooKeeper 3.9.5, which keeps the snapshots and so what it was to
-    /// drop (pitfall H.1), and does not see whether the transaction is there at all.
+    /// Later data is removed newest first, snapshots before logs, so a crash leaves a prefix of the
+    /// old history that reaches at least this zxid. The tree must then be recovered again. Source:
+    /// FileTxnLog.truncate, ZooKeeper 3.9.5, which keeps the snapshots and hence the data that it
+    /// should drop (pitfall H.1), and does not check that the transaction exists.
     ///
-    /// - Returns: where a copy of what was dropped is; nil if that was nothing.
+    /// - Returns: the saved copy of the dropped data; nil if nothing was dropped.
     /// - Throws: `missing`, with nothing changed, if log and snapshots do not lead to exactly this
-    ///   transaction. After any error the server must not go on with what it has in memory.
+    ///   transaction. After any error the server must not continue with its in-memory state.
     @discardableResult
     package mutating func truncate(
         after zxid: Zxid, in snapshots: inout SnapshotStore<Files>
@@ -42,15 +41,16 @@ extension TransactionLog where Files: ~Copyable {
         return try ReplacedFiles(number: number, snapshots.files, logs: files)
     }
 
-    /// Makes a snapshot that a leader sent all there is; the log begins anew behind it.
+    /// Replaces all stored data with a leader's snapshot; the log restarts after it.
     ///
-    /// A crash leaves either all that was there before or the snapshot alone.
+    /// A crash leaves either all the old data or only the snapshot.
     ///
-    /// - Parameter didWrite: called with the bytes of each piece, so that it can take its time.
-    /// - Returns: where everything else is now; nil if there was nothing, or no more than an earlier
-    ///   snapshot of a leader.
-    /// - Throws: if the disk fails. It may be tried again, but nothing else may be done before it has
-    ///   succeeded: the old log may be gone.
+    /// - Parameter didWrite: called with the size of each chunk, so that the caller can throttle
+    ///   the write.
+    /// - Returns: the files that were set aside; nil if there were none, or only an earlier
+    ///   snapshot from a leader.
+    /// - Throws: if the disk fails. The call may be retried, but nothing else may be done until it
+    ///   succeeds: the old log may be gone.
     @discardableResult
     package mutating func replace(
         with snapshot: TreeSnapshot, in snapshots: inout SnapshotStore<Files>,
@@ -65,7 +65,7 @@ extension TransactionLog where Files: ~Copyable {
     /// - Precondition: no file is open.
     private mutating func cut(after zxid: Zxid, _ number: Int) throws(StorageError) {
         let logs = LogFile.sorted(try files.list())
-        // The newest first, each for good: a log that is missing among others ends the next start.
+        // Newest first, syncing each: a gap between logs would fail the next startup.
         for log in logs.reversed() where log.zxid > zxid {
             try ReplacedFiles.replace(log.name, number, in: &files)
             try files.syncDirectory()
@@ -79,13 +79,13 @@ extension TransactionLog where Files: ~Copyable {
                 try files.close(log.name)
                 break
             }
-            // Begun, and never written to.
+            // Created but never written to.
             try files.remove(log.name)
         }
         try files.syncDirectory()
     }
 
-    /// Where in a log the last entry ends that is to stay.
+    /// The end offset of the last entry to keep in a log.
     private func end(of log: LogFile, after zxid: Zxid) throws(StorageError) -> Int {
         var reader = LogReader(log)
         guard try reader.checkHeader(files) else { return 0 }
@@ -94,13 +94,13 @@ extension TransactionLog where Files: ~Copyable {
             guard case .entry(let entry) = try reader.next(files), entry.header.zxid <= zxid else {
                 return start
             }
-            // What is behind it may be damaged.
+            // Stop here: later entries may be corrupt.
             if entry.header.zxid == zxid { return reader.offset }
         }
     }
 
-    /// Copies what is about to be cut off a log into one of its own. Where that fails there is no copy:
-    /// the leader's history is what counts.
+    /// Copies a log's tail to its own file before truncation. Best effort, since the leader's
+    /// history is authoritative.
     private mutating func keepEnd(
         of log: LogFile, from offset: Int, after zxid: Zxid, _ number: Int
     ) throws(StorageError) {

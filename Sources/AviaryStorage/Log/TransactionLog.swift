@@ -2,24 +2,24 @@ package import AviaryWire
 import NIOCore
 
 /// Writes ZooKeeper's transaction log: files `log.<zxid>` of a header and framed, checksummed
-/// entries, lengthened ahead of need.
+/// entries, with preallocated space.
 ///
-/// After an error what was appended is kept, and `flush` may be tried again. What the file holds
-/// behind the last sync is not known then, and a second sync that succeeds would prove nothing about
-/// what the first one lost: so the file is cut there, and everything goes into a new one.
+/// After an error the appended entries are kept, and `flush` may be retried. The file's contents
+/// after the last sync are then unknown, and a later successful sync would not prove that the
+/// failed one lost nothing. So the file is truncated there, and the entries go to a new file.
 ///
-/// Source: FileTxnLog, ZooKeeper 3.9.5, which ends the server at the first error. Nothing may be
-/// acknowledged before `flush` has returned.
+/// Source: FileTxnLog, ZooKeeper 3.9.5, which exits at the first error. Nothing may be acknowledged
+/// before `flush` has returned.
 package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
     var files: Files
     private let preallocateBytes: Int
     private let sizeLimitBytes: Int
     private var current: Segment?
-    /// The last one that was taken.
+    /// The zxid of the last appended transaction.
     package private(set) var lastZxid: Zxid
     /// Appended and not known to be durable; flushed as one.
     private var pending = ByteBuffer()
-    /// The first of them.
+    /// The zxid of the first pending entry.
     private var firstPending: Zxid?
     /// An operation on the current file has failed.
     private var isSuspect = false
@@ -28,13 +28,13 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         let name: String
         /// Bytes written.
         var position = 0
-        /// Bytes the file has, with those reserved.
+        /// The file's size, including preallocated space.
         var size = 0
     }
 
     /// - Parameters:
     ///   - preallocateBytes: the steps in which a file grows; 0 lets it grow as it is written.
-    ///   - sizeLimitBytes: a longer file is followed by a new one; 0 is without limit.
+    ///   - sizeLimitBytes: the log is rolled once a file exceeds this; 0 means no limit.
     ///   - lastZxid: the last one in the log, as recovered.
     package init(
         files: consuming Files, preallocateBytes: Int, sizeLimitBytes: Int, lastZxid: Zxid
@@ -45,7 +45,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         self.lastZxid = lastZxid
     }
 
-    /// Takes a transaction for the next `flush`.
+    /// Buffers a transaction for the next `flush`.
     ///
     /// - Precondition: the zxid is higher than all before it.
     package mutating func append(zxid: Zxid, payload: RawSpan) {
@@ -60,7 +60,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         lastZxid = zxid
     }
 
-    /// Returns when all that was appended will outlive a crash.
+    /// Returns when everything appended is durable.
     package mutating func flush() throws(StorageError) {
         if isSuspect { try abandon() }
         guard let firstPending else { return }
@@ -92,7 +92,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         current = nil
     }
 
-    /// Everything before is settled, and the next transaction, of any later zxid, opens a new file.
+    /// Resets the last zxid. The next transaction, with any later zxid, opens a new file.
     ///
     /// - Precondition: the log was rolled.
     mutating func restart(after zxid: Zxid) {
@@ -101,7 +101,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         lastZxid = zxid
     }
 
-    /// Leaves a file in which something went wrong with what is known to be in it, and no more.
+    /// Truncates a file to its last synced position after an error, and closes it.
     private mutating func abandon() throws(StorageError) {
         if let segment = current {
             try files.truncate(segment.name, to: segment.position)
@@ -127,7 +127,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         segment.position = end
         current = segment
         firstPending = nil
-        // `clear` alone would keep whatever a storm once needed.
+        // `clear` alone would keep the capacity of the largest burst.
         if pending.capacity > Self.keptByteCount {
             pending = ByteBuffer()
         } else {
@@ -135,11 +135,11 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         }
     }
 
-    /// The buffer of a larger batch is given back.
+    /// A buffer larger than this is freed after its batch.
     private static var keptByteCount: Int { 1 << 20 }
 
-    /// The name and the header are durable before space is reserved: a crash leaves no file that is
-    /// longer than what is known of it.
+    /// The name and header are synced before space is preallocated, so a crash cannot leave a
+    /// preallocated file without a header.
     private mutating func open(_ zxid: Zxid) throws(StorageError) {
         let name = FileNames.log(zxid)
         if let entry = try files.list().first(where: { $0.name == name }),
@@ -171,11 +171,11 @@ enum LogFormat {
     /// Before the payload: checksum and length.
     static let prefixByteCount = 12
     static let terminator = UInt8(ascii: "B")
-    /// What an entry has around its payload.
+    /// The bytes of framing around an entry's payload.
     static let frameByteCount = prefixByteCount + 1
     /// A transaction's header alone.
     static let smallestPayloadByteCount = 32
     static let smallestEntryByteCount = smallestPayloadByteCount + frameByteCount
-    /// Room that is always kept at the end of a file, so that it ends in zeros.
+    /// Space that is always kept free at the end of a file, so that it ends in zeros.
     static let reserveByteCount = 4096
 }

@@ -1,7 +1,7 @@
 package import AviaryCore
 import AviaryWire
 
-/// A copy of a server's state, made from its files while it may go on writing them.
+/// A copy of a server's state, made from its files while it may still be writing them.
 ///
 /// The log files are listed once, after the snapshot was read. Each but the last was finished when
 /// it was listed, and the last is copied up to its last whole entry: so the copy is what the server
@@ -9,7 +9,7 @@ import AviaryWire
 package struct Backup: Sendable {
     package struct Settings: Sendable {
         package var recovery: Recovery.Settings
-        /// Every snapshot and log that is there, so that earlier transactions can be gone back to.
+        /// Copies all snapshots and logs, so that earlier states can be restored too.
         package var includesAll = false
 
         package init(recovery: Recovery.Settings) {
@@ -34,16 +34,16 @@ package struct Backup: Sendable {
         "the member was still recovering, and may lack acknowledged writes; prefer another member's data"
 
     private static let attempts = 10
-    /// How often what looks damaged at the end of a log that is being written is read again.
+    /// How many times to read the active log when its tail looks corrupt.
     private static let looks = 5
 
     package init(_ settings: Settings) {
         self.settings = settings
     }
 
-    /// Copies into an empty directory, and recovers the copy to see that a server would.
+    /// Copies into an empty directory, and recovers the copy to verify that a server could.
     ///
-    /// - Parameter pause: waits a little for the server, before something is tried again.
+    /// - Parameter pause: waits briefly before a retry.
     /// - Returns: the tree of the copy.
     package mutating func make<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
         of files: borrowing Source, logs logFiles: borrowing Source, to target: inout Target,
@@ -64,7 +64,7 @@ package struct Backup: Sendable {
         }
     }
 
-    /// A purge, a new log or a new snapshot changes them.
+    /// The file names, which change with a purge, a new log or a new snapshot.
     private func names<Source: FileSystem & ~Copyable>(
         _ files: borrowing Source, _ logFiles: borrowing Source
     ) throws(StorageError) -> [String] {
@@ -102,7 +102,7 @@ package struct Backup: Sendable {
         return try verify(target, source)
     }
 
-    /// - Returns: the zxid of the newest snapshot that is whole.
+    /// - Returns: the zxid of the newest snapshot that is intact.
     private mutating func copySnapshots<
         Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable
     >(_ files: borrowing Source, _ target: inout Target) throws(StorageError) -> Zxid {
@@ -126,7 +126,7 @@ package struct Backup: Sendable {
         return newest
     }
 
-    /// One that is there and that the disk does not give back is as good as damaged.
+    /// A snapshot that exists but cannot be read counts as corrupt.
     private func isWhole<Source: FileSystem & ~Copyable>(
         _ snapshot: SnapshotFile, _ files: borrowing Source
     ) throws(StorageError) -> Bool {
@@ -147,7 +147,7 @@ package struct Backup: Sendable {
         let firstNeeded = all.lastIndex { $0.zxid <= snapshot } ?? 0
         for log in settings.includesAll ? all[...] : all.dropFirst(firstNeeded) {
             let content = try measure(log, isLast: log == all.last, files, pause)
-            // Zeros, or a first entry that is not whole yet.
+            // Only zeros, or an incomplete first entry.
             guard let last = content.last else { continue }
             try FileCopy.copy(log.name, byteCount: content.byteCount, from: files, to: &target)
             logs.append(CopiedFile(name: log.name, byteCount: content.byteCount))
@@ -155,7 +155,7 @@ package struct Backup: Sendable {
         }
     }
 
-    /// How far a log has whole entries, and the last one's zxid.
+    /// The length of a log's complete entries, and the last one's zxid.
     private func measure<Source: FileSystem & ~Copyable>(
         _ log: LogFile, isLast: Bool, _ files: borrowing Source, _ pause: () -> Void
     ) throws(StorageError) -> (byteCount: Int, last: Zxid?) {
@@ -170,11 +170,11 @@ package struct Backup: Sendable {
                     last = (offset, entry.header.zxid)
                     return true
                 }
-                // Without its end mark the last entry is not whole.
+                // Without its end mark the last entry is incomplete.
                 if let last, repair?.action == .mark { return (last.start, zxidBefore) }
                 return (repair?.offset ?? log.size, last?.zxid)
             } catch {
-                // A page of what is being written may be seen before the one in front of it.
+                // A later page of a concurrent write may become visible before an earlier one.
                 guard isLast, error.code == .corrupt, look < Self.looks else { throw error }
             }
             look += 1

@@ -4,7 +4,7 @@ import AviaryWire
 enum FileCopy {
     private static let pieceByteCount = 1 << 20
 
-    /// Copies the first bytes of a file, durably but for its name.
+    /// Copies a prefix of a file. Syncs the copy, but not the directory.
     static func copy<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
         _ file: String, byteCount: Int, from source: borrowing Source, to target: inout Target
     ) throws(StorageError) {
@@ -25,7 +25,8 @@ enum FileCopy {
         try target.close(file)
     }
 
-    /// Copies a part of a log into another file of its directory, durably but for the name.
+    /// Copies a range of a log to another file in its directory. Syncs the copy, but not the
+    /// directory.
     static func copy<Files: FileSystem & ~Copyable>(
         _ part: Range<Int>, of log: LogFile, to copy: String, startingWith head: [UInt8] = [],
         in files: inout Files
@@ -44,11 +45,11 @@ enum FileCopy {
         try files.close(copy)
     }
 
-    /// Copies those of a member's files about its epochs and its history that are there.
+    /// Copies whichever of a member's epoch and history files exist.
     ///
-    /// The accepted epoch is raised first and the current one after it, so that they are read in the
-    /// other order: the copy never has a current epoch that was not accepted. Likewise, it has no history id
-    /// without a lineage.
+    /// The accepted epoch is raised first and the current one after it, so they are read in reverse
+    /// order: the copy never has a current epoch that was not accepted. Likewise, it has no history
+    /// id without a lineage.
     ///
     /// - Returns: the names of what was copied.
     static func copyEpochs<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(

@@ -4,46 +4,46 @@ package import AviaryWire
 package struct LogCheck: Hashable, Sendable {
     package struct Finding: Hashable, Sendable {
         package enum Kind: String, Hashable, Sendable {
-            /// Bytes are not what was written.
+            /// The bytes are corrupt.
             case damaged
-            /// The last entry was not written to its end.
+            /// The last entry was only partially written.
             case torn
-            /// The last entry is whole but for its end mark.
+            /// The last entry is complete except for its end mark.
             case unmarked
-            /// There is not even a header.
+            /// The file has no header.
             case empty
             /// Transactions are missing before an entry.
             case gap
             /// An entry's zxid is not above the one before it.
             case order
-            /// The file's name has another zxid than its first entry.
+            /// The zxid in the file name differs from the first entry's.
             case misnamed
         }
 
         package let kind: Kind
         /// In bytes.
         package let offset: Int
-        /// What is there.
+        /// A description of the problem.
         package let message: String
-        /// What a start does that comes to it.
+        /// What startup does when it encounters the problem.
         package let consequence: String
     }
 
     package let file: String
     /// In bytes.
     package let size: Int
-    /// Transactions.
+    /// The number of transactions.
     package private(set) var count = 0
     package private(set) var first: TxnHeader?
     package private(set) var last: TxnHeader?
-    /// Where the last whole entry ends; behind it are zeros, if all is well.
+    /// The end of the last complete entry; in a healthy log only zeros follow.
     package private(set) var contentEnd = 0
     package private(set) var findings: [Finding] = []
 
-    /// Checks logs one after the other, and that each goes on where the one before it ends.
+    /// Checks each log, and that it continues where the previous one ends.
     ///
     /// - Parameters:
-    ///   - names: of the files to check; nil is all logs.
+    ///   - names: the files to check; nil means all logs.
     ///   - body: called with each log in order, as soon as it was read.
     package static func checkLogs<Files: FileSystem & ~Copyable>(
         in files: borrowing Files, names: [String]? = nil, _ body: (LogCheck) -> Void
@@ -79,7 +79,7 @@ package struct LogCheck: Hashable, Sendable {
         self.size = size
     }
 
-    /// Whether entries may have been lost behind the last one.
+    /// Whether entries may have been lost after the last one.
     private var endsUnknown: Bool { findings.contains { $0.kind == .damaged || $0.kind == .empty } }
 
     private mutating func read<Files: FileSystem & ~Copyable>(
@@ -154,7 +154,7 @@ package struct LogCheck: Hashable, Sendable {
 }
 
 extension LogRepair {
-    /// What a start does, in words.
+    /// Describes what startup does about this repair.
     package var order: String {
         switch action {
         case .remove: "a start removes \(log.name), which holds no transaction"

@@ -1,7 +1,7 @@
 package import AviaryText
 package import AviaryWire
 
-/// A transaction, and where it stands.
+/// A transaction and its location in the log.
 package struct LogRecord: Hashable, Sendable {
     package let file: String
     /// Of the entry in its file, in bytes.
@@ -9,7 +9,7 @@ package struct LogRecord: Hashable, Sendable {
     package let entry: LogEntry
 }
 
-/// Goes through the transaction logs of a directory, also while a server writes them.
+/// Iterates over the transaction logs of a directory, even while a server writes them.
 package struct LogCursor: Sendable {
     private var reader: LogReader?
     private var current: LogFile?
@@ -20,11 +20,11 @@ package struct LogCursor: Sendable {
     private let isFollowing: Bool
     /// The newest log that was listed.
     private var newest: LogFile?
-    /// How files ended, where they did not end behind a whole entry.
+    /// The irregular endings of files that did not end with a complete entry.
     package private(set) var ends: [LogRepair] = []
 
     /// - Parameters:
-    ///   - names: of the files to read; nil is all logs.
+    ///   - names: the files to read; nil means all logs.
     ///   - zxid: logs that end before it are left out.
     ///   - following: `refresh` will be called for what is appended later.
     package init<Files: FileSystem & ~Copyable>(
@@ -39,7 +39,7 @@ package struct LogCursor: Sendable {
 
     /// The next transaction; nil if there is none, or none yet.
     ///
-    /// - Throws: `corrupt`, and the place stays as it is, so that it can be tried again.
+    /// - Throws: `corrupt`, leaving the position unchanged so that the call can be retried.
     package mutating func next<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> LogRecord? {
@@ -76,7 +76,7 @@ package struct LogCursor: Sendable {
         return current
     }
 
-    /// The reader of a file behind its header; nil if the file has none yet.
+    /// A reader positioned past the file's header; nil if the file has none yet.
     private mutating func begin<Files: FileSystem & ~Copyable>(
         _ file: LogFile, _ files: borrowing Files
     ) throws(StorageError) -> LogReader? {
@@ -97,7 +97,7 @@ package struct LogCursor: Sendable {
 
     // MARK: Following
 
-    /// Takes in what was written since; false if that is nothing.
+    /// Picks up newly written data; false if there is none.
     package mutating func refresh<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> Bool {
@@ -107,7 +107,7 @@ package struct LogCursor: Sendable {
         newest = later.last ?? newest
         guard let current else { return !later.isEmpty }
         guard let now = logs.first(where: { $0.name == current.name }) else {
-            // It was purged; what it held beyond this place is in later logs only.
+            // The log was purged; continue with the later ones.
             end(LogRepair(action: .shorten, log: current, offset: 0))
             return !later.isEmpty
         }
@@ -118,7 +118,7 @@ package struct LogCursor: Sendable {
         return isLonger || !later.isEmpty
     }
 
-    /// A look at the first bytes: the zeros that a server reserves are not read each time.
+    /// Checks only an entry prefix, so that the preallocated zeros are not read on every poll.
     private func hasContent<Files: FileSystem & ~Copyable>(
         _ file: LogFile, at offset: Int, _ files: borrowing Files
     ) throws(StorageError) -> Bool {

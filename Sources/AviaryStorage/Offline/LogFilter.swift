@@ -1,8 +1,9 @@
 package import AviaryWire
 
-/// Which transactions of a log are wanted; nil is without that limit.
+/// Selects transactions from a log. A nil criterion matches everything.
 package struct LogFilter: Hashable, Sendable {
-    /// At or below it; of a multi or a closed session one path is enough.
+    /// Matches this path and its descendants. For a multi or closeSession, one matching path
+    /// suffices.
     package var path: Path?
     package var session: SessionID?
     package var firstZxid: Zxid?

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// How far the files of a server go, however damaged they are.
+/// Finds the highest zxid in a server's files, even if they are corrupt.
 package enum NewestZxid {
     /// The last transaction that a file has or is named after; zero if there is none.
     package static func find<Files: FileSystem & ~Copyable>(
@@ -15,13 +15,13 @@ package enum NewestZxid {
                 newest = max(newest, record.entry.header.zxid)
             }
         } catch {
-            // What is damaged ends what can be known.
+            // Nothing can be read past the corruption.
         }
         return newest
     }
 
-    /// The latest epoch of which clients may have seen anything: that of the last transaction, or one
-    /// that a member has accepted since.
+    /// The latest epoch that clients may have seen: that of the last transaction, or one that the
+    /// member has accepted since.
     package static func epoch<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> Int64 {

@@ -1,7 +1,7 @@
-/// Another directory's files, of which none can be changed through this.
+/// A read-only view of a directory.
 package struct ReadOnlyFiles<Base: FileSystem & ~Copyable>: FileSystem, ~Copyable {
     private let base: Base
-    /// Called with the count of the bytes of each read.
+    /// Called with the size of each read.
     private let didRead: (Int) -> Void
 
     package init(_ base: consuming Base, didRead: @escaping (Int) -> Void = { _ in }) {

@@ -2,7 +2,7 @@ package import AviaryCore
 package import AviaryWire
 
 extension Recovery {
-    /// One snapshot and nothing of the logs; `start` then says more about it.
+    /// Loads one snapshot without replaying logs, and describes it in `start`.
     package mutating func loadSnapshot<Files: FileSystem & ~Copyable>(
         named name: String, in files: borrowing Files
     ) throws(StorageError) -> DataTree {
@@ -16,7 +16,7 @@ extension Recovery {
         return try load(file, files)
     }
 
-    /// The newest snapshot that can be read, as a start would take it.
+    /// Loads the newest readable snapshot, as startup would.
     package mutating func loadNewestSnapshot<Files: FileSystem & ~Copyable>(
         in files: borrowing Files
     ) throws(StorageError) -> DataTree {
@@ -27,11 +27,11 @@ extension Recovery {
         return try loadNewest(candidates, files)
     }
 
-    /// What a snapshot's own digest says about a tree that was loaded from it.
+    /// The result of comparing a loaded tree with its snapshot's digest.
     package enum DigestVerdict: Hashable, Sendable {
         case matches
         case differs(expected: UInt64)
-        /// The snapshot was written while transactions went on, and its digest is of a later one.
+        /// The snapshot is fuzzy, and its digest belongs to a later transaction.
         case fuzzy(until: Zxid)
         /// The snapshot has no digest.
         case absent

@@ -2,14 +2,14 @@ package import AviaryCore
 import AviaryText
 package import AviaryWire
 
-/// Goes back to what a backup, or any data directory, held after one transaction.
+/// Restores the state as of one transaction from a backup or any data directory.
 package struct Restoration: Sendable {
     package enum Target: Hashable, Sendable {
         case end
-        /// Up to and including this transaction, which must have been.
+        /// Up to and including this transaction, which must exist.
         case zxid(Zxid)
-        /// Up to the last transaction before the first, in the order of zxids, that is later than
-        /// so many milliseconds since 1970.
+        /// Up to, but excluding, the first transaction in zxid order that is later than this time,
+        /// in milliseconds since 1970.
         case time(Int64)
     }
 
@@ -18,8 +18,7 @@ package struct Restoration: Sendable {
         package var target = Target.end
         /// Nil is the whole tree.
         package var subtree: Subtree?
-        /// Ends all sessions, as if each had been closed; their ephemeral nodes go with them. A
-        /// subtree never keeps any.
+        /// Closes all sessions, which deletes their ephemeral nodes. A subtree never keeps any.
         package var dropsEphemerals = false
 
         package init(recovery: Recovery.Settings) {
@@ -40,7 +39,8 @@ package struct Restoration: Sendable {
 
     /// The tree to be written.
     ///
-    /// - Throws: `missing` if the target is outside what the files hold, with what they do.
+    /// - Throws: `missing` if the target is outside what the files hold, naming the range that they
+    ///   cover.
     package mutating func prepare<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> DataTree {
@@ -79,10 +79,10 @@ package struct Restoration: Sendable {
         return tree
     }
 
-    /// Writes what `prepare` gave into an empty directory.
+    /// Writes the result of `prepare` into an empty directory.
     ///
     /// - Parameters:
-    ///   - epoch: the one that the tree begins; nil if it goes on with those of the source.
+    ///   - epoch: the new epoch that the tree starts; nil keeps the source's epochs.
     /// - Returns: the names of the epoch files that were written.
     package static func write<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
         _ snapshot: TreeSnapshot, epoch: Int64? = nil, epochsFrom source: borrowing Source,
@@ -97,8 +97,8 @@ package struct Restoration: Sendable {
             return epochs
         }
         try EpochFiles.save(accepted: epoch, current: epoch, in: &target)
-        // Its history begins here, so that members with the one of before neither follow it nor lead
-        // it. The same tree has the same nonce on each member.
+        // Start a new history, so that members with the old one neither follow nor lead this one.
+        // The same tree gets the same nonce on every member.
         var summary = LogSummary(last: snapshot.zxid, committed: snapshot.zxid)
         let nonce = Lineage.Epoch.nonce(snapshot.digest)
         summary.lineage.append(Lineage.Epoch(number: epoch, nonce: nonce, base: .zero))
@@ -115,7 +115,7 @@ package struct Restoration: Sendable {
 
     // MARK: Targets
 
-    /// The transaction that a time leads to; nil if it is the last one.
+    /// The last transaction up to a time; nil if that is the end of the log.
     private static func lastZxid<Files: FileSystem & ~Copyable>(
         before time: Int64, _ files: borrowing Files
     ) throws(StorageError) -> Zxid? {
@@ -167,9 +167,10 @@ extension DataTree {
     }
 }
 
-/// Which transactions a directory leads to: from each snapshot as far as the logs go on from it.
+/// The zxid ranges that a directory can restore: from each snapshot to the end of the logs that
+/// continue it.
 package struct Coverage: Hashable, Sendable, CustomStringConvertible {
-    /// Ascending, apart from each other.
+    /// Ascending and disjoint.
     package private(set) var ranges: [ClosedRange<Zxid>] = []
 
     package init<Files: FileSystem & ~Copyable>(
@@ -211,7 +212,7 @@ package struct Coverage: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The stretches of the logs without a gap, each from what a snapshot would have to hold on.
+    /// The gap-free ranges of the logs, each starting at the zxid that a snapshot must reach.
     private static func runs<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> [ClosedRange<Zxid>] {
@@ -220,7 +221,7 @@ package struct Coverage: Hashable, Sendable, CustomStringConvertible {
         do throws(StorageError) {
             while let zxid = try cursor.next(files)?.entry.header.zxid { add(zxid, to: &runs) }
         } catch {
-            // What is damaged ends a stretch, and nothing is known of what follows.
+            // Corruption ends a range, and nothing after it is known.
             if error.code != .corrupt { throw error }
         }
         return runs

@@ -3,17 +3,18 @@ import AviaryWire
 
 /// The epoch that a restored tree begins.
 ///
-/// A server turns away clients that have seen a later zxid than it has. Nobody knows how far the server
-/// had come whose data is restored, so its history ends here, and another one begins that is later than
-/// anything it can have come to.
+/// A server refuses clients that have seen a later zxid than its own. The last zxid of the original
+/// server is unknown, so the restored tree starts an epoch later than any that it could have
+/// reached.
 package enum RestoredEpoch {
-    /// So many elections are left to whoever goes on from here.
+    /// Leaves half of the epoch range for future elections.
     private static let highest = Int64(Int32.max / 2)
 
     /// - Parameters:
-    ///   - named: by the operator, to have the same on all members; nil if it follows from the clock.
-    ///   - known: the latest epoch that was, as far as files show.
-    ///   - milliseconds: the time, since 1970 began.
+    ///   - named: an epoch that the operator chose, so that all members get the same; nil derives
+    ///     it from the clock.
+    ///   - known: the latest epoch found in the files.
+    ///   - milliseconds: the current time, since 1970.
     /// - Throws: `failed` if clients may have seen the epoch that was named.
     package static func choose(
         named: Int64?, after known: Int64, atMilliseconds milliseconds: Int64
@@ -35,7 +36,8 @@ package enum RestoredEpoch {
 }
 
 extension DataTree {
-    /// Ends the tree with the beginning of an epoch, as a leader's does before its first transaction.
+    /// Advances the tree to the start of an epoch, as a new leader does before its first
+    /// transaction.
     package mutating func beginEpoch(_ epoch: Int64) {
         precondition(epoch > Int64(lastProcessedZxid.epoch), "the epoch is a later one")
         finishLoading(zxid: Zxid(epoch << 32))

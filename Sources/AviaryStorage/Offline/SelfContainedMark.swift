@@ -1,7 +1,8 @@
 package import AviaryWire
 
-/// Says that a directory alone holds everything up to a transaction. That tells it from a `dataDir` whose log is
-/// elsewhere, and a backup that lost its end from a log with a write that was never acknowledged.
+/// A marker file stating that a directory holds everything up to a transaction. It distinguishes
+/// the directory from a `dataDir` whose log is elsewhere, and a truncated backup from a log that
+/// ends in an unacknowledged write.
 ///
 /// Tools write the mark into a directory that they produce. A server removes it at its start, because it
 /// may log to another directory.
@@ -16,7 +17,7 @@ package enum SelfContainedMark {
         try files.replace(name, with: "\(lead)\(zxid.hexadecimal)\n")
     }
 
-    /// - Throws: `missing` if the directory was written with more than it has now.
+    /// - Throws: `missing` if the files end before the zxid in the marker.
     package static func check<Files: FileSystem & ~Copyable>(
         _ last: Zxid, in files: borrowing Files
     ) throws(StorageError) {

@@ -5,21 +5,22 @@ package struct StoredFile: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable {
         case snapshot
         case log
-        /// A leader's history has taken its place.
+        /// Set aside when a leader's history replaced it.
         case replaced
     }
 
     package let kind: Kind
     package let name: String
-    /// The transaction that it begins with, or shows.
+    /// The zxid in the file's name.
     package let zxid: Zxid
     /// In bytes.
     package let size: Int
     package private(set) var isPurged = false
 
-    /// Everything that is there, by ascending zxid.
+    /// All data files, by ascending zxid.
     ///
-    /// - Parameter count: of the snapshots that a purge keeps. They count as whole, which the purge itself makes sure of.
+    /// - Parameter count: the number of snapshots that a purge keeps. They are assumed intact here;
+    ///   the purge itself verifies them.
     package static func all<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files, keeping count: Int
     ) throws(StorageError) -> [StoredFile] {

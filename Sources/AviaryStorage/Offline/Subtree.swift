@@ -1,7 +1,7 @@
 package import AviaryCore
 package import AviaryWire
 
-/// A part of a tree that is to become a tree of its own, at its path or at another.
+/// A subtree to restore as a tree of its own, at its original path or a new one.
 package struct Subtree: Hashable, Sendable {
     package let path: Path
     package let newPath: Path
@@ -26,10 +26,10 @@ package struct Subtree: Hashable, Sendable {
         }
     }
 
-    /// The subtree without its ephemeral nodes, below the nodes that lead to it, and no sessions.
+    /// Builds a tree of the subtree and its ancestors, without ephemeral nodes or sessions.
     ///
-    /// If it keeps its path, what leads to it is as it was; else that is new, empty and open to all.
-    /// The root and the nodes that every server has are as they were.
+    /// If the path is unchanged, the ancestors are copied; otherwise they are new, empty and open
+    /// to all. The root and the built-in nodes are copied as they were.
     package func extract(
         from source: borrowing DataTree, _ settings: Recovery.Settings
     ) throws(StorageError) -> DataTree {
@@ -61,7 +61,7 @@ package struct Subtree: Hashable, Sendable {
         return tree
     }
 
-    /// Where a node of the source goes, the root's path being empty; nil if nowhere.
+    /// The destination of a source node (empty for the root); nil if the node is omitted.
     private func place(of source: Path) -> Path? {
         if ReservedPath.covers(source) {
             let own = [ReservedPath.zookeeper, ReservedPath.quota, ReservedPath.config]
@@ -76,7 +76,7 @@ package struct Subtree: Hashable, Sendable {
         return nil
     }
 
-    /// Those that a new path needs and the source did not have.
+    /// Creates the missing ancestors of a new path.
     private func addAncestors(
         of place: Path, to tree: inout DataTree, _ zxid: Zxid, _ time: Int64
     ) {

@@ -1,7 +1,7 @@
 package import AviaryCore
 package import AviaryWire
 
-/// A node that two trees do not have alike.
+/// A node that differs between two trees.
 package enum TreeDifference: Hashable, Sendable {
     package enum Field: String, Hashable, Sendable, CaseIterable {
         case data
@@ -19,13 +19,13 @@ package enum TreeDifference: Hashable, Sendable {
 
     case onlyInFirst(Path)
     case onlyInSecond(Path)
-    /// Nodes at one path; the fields that differ, as they are kept.
+    /// The node is in both trees; lists the persisted fields that differ.
     case changed(Path, [Field])
 
     /// Walks two trees side by side.
     ///
     /// - Parameters:
-    ///   - top: only what is at or below it.
+    ///   - top: limits the comparison to this subtree.
     ///   - body: called for each difference, in the order of a sorted walk.
     package static func forEach<Failure: Error>(
         between first: TreeSnapshot, and second: TreeSnapshot, below top: Path = .root,
@@ -39,7 +39,7 @@ package enum TreeDifference: Hashable, Sendable {
         }
     }
 
-    /// The same walk with the nodes of both trees; nil: there is none at this path.
+    /// Visits each path with its node in both trees; nil where a tree has none.
     package static func forEachNode<Failure: Error>(
         of first: TreeSnapshot, and second: TreeSnapshot, below top: Path = .root,
         _ body: (Path, TreeSnapshot.Node?, TreeSnapshot.Node?) throws(Failure) -> Void
@@ -86,7 +86,7 @@ package enum TreeDifference: Hashable, Sendable {
         }
     }
 
-    /// One of the trees, at a node of its walk.
+    /// One tree's position in the walk.
     private struct Side {
         private var walk: TreeSnapshot.SortedWalk
         private let top: Path

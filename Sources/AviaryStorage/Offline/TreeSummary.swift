@@ -35,9 +35,9 @@ package struct TreeSummary: Hashable, Sendable {
 package struct LargestNodes: Hashable, Sendable {
     package struct Item: Hashable, Sendable {
         package let path: Path
-        /// Of the node itself, or of all nodes from it down.
+        /// The data size of the node, or of the whole subtree.
         package let dataBytes: Int
-        /// 1, or all nodes from it down.
+        /// 1 for a node, or the size of the subtree.
         package let nodes: Int
     }
 
@@ -54,7 +54,7 @@ package struct LargestNodes: Hashable, Sendable {
 
     /// - Parameters:
     ///   - limit: how many of each are wanted.
-    ///   - top: only what is at or below it.
+    ///   - top: limits the search to this subtree.
     package init(_ limit: Int, of snapshot: TreeSnapshot, below top: Path = .root) {
         self.limit = limit
         var open: [Open] = []

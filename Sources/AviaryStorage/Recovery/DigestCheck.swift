@@ -1,17 +1,17 @@
 import AviaryWire
 
-/// Compares the tree's digest with what snapshot and log say of it.
+/// Compares the tree's digest with those recorded in the snapshot and the log.
 struct DigestCheck: Sendable {
-    /// Before this the tree of a fuzzy snapshot may match nothing.
+    /// Before this zxid, a tree from a fuzzy snapshot need not match any digest.
     private var comparedFrom = Zxid.zero
-    /// The tree of a snapshot does not match the snapshot's own digest. Part of the next transaction
-    /// may be in it; then that one puts it right.
+    /// Set if a snapshot's tree does not match its own digest. It may contain part of the next
+    /// transaction, whose replay then resolves the mismatch.
     private var suspect: Zxid?
     private var mismatches = 0
     private var first: Zxid?
 
     mutating func begin(_ zxid: Zxid, _ trailer: SnapshotReader.Trailer, _ digest: UInt64) {
-        // A leader's snapshot has no digest, and nothing of a later epoch.
+        // A leader's snapshot has no digest, and contains nothing from a later epoch.
         comparedFrom = trailer.digestZxid?.next ?? Zxid(epoch: Int64(zxid.epoch) + 1)
         if trailer.digestZxid == zxid && trailer.digest != digest { suspect = zxid }
     }

@@ -1,7 +1,7 @@
 package import AviaryCore
 import AviaryWire
 
-/// What the logs are replayed on.
+/// Loads the base tree on which the logs are replayed.
 extension Recovery {
     private static let maximumCandidates = 100
 
@@ -37,7 +37,7 @@ extension Recovery {
             } catch {
                 if refusals.isEmpty { missed = (candidate.zxid, error) }
                 refusals.append(error)
-                // What was learnt of a snapshot that is not used tells nothing.
+                // Discard the state from the rejected snapshot.
                 notes.removeSubrange(notesBefore...)
                 digests = DigestCheck()
                 start = nil
@@ -56,7 +56,8 @@ extension Recovery {
             file: candidates.last?.name)
     }
 
-    /// Sees that logs after an older snapshot make up for the newest one, if that cannot be read.
+    /// If the newest snapshot was unreadable, checks that an older one and the logs reach at least
+    /// its zxid.
     func checkThatNothingIsMissed<Files: FileSystem & ~Copyable>(
         _ last: Zxid, _ files: borrowing Files
     ) throws(StorageError) {
@@ -68,7 +69,7 @@ extension Recovery {
                 + StorageError.remedy(joiningWithout: files.directory), file: missed.reason.file)
     }
 
-    /// Sees that a tree holds nothing later than the limit.
+    /// Checks that a tree holds nothing later than the limit.
     private func checkReach<Files: FileSystem & ~Copyable>(
         _ candidate: SnapshotFile, of tree: borrowing DataTree, _ files: borrowing Files
     ) throws(StorageError) {
@@ -106,7 +107,7 @@ extension Recovery {
 }
 
 extension DataTree {
-    /// Paths, data, and what each node takes besides.
+    /// Paths, data, and a fixed overhead per node.
     package var estimatedMemoryBytes: Int { Int(approximateDataSize) + 128 * nodeCount }
 }
 

@@ -2,16 +2,16 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// What is to be put right in the last log, once everything could be read.
+/// A repair to the tail of the last log, applied once everything has been read.
 package struct LogRepair: Hashable, Sendable {
     package enum Action: Hashable, Sendable {
-        /// It holds no entry.
+        /// The log has no entry.
         case remove
-        /// An entry was not written to its end.
+        /// The last entry was only partially written.
         case cut
-        /// Only the end mark of the last entry is missing; `offset` is behind it.
+        /// Only the end mark of the last entry is missing; `offset` is just past it.
         case mark
-        /// All entries are whole; the room that was reserved is given back.
+        /// All entries are complete; the preallocated space is truncated.
         case shorten
     }
 
@@ -21,10 +21,10 @@ package struct LogRepair: Hashable, Sendable {
 
     package var file: String { log.name }
 
-    /// Why a start ends if other logs follow this one; nil if it goes on.
+    /// The error that fails startup if other logs follow this one; nil if that is acceptable.
     ///
-    /// The end of an earlier log may be torn: the server that went on after the crash had not
-    /// acknowledged that entry. It may not be missing as a whole.
+    /// An earlier log may end in a torn entry, which was never acknowledged by the server that
+    /// restarted after the crash. But it may not be entirely empty.
     func refusal(in directory: String) -> StorageError? {
         let what: String
         switch action {
@@ -40,7 +40,7 @@ package struct LogRepair: Hashable, Sendable {
     }
 }
 
-/// What a log was found to be.
+/// The state of a log's tail.
 private struct LogEnd {
     let log: LogFile
     let repair: LogRepair?
@@ -65,10 +65,10 @@ extension Recovery {
         return try repairs(of: ends, in: files.directory)
     }
 
-    /// The last log that holds anything is where the last write was; those behind it go.
+    /// The last non-empty log holds the last write; empty logs after it are removed.
     ///
-    /// A member may have begun a log for an epoch of which it holds nothing in the end, and go on with
-    /// what was before that epoch, in a log with a lower name.
+    /// A member may have created a log for an epoch in which it ended up with no transaction, and
+    /// then continued the earlier history in a log with a lower zxid.
     private mutating func repairs(
         of ends: [LogEnd], in directory: String
     ) throws(StorageError) -> [LogRepair] {
@@ -100,16 +100,16 @@ extension Recovery {
             if entry.header.zxid > limit { return false }
             if settings.historyLimit > 0 { remember(entry.header.zxid, reader) }
             try apply(entry, of: log, at: offset, to: &tree, files)
-            // What is behind the limit may be damaged.
+            // Stop at the limit: later entries may be corrupt.
             return entry.header.zxid < limit
         }
     }
 
     /// Keeps an entry for the history.
     ///
-    /// Of what is before the snapshot, only its own epoch counts: one leader made all of that, in
-    /// order. What the log has of an earlier epoch may never have been committed, if the snapshot came
-    /// from another server.
+    /// Of the entries up to the snapshot, only those of its own epoch count, since one leader
+    /// ordered them all. Entries of an earlier epoch may never have been committed if the snapshot
+    /// came from another server.
     private mutating func remember(_ zxid: Zxid, _ reader: LogReader) {
         if let last = recent.last, zxid <= last { return }
         if let start, zxid <= start.zxid && zxid.epoch != start.zxid.epoch { return }
@@ -145,7 +145,8 @@ extension Recovery {
         settings.summary?.lineage.end(before: epoch) ?? .zero
     }
 
-    /// A lost tail looks like a write that was never acknowledged, unless the member knows better.
+    /// A lost tail looks like an unacknowledged write, unless the member has recorded a later
+    /// commit.
     func checkCommitted<Files: FileSystem & ~Copyable>(
         _ last: Zxid, _ files: borrowing Files
     ) throws(StorageError) {
@@ -158,10 +159,10 @@ extension Recovery {
                 + "dataLogDir is right and its disk mounted")
     }
 
-    // MARK: Putting the last log right
+    // MARK: Repairing the last log
 
-    /// Afterwards the last log, as it was read, would outlive a crash: a server that was killed may have
-    /// written to it and not synced.
+    /// Applies the repairs, and syncs the last log: a killed server may have written to it without
+    /// syncing.
     mutating func carryOut<Files: FileSystem & ~Copyable>(
         _ repairs: [LogRepair], _ files: inout Files
     ) throws(StorageError) {
@@ -187,7 +188,7 @@ extension Recovery {
         try files.syncDirectory()
     }
 
-    /// Ends a log before an entry that was not written to its end, and keeps what is cut off.
+    /// Truncates a log before a torn entry, and saves the removed bytes.
     private mutating func cut<Files: FileSystem & ~Copyable>(
         _ repair: LogRepair, _ files: inout Files
     ) throws(StorageError) {
@@ -203,10 +204,10 @@ extension Recovery {
                 + "offset \(repair.offset); kept it as \(copy)")
     }
 
-    /// A log that may only be read, since it is another user's, can stay as it is: whatever follows goes
-    /// into another, and an earlier log may end in any way that this one does.
+    /// A read-only log, such as another user's, can stay as it is: new entries go to another file,
+    /// and an earlier log may end in any way that this one does.
     ///
-    /// - Returns: whether it is shorter now.
+    /// - Returns: whether the log was truncated.
     private mutating func shorten<Files: FileSystem & ~Copyable>(
         _ repair: LogRepair, _ files: inout Files
     ) throws(StorageError) -> Bool {

@@ -1,32 +1,32 @@
 package import AviaryCore
 package import AviaryWire
 
-/// Brings a tree back from the newest snapshot that can be read, and the logs after it.
+/// Recovers a tree from the newest readable snapshot and the logs after it.
 ///
-/// Source: FileTxnSnapLog.restore, ZooKeeper 3.9.5. Stricter than there where something that was
-/// acknowledged could be missing: then it stops.
+/// Source: FileTxnSnapLog.restore, ZooKeeper 3.9.5. Stricter than Apache: it fails if an
+/// acknowledged transaction could be missing.
 package struct Recovery: Sendable {
     package struct Settings: Sendable {
         package var hashSeed: UInt64
         package var extendedTypes = false
-        /// `snapshot.trust.empty`: logs without any snapshot are replayed from nothing.
+        /// `snapshot.trust.empty`: logs without any snapshot are replayed on an empty tree.
         package var trustsEmpty = false
-        /// The last transaction that may be in the tree; nil is without limit. With a limit nothing
-        /// can be put right, so only `rehearse` takes one.
+        /// The last transaction to apply; nil means no limit. Logs cannot be repaired under a
+        /// limit, so only `rehearse` accepts one.
         package var limit: Zxid?
         /// How many of the log's last entries are kept in `history`.
         package var historyLimit = 0
-        /// Ephemeral nodes whose session is not open stay. So it is for a member of an ensemble: only
-        /// what the ensemble decides changes its tree.
+        /// Keeps ephemeral nodes whose session is not open. Set for an ensemble member, whose tree
+        /// only committed transactions may change.
         package var keepsOrphans = false
-        /// A database without snapshots and logs is what it should be: `db.autocreate` is true, or
-        /// there is the file `Recovery.initializeFile`. If not, the data may have been lost.
+        /// An empty database is expected: `db.autocreate` is true, or `Recovery.initializeFile`
+        /// exists. Otherwise the data may have been lost.
         package var trustsEmptyDatabase = true
-        /// What a member has recorded of its history. The logs must have all of it that was committed.
+        /// The member's recorded history. The logs must contain all of its committed part.
         package var summary: LogSummary?
         /// Recovery fails once the tree takes about this much memory.
         package var maximumTreeBytes = Int.max
-        /// Milliseconds of any clock, to see what takes how long.
+        /// A clock in milliseconds, for timing the phases.
         package var clock: @Sendable () -> Int64 = { 0 }
 
         package init(hashSeed: UInt64) {
@@ -39,37 +39,37 @@ package struct Recovery: Sendable {
     package internal(set) var notes: [String] = []
     /// Transactions replayed from the logs.
     package internal(set) var replayed = 0
-    /// What the snapshot and the logs took to read, in milliseconds.
+    /// The time to read the snapshot and the logs, in milliseconds.
     package private(set) var snapshotTime: Int64 = 0
     package private(set) var logTime: Int64 = 0
     /// There was no snapshot: a first one is to be written before anything is logged.
     package private(set) var isNew = false
-    /// There was nothing at all, and that is not trusted: this member has the zxid -1, so that its vote
-    /// counts for nothing until it has followed. No snapshot is to be written.
+    /// The database is unexpectedly empty. The member uses zxid -1, so that its vote carries no
+    /// weight until it has followed a leader. No snapshot must be written.
     ///
     /// Source: FileTxnSnapLog.restore, ZooKeeper 3.9.5.
     package private(set) var isUninitialized = false
-    /// The end of the log without a gap, up to the tree's last transaction.
+    /// The gap-free tail of the log, up to the tree's last transaction.
     package private(set) var history: [LoggedEntry] = []
-    /// Nothing can be truncated after an earlier transaction: what the tree was begun with may hold
-    /// all up to this one.
+    /// The lowest zxid to which the history can be truncated: the base snapshot may contain
+    /// everything up to it.
     package private(set) var floor = Zxid.zero
     /// What the tree was loaded from; nil if there was no snapshot.
     package internal(set) var start: Start?
     /// The logs that were read, in order.
     package internal(set) var logs: [ReplayedLog] = []
-    /// What is to be put right in the last log before it can be appended to.
+    /// The repairs that the last log needs before the server can append.
     package private(set) var repairs: [LogRepair] = []
     var digests = DigestCheck()
     var recent: RecentEntries
-    /// The newest snapshot, if it was passed over.
+    /// The newest snapshot, if it was skipped.
     var missed: (zxid: Zxid, reason: StorageError)?
 
     /// Where ZooKeeper keeps its files below `dataDir` and `dataLogDir`.
     package static let versionDirectory = "version-2"
 
-    /// In the parent of the log directory: an operator's word that an empty database is meant to be
-    /// one. Whoever starts a server removes it once the database is there.
+    /// In the parent of the log directory: an operator's confirmation that an empty database is
+    /// intended. The caller that starts a server removes it once the database exists.
     package static let initializeFile = "initialize"
 
     package init(_ settings: Settings) {
@@ -77,7 +77,7 @@ package struct Recovery: Sendable {
         recent = RecentEntries(limit: settings.historyLimit)
     }
 
-    /// Files change only when all of them could be read: what no write finished is cut off then.
+    /// Modifies files only after all of them have been read, and then truncates unfinished writes.
     ///
     /// - Returns: the tree with everything that was acknowledged.
     package mutating func recover<Files: FileSystem & ~Copyable>(
@@ -108,7 +108,8 @@ package struct Recovery: Sendable {
         notes.append(note)
     }
 
-    /// What `recover` would give, and in `repairs` what it would do, with no file changed.
+    /// A dry run of `recover`: returns the same tree, and lists the `repairs` without changing any
+    /// file.
     package mutating func rehearse<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> DataTree {
@@ -135,7 +136,7 @@ package struct Recovery: Sendable {
         while let start, let digestZxid = start.digestZxid, digestZxid == settings.limit,
             start.digest != tree.digest
         {
-            // It holds a part of the transaction after the limit as well.
+            // The snapshot also holds part of the transaction after the limit, so try an older one.
             candidates.removeAll { $0.zxid >= start.zxid }
             self = before
             tree = try loadNewest(candidates, files)
@@ -215,7 +216,7 @@ package struct Recovery: Sendable {
 
     // MARK: Sessions
 
-    /// Ephemeral nodes whose session is not in the table cannot end with it, so they end now.
+    /// Deletes ephemeral nodes whose session is not in the table, since no closeSession ever would.
     ///
     /// Source: ZooKeeperServer.loadData, ZooKeeper 3.9.5.
     private mutating func removeOrphans(from tree: inout DataTree) {
@@ -234,17 +235,18 @@ extension Recovery {
     package struct Start: Hashable, Sendable {
         package let name: String
         package let zxid: Zxid
-        /// The transaction that the snapshot's digest is of; nil if it has none.
+        /// The transaction that the snapshot's digest belongs to; nil if it has no digest.
         package let digestZxid: Zxid?
-        /// Of no meaning without `digestZxid`.
+        /// Valid only if `digestZxid` is set.
         package let digest: UInt64
-        /// No later transaction is in the snapshot, as far as it says.
+        /// The latest transaction in the snapshot, according to its contents.
         package let reach: Zxid
 
-        /// No later transaction is in the tree that was loaded.
+        /// The latest transaction that the loaded tree may contain.
         ///
-        /// Apache's server notes a digest after it has applied a transaction (DataTree.processTxn,
-        /// 3.8), so one more may be in the snapshot in part. What that one deleted no stat tells.
+        /// Apache's server records a digest after applying a transaction (DataTree.processTxn,
+        /// 3.8), so the snapshot may contain part of the next one. No stat reveals what that one
+        /// deleted.
         func reach(of tree: borrowing DataTree) -> Zxid {
             let named = max(reach, tree.snapshot.newestVisibleZxid)
             if digestZxid == zxid && digest != tree.digest { return max(named, zxid.next) }

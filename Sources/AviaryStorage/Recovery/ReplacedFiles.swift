@@ -1,13 +1,13 @@
 import AviaryWire
 
-/// Logs and snapshots that a leader's history has taken the place of.
+/// Logs and snapshots that were set aside when a leader's history replaced them.
 ///
-/// They stay for a while, under names that no server takes for a log or a snapshot, such as
-/// `replaced.3.log.1a`: if it is the leader that has lost data, this may be the last copy. The number
-/// tells one replacement from another. A purge removes what an earlier purge has seen, and there are
+/// They stay for a while, under names that no server mistakes for a log or a snapshot, such as
+/// `replaced.3.log.1a`: if it is the leader that has lost data, this may be the last copy. The
+/// number identifies the replacement. A purge removes what an earlier purge has seen, and there are
 /// never more than `maximumCount` replacements.
 package struct ReplacedFiles: Hashable, Sendable {
-    /// All of them, as a shell takes it.
+    /// A shell glob that matches all of them.
     package let pattern: String
     /// The command that shows the transactions, or the newest snapshot if there are none.
     package let inspection: String
@@ -48,9 +48,9 @@ package struct ReplacedFiles: Hashable, Sendable {
         return (number, String(parts[1]))
     }
 
-    /// Takes a file out of use.
+    /// Sets a file aside, or deletes it.
     ///
-    /// - Parameter number: of the replacement; nil if the file is not worth keeping.
+    /// - Parameter number: the replacement's number; nil deletes the file.
     static func replace<Files: FileSystem & ~Copyable>(
         _ file: String, _ number: Int?, in files: inout Files
     ) throws(StorageError) {
@@ -68,7 +68,7 @@ extension ReplacedFiles {
     /// The name of an empty file that the first purge leaves.
     private static let mark = "purged"
 
-    /// Those in one directory, in ascending order.
+    /// The replacement numbers in one directory, ascending.
     private static func numbers<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> [Int] {
@@ -82,7 +82,7 @@ extension ReplacedFiles {
         max(try numbers(files).last ?? 0, try numbers(logFiles).last ?? 0) + 1
     }
 
-    /// Removes all but those of the last replacements.
+    /// Removes the files of all but the last `count` replacements.
     static func trim<Files: FileSystem & ~Copyable>(
         to count: Int, _ files: inout Files, logs logFiles: inout Files
     ) throws(StorageError) {

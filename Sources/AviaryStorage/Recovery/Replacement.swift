@@ -1,19 +1,20 @@
 import AviaryWire
 
-/// A snapshot from a leader on its way to being all that a member has.
+/// The crash-safe replacement of all of a member's data by a leader's snapshot.
 ///
-/// The snapshot is written and synced under its unfinished name, and then a marker that names it: from
-/// there on it counts, and everything else is taken out of use. No entry of an old log may ever be read
-/// on top of it, and an older snapshot and what follows it in other logs must not look like one history
-/// (ZOOKEEPER-3642; docs/conformance/pitfalls.md, H.3).
+/// The snapshot is written and synced under its temporary name, and then a marker that names it.
+/// The marker is the commit point, after which all other files are set aside. No entry of an old
+/// log may ever be replayed on the new snapshot, and an older snapshot and later logs must not look
+/// like one history (ZOOKEEPER-3642; docs/conformance/pitfalls.md, H.3).
 ///
-/// Apache's server knows no marker, and may be given the directory at any point. Where the snapshot is
-/// later than everything else it gets its name first, and that server takes it. Where it is not, the
-/// marker is a file that ends every start of that server.
+/// Apache's server does not know the marker, and may be started on the directory at any point. If
+/// the snapshot is newer than everything else, it is renamed first, and Apache loads it. Otherwise
+/// the marker has a name that makes Apache's startup fail.
 struct Replacement {
     private static let marker = "replacement"
-    /// For Apache it is the last log, and a damaged one (FileTxnLog.FileTxnIterator, ZooKeeper 3.9.5), or
-    /// a log in the wrong directory. It is no log here, as more than a zxid follows the prefix.
+    /// Apache sees this as a corrupt last log (FileTxnLog.FileTxnIterator, ZooKeeper 3.9.5), or as
+    /// a log in the wrong directory. Aviary does not treat it as a log, because of the suffix after
+    /// the zxid.
     private static let barrier = "log.7fffffffffffffff.replacement"
     static let markers = [marker, barrier]
     static let unfinishedName = FileNames.unfinished(marker)
@@ -21,9 +22,9 @@ struct Replacement {
     /// The marker's name.
     let name: String
     let snapshot: SnapshotFile
-    /// Of `ReplacedFiles`; nil if what is replaced is not worth keeping.
+    /// The number for `ReplacedFiles`; nil if the old files are not worth keeping.
     let number: Int?
-    /// Whether nothing that was there before is later than the snapshot.
+    /// Whether none of the old data is later than the snapshot.
     private let isLatest: Bool
 
     init(_ snapshot: SnapshotFile, number: Int?, isLatest: Bool) {
@@ -45,7 +46,7 @@ struct Replacement {
         """
     }
 
-    /// Orders the replacement.
+    /// Commits the replacement by writing the marker.
     ///
     /// - Precondition: the snapshot and its unfinished name are durable.
     func commit<Files: FileSystem & ~Copyable>(_ files: inout Files) throws(StorageError) {
@@ -59,7 +60,7 @@ struct Replacement {
         try files.syncDirectory()
     }
 
-    /// What a marker orders; nil if there is none.
+    /// The replacement that a marker records; nil if there is no marker.
     init?<Files: FileSystem & ~Copyable>(orderedIn files: borrowing Files) throws(StorageError) {
         guard let entry = try files.list().first(where: { Self.markers.contains($0.name) }) else {
             return nil
@@ -77,13 +78,14 @@ struct Replacement {
         self.name = entry.name
         self.snapshot = snapshot
         number = lines.dropFirst().first.flatMap { Int($0) }
-        // A marker of version 0.1.0 has one line, whichever is later, and nothing is kept.
+        // A marker from version 0.1.0 has one line: it does not say whether the snapshot is the
+        // latest, and keeps no old files.
         isLatest = entry.name == Self.marker && lines.count > 1
     }
 
     // MARK: Completion
 
-    /// Does what was ordered, wherever it was interrupted.
+    /// Completes the replacement, from wherever it was interrupted.
     func complete<Files: FileSystem & ~Copyable>(
         _ files: inout Files, logs logFiles: inout Files
     ) throws(StorageError) {
@@ -101,7 +103,7 @@ struct Replacement {
                     + "it is not there; \(StorageError.remedy(joiningWithout: files.directory))",
                 file: name)
         }
-        // Logs that were begun since have later names.
+        // Logs created since then have higher zxids.
         try replace(upTo: snapshot.zxid, except: snapshot.name, &files, logs: &logFiles)
         try files.remove(name)
         try files.syncDirectory()
@@ -122,7 +124,7 @@ struct Replacement {
         try files.syncDirectory()
     }
 
-    /// Nothing is taken out of use for a snapshot that cannot be read.
+    /// Verifies the snapshot before any old file is set aside.
     private func checkWhole<Files: FileSystem & ~Copyable>(
         _ entry: FileEntry, _ files: borrowing Files
     ) throws(StorageError) {

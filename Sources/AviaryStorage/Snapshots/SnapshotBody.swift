@@ -20,7 +20,7 @@ struct SnapshotBody: Sendable {
         cursor = snapshot.cursor
     }
 
-    /// How many bytes there are from here on.
+    /// The number of bytes still to write.
     var byteCount: Int {
         var tables = self
         var record = ByteBuffer()
@@ -36,9 +36,9 @@ struct SnapshotBody: Sendable {
 
     private var tableRecordCount: Int { sessions.count + lists.count + 2 }
 
-    /// Writes until there are so many bytes in the buffer.
+    /// Writes until the buffer holds at least `count` bytes.
     ///
-    /// - Returns: false when all is written, and the mark that ends the nodes.
+    /// - Returns: false once everything is written, including the end-of-nodes marker.
     mutating func writeNext(to buffer: inout ByteBuffer, atLeast count: Int) -> Bool {
         while next < tableRecordCount {
             writeTableRecord(to: &buffer)

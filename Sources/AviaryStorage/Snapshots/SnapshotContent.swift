@@ -11,8 +11,8 @@ package struct SnapshotContent: Sendable {
     private var checksum = Adler32()
     private var isBegun = false
     private let zxid: Zxid
-    /// Nil: the tree came from a leader that may have gone on meanwhile, so that its digest says nothing.
-    /// The section is left empty then, as Apache leaves it.
+    /// Nil if the tree is a possibly fuzzy snapshot from a leader, whose digest would be
+    /// meaningless. The section is then left empty, as in Apache.
     private let digest: UInt64?
 
     package init(_ snapshot: TreeSnapshot) {
@@ -25,15 +25,15 @@ package struct SnapshotContent: Sendable {
         digest = isReceived ? nil : snapshot.digest
     }
 
-    /// How long all of it is. Looks at each node.
+    /// The total size. O(nodes).
     package var byteCount: Int {
         SnapshotFormat.headerByteCount + body.byteCount + SnapshotFormat.digestByteCount
             + SnapshotFormat.zxidByteCount + 3 * SnapshotFormat.sealByteCount
     }
 
-    /// Writes the next piece into an empty buffer: until there are so many bytes in it, with whole records only.
+    /// Writes whole records into an empty buffer, until it holds at least `count` bytes.
     ///
-    /// - Returns: false when the whole of it is written; what is in the buffer is its end.
+    /// - Returns: false if the buffer holds the final chunk.
     package mutating func writeNext(to buffer: inout ByteBuffer, atLeast count: Int) -> Bool {
         precondition(buffer.readableBytes == 0, "each piece has a buffer to itself")
         if !isBegun {

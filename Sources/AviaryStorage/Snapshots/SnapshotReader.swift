@@ -4,25 +4,25 @@ import AviaryWire
 /// Reads a snapshot into a tree, a window at a time.
 ///
 /// Source: FileSnap.deserialize and SerializeUtils, ZooKeeper 3.9.5. Which parts follow the tree is
-/// told from how many bytes are left, not from settings.
+/// inferred from the bytes remaining, not from settings.
 struct SnapshotReader: Sendable {
     private var window: FileWindow
     /// The next byte to read.
     private var offset = 0
     private var checksum = Adler32()
-    /// What is in the checksum; the window never moves past it.
+    /// The offset up to which the checksum is computed; the window never moves past it.
     private var summed = 0
 
     private static let windowByteCount = 1 << 20
 
-    /// What a snapshot says of itself.
+    /// A snapshot's metadata.
     struct Trailer: Sendable {
-        /// The transaction that the digest is of; until it is replayed the tree may be fuzzy. Nil
-        /// if there is none.
+        /// The transaction that the digest belongs to; until it is replayed the tree may be fuzzy.
+        /// Nil if there is none.
         var digestZxid: Zxid?
         var digest: UInt64 = 0
-        /// The last transaction that any part names, be it only the stat of a node: what came after
-        /// the one in the file's name may or may not be in the tree.
+        /// The highest zxid anywhere in the snapshot, including node stats. Transactions after the
+        /// zxid in the file's name may or may not be in the tree.
         var reach = Zxid.zero
         /// Nodes that name an access control list which the snapshot does not hold.
         var nodesWithoutList = 0
@@ -37,7 +37,7 @@ struct SnapshotReader: Sendable {
             content: try DecompressedSnapshot(file, files, maximumBytes: maximumBytes))
     }
 
-    /// - Throws: `corrupt` if the file is not a whole snapshot. The tree is of no use then.
+    /// - Throws: `corrupt` if the file is not an intact snapshot. The tree is then unusable.
     mutating func read<Files: FileSystem & ~Copyable>(
         into tree: inout DataTree, from files: borrowing Files
     ) throws(StorageError) -> Trailer {
@@ -48,16 +48,16 @@ struct SnapshotReader: Sendable {
         return trailer
     }
 
-    /// Reads all of it for what it says of itself, and makes no tree.
+    /// Reads the whole snapshot for its metadata, without building a tree.
     ///
-    /// - Throws: `corrupt` if the file is not a whole snapshot.
+    /// - Throws: `corrupt` if the file is not an intact snapshot.
     mutating func survey<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> Trailer {
         try walk(files) { _ in nil }
     }
 
-    /// - Parameter body: takes each record, and says what is wrong with it.
+    /// - Parameter body: receives each record, and returns an error description or nil.
     private mutating func walk<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, _ body: (SnapshotRecord) -> String?
     ) throws(StorageError) -> Trailer {
@@ -81,7 +81,7 @@ struct SnapshotReader: Sendable {
         return trailer
     }
 
-    /// A count, and so many records.
+    /// Reads a count followed by that many records.
     private mutating func walkTable<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, _ decode: (inout JuteReader) throws(WireError) -> SnapshotRecord,
         _ body: (SnapshotRecord) -> String?
@@ -103,7 +103,7 @@ struct SnapshotReader: Sendable {
             }
             try checkSeal(files)
             trailer.reach = max(trailer.reach, zxid)
-            // What a server writes that has applied nothing yet.
+            // Written by a server that has not applied any transaction yet.
             let isEmpty = zxid == .zero && digest == 0
             if !isEmpty && version == TxnDigest.currentVersion {
                 trailer.digestZxid = zxid
@@ -131,7 +131,7 @@ struct SnapshotReader: Sendable {
 
     // MARK: Records
 
-    /// Decodes a record, with as much of the file before it as it needs.
+    /// Decodes a record, widening the window as needed.
     private mutating func record<Files: FileSystem & ~Copyable, Value>(
         _ files: borrowing Files, _ decode: (inout JuteReader) throws(WireError) -> Value
     ) throws(StorageError) -> Value {
@@ -146,7 +146,7 @@ struct SnapshotReader: Sendable {
         }
     }
 
-    /// Has more of the file in the window, from the record that did not fit on.
+    /// Refills the window with more of the file, starting at the record that did not fit.
     private mutating func widen<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, after error: WireError
     ) throws(StorageError) {

@@ -1,7 +1,7 @@
 import AviaryCore
 import AviaryWire
 
-/// What a snapshot is made of, in a file as in the stream to a learner.
+/// A snapshot record, the same in a file and in the stream to a learner.
 ///
 /// Source: SerializeUtils.deserializeSnapshot and DataTree.deserialize, ZooKeeper 3.9.5.
 enum SnapshotRecord {
@@ -25,7 +25,7 @@ enum SnapshotRecord {
     }
 }
 
-/// A node as it stands in a snapshot.
+/// A node as a snapshot stores it.
 struct SnapshotNode {
     let path: [UInt8]
     let data: [UInt8]?
@@ -42,24 +42,24 @@ struct SnapshotNode {
         stat = try StatPersisted(from: &reader)
     }
 
-    /// The last transaction that the stat shows.
+    /// The highest zxid in the stat.
     var newestZxid: Zxid { max(stat.czxid, max(stat.mzxid, stat.pzxid)) }
 }
 
-/// Puts the records of a snapshot into a tree, and sees to what the tree insists on.
+/// Loads a snapshot's records into a tree, checking the tree's preconditions.
 struct SnapshotLoader: Sendable {
-    /// Without the one that is in no table.
+    /// ACLs by key, without the implicit open ACL.
     private var lists: [Int64: [ACL]] = [:]
     /// Nodes that name an access control list which the snapshot does not hold.
     private(set) var nodesWithoutList = 0
     private(set) var hasRoot = false
 
     private static let openToAllKey: Int64 = -1
-    /// For a node whose list is missing. In a fuzzy snapshot the log that follows sets it; should it
-    /// not, only a super user gets at the node.
+    /// For a node whose ACL is missing. After a fuzzy snapshot the log sets it; if not, only a
+    /// superuser can access the node.
     private static let closedToAll = [ACL([], "world", "anyone")]
 
-    /// - Returns: what is wrong with the record; nil if nothing is. The tree is of no use otherwise.
+    /// - Returns: nil, or an error description, in which case the tree is unusable.
     mutating func load(_ record: SnapshotRecord, into tree: inout DataTree) -> String? {
         switch record {
         case .session(let id, let timeout):
@@ -73,7 +73,7 @@ struct SnapshotLoader: Sendable {
     }
 
     private mutating func load(_ node: SnapshotNode, into tree: inout DataTree) -> String? {
-        // The root first, and only once: the tree insists on it.
+        // The tree requires the root to come first, and only once.
         guard node.path.isEmpty != hasRoot else { return "has a misplaced root" }
         hasRoot = true
         let isLoaded = tree.load(

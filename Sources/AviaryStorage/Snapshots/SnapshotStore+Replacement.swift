@@ -2,13 +2,13 @@ package import AviaryCore
 import AviaryWire
 
 extension SnapshotStore where Files: ~Copyable {
-    /// Takes every snapshot out of use that holds, or may hold, what came after a transaction: by its
-    /// name, its digest, its last zxid or the stat of any node.
+    /// Sets aside every snapshot that may contain later transactions, judging by its name, digest,
+    /// last zxid and node stats.
     ///
-    /// A snapshot of a later tree that is still to be written must not be written any more.
-    /// Source: none; ZooKeeper 3.9.5 keeps them (docs/conformance/pitfalls.md, H.1).
+    /// Any pending snapshot of a later tree must be cancelled. Source: none; ZooKeeper 3.9.5 keeps
+    /// them (docs/conformance/pitfalls.md, H.1).
     ///
-    /// - Parameter number: of `ReplacedFiles`.
+    /// - Parameter number: the number for `ReplacedFiles`.
     /// - Throws: `missing`, with nothing changed, if what is left does not lead to the transaction.
     mutating func replaceAll(after zxid: Zxid, _ number: Int) throws(StorageError) {
         var start: Zxid?
@@ -33,8 +33,8 @@ extension SnapshotStore where Files: ~Copyable {
         whole.removeAll { later.contains($0) }
     }
 
-    /// The last transaction that a snapshot may hold; nil if it cannot be read, by no one. What only this
-    /// disk refuses to read now may hold anything.
+    /// The last transaction that a snapshot may hold; nil if it is corrupt. After an I/O error it
+    /// may hold anything.
     private func reach(of snapshot: SnapshotFile) throws(StorageError) -> Zxid? {
         do throws(StorageError) {
             guard try SnapshotCheck.looksWhole(snapshot, files) else { return nil }
@@ -45,14 +45,15 @@ extension SnapshotStore where Files: ~Copyable {
         }
     }
 
-    /// Puts a snapshot that a leader sent in the place of all snapshots and logs; see `Replacement`.
+    /// Replaces all snapshots and logs with a leader's snapshot; see `Replacement`.
     ///
     /// - Parameter last: the end of the log.
-    /// - Returns: what was there; nil if that was nothing, or what a leader had sent before.
+    /// - Returns: the files that were set aside; nil if there were none, or only an earlier
+    ///   snapshot from a leader.
     mutating func install(
         _ snapshot: TreeSnapshot, after last: Zxid, didWrite: (Int) -> Void
     ) throws(StorageError) -> ReplacedFiles? {
-        // A marker that an earlier attempt left must not speak for a snapshot that is half written.
+        // A marker left by an earlier attempt must not end up naming a half-written snapshot.
         try Replacement(orderedIn: files)?.complete(&files, logs: &logFiles)
         let number = last == received ? nil : try ReplacedFiles.next(files, logs: logFiles)
         if number != nil {
@@ -72,10 +73,10 @@ extension SnapshotStore where Files: ~Copyable {
         return try ReplacedFiles(number: number, files, logs: logFiles)
     }
 
-    /// Writes a snapshot durably under its unfinished name. What is kept of earlier replacements goes if
-    /// there is no room.
+    /// Writes a snapshot durably under its temporary name. If the disk is full, deletes the files
+    /// kept from earlier replacements and retries.
     ///
-    /// - Returns: the file as it is to be.
+    /// - Returns: the file under its final name.
     private mutating func writeReceived(
         _ snapshot: TreeSnapshot, didWrite: (Int) -> Void
     ) throws(StorageError) -> SnapshotFile {
@@ -96,7 +97,7 @@ extension SnapshotStore where Files: ~Copyable {
         }
     }
 
-    /// Removes what leaders' histories have replaced.
+    /// Deletes all replaced files to free disk space.
     ///
     /// - Returns: whether there was any.
     package mutating func makeRoom() throws(StorageError) -> Bool {
@@ -104,7 +105,7 @@ extension SnapshotStore where Files: ~Copyable {
         return try ReplacedFiles.removeAll(&logFiles) || hadSnapshots
     }
 
-    /// Reads everything anew, as when the server started.
+    /// Recovers from disk, as at startup.
     package mutating func recover(
         with recovery: inout Recovery
     ) throws(StorageError) -> DataTree {

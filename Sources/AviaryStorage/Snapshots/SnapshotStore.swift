@@ -1,14 +1,14 @@
 package import AviaryCore
 import AviaryWire
 
-/// The snapshots of a data directory, and the logs that a start from them needs.
+/// The snapshots of a data directory, and the logs that recovery from them needs.
 package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     var files: Files
     var logFiles: Files
-    /// Snapshots that were written here or that a purge found whole; they are not read again.
+    /// Snapshots that were written here or that a purge found intact; they are not read again.
     var whole: [SnapshotFile] = []
-    /// The last one that a leader sent since the start. Before that it is an empty tree, which others
-    /// have as well.
+    /// The zxid of the last snapshot received from a leader since startup. Initially zero: an empty
+    /// tree is not worth keeping either.
     var received = Zxid.zero
     let compression: SnapshotCompression
 
@@ -21,9 +21,10 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         self.compression = compression
     }
 
-    /// Writes a snapshot so that it is there whole, under its name, or not at all.
+    /// Writes a snapshot atomically.
     ///
-    /// - Parameter didWrite: called with the bytes of each piece, so that it can take its time.
+    /// - Parameter didWrite: called with the size of each chunk, so that the caller can throttle
+    ///   the write.
     package mutating func write(
         _ snapshot: TreeSnapshot, didWrite: (Int) -> Void = { _ in }
     ) throws(StorageError) {
@@ -41,8 +42,8 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         try files.syncDirectory()
     }
 
-    /// Removes what no start needs: all but the newest valid snapshots, the logs that end before the
-    /// oldest of them, and what leaders' histories replaced before the last purge.
+    /// Removes what recovery does not need: all but the newest valid snapshots, the logs that end
+    /// before the oldest of them, and files that were replaced before the last purge.
     ///
     /// Source: PurgeTxnLog, ZooKeeper 3.9.5. Deviation: a snapshot counts as valid only if its
     /// checksum is right.
@@ -64,7 +65,7 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         for log in LogFile.before(oldest, in: logs) { try logFiles.remove(log.name) }
     }
 
-    /// One that the disk does not give back is as good as damaged.
+    /// A snapshot that cannot be read counts as corrupt.
     private func isReadable(_ snapshot: SnapshotFile) -> Bool {
         do throws(StorageError) {
             return try SnapshotCheck.isSealed(snapshot, files)
@@ -73,7 +74,7 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         }
     }
 
-    /// Removes an unfinished file, whose room may be what the log needs.
+    /// Removes an unfinished file, since the log may need the space.
     mutating func give(up unfinished: String, after error: StorageError) -> StorageError {
         do throws(StorageError) {
             try files.remove(unfinished)
@@ -89,7 +90,7 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
 extension SnapshotStore: Sendable where Files: Sendable & ~Copyable {}
 
 enum SnapshotCheck {
-    /// A quick look: whether the file ends as a snapshot does.
+    /// A quick check of the end marker, or of the magic bytes if the file is compressed.
     ///
     /// Source: SnapStream.isValidSnapshot, ZooKeeper 3.9.5.
     static func looksWhole<Files: FileSystem & ~Copyable>(
@@ -105,7 +106,7 @@ enum SnapshotCheck {
         return try files.read(file.name, at: offset, count: mark.count) == mark
     }
 
-    /// Whether the last seal fits everything before it. Reads the whole file.
+    /// Whether the final checksum matches everything before it. Reads the whole file.
     static func isSealed<Files: FileSystem & ~Copyable>(
         _ file: SnapshotFile, _ files: borrowing Files
     ) throws(StorageError) -> Bool {

@@ -2,24 +2,24 @@ package import AviaryCore
 package import AviaryWire
 package import NIOCore
 
-/// Reads the tree that a leader sends after the packet SNAP, as it comes.
+/// Incrementally reads the tree that a leader sends after the SNAP packet.
 ///
-/// The stream has neither checksum nor length: its signature tells that all of it came, and the
-/// records have to make a tree. Source: Learner.syncWithLeader, ZooKeeper 3.9.5.
+/// The stream has neither checksum nor length: the signature shows that it is complete, and the
+/// records must form a valid tree. Source: Learner.syncWithLeader, ZooKeeper 3.9.5.
 package struct SnapshotStreamReader: ~Copyable, Sendable {
     private var tree: DataTree
     private var loader = SnapshotLoader()
     private var stage = Stage.sessionCount
     /// The longest path, data, scheme or identity, in bytes.
     private let maximumLength: Int
-    /// What was taken so far.
+    /// The bytes consumed so far.
     package private(set) var byteCount = 0
     /// What is wrong with the last record.
     private var damage: String?
 
     private enum Stage: Hashable, Sendable {
         case sessionCount
-        /// More than none are left.
+        /// At least one is left.
         case sessions(left: Int32)
         case listCount
         case lists(left: Int32)
@@ -45,11 +45,11 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
     /// follows should set it. Only the super user may use them before.
     package var nodesWithoutList: Int { loader.nodesWithoutList }
 
-    /// Takes all whole records, and leaves the part of one that has come: more is to be added to it.
+    /// Consumes all complete records, and leaves a trailing partial one in the buffer.
     ///
-    /// - Returns: true when the signature was read. What is behind it is left.
-    /// - Throws: `corrupt` as soon as it is clear that this is no snapshot. The link and this value
-    ///   are of no use then.
+    /// - Returns: true once the signature has been read. Later bytes are left in the buffer.
+    /// - Throws: `corrupt` as soon as the stream proves invalid. The link and this reader are then
+    ///   unusable.
     package mutating func take(_ bytes: inout ByteBuffer) throws(StorageError) -> Bool {
         while stage != .whole {
             let count: Int
@@ -70,9 +70,9 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
 
     /// The tree, once the signature was read.
     ///
-    /// Nodes of sessions that are not in the table stay: only what the ensemble decides changes a
-    /// member's tree. What Apache's leader sends may hold some of what was decided after its zxid;
-    /// until that was applied again the digest fits nothing.
+    /// Ephemeral nodes of unknown sessions are kept, since only committed transactions may change a
+    /// member's tree. An Apache leader's snapshot is fuzzy and may include transactions after its
+    /// zxid; the digest is meaningless until they have been reapplied.
     ///
     /// - Parameter zxid: that of the SNAP.
     package consuming func finish(zxid: Zxid) -> DataTree {
@@ -85,7 +85,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
 
     // MARK: Records
 
-    /// A path, data, and what else a node has.
+    /// The maximum record size: a path, data, and a node's fixed fields.
     private var recordLimit: Int { 2 * maximumLength + 128 }
 
     /// - Returns: how many bytes the record took.
@@ -128,7 +128,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
         damage = loader.load(record, into: &tree)
     }
 
-    /// No checksum vouches for a path, so that the tree is asked whether it can be one.
+    /// The stream has no checksum, so each node is validated before it is loaded.
     private mutating func load(_ node: SnapshotNode) {
         let path = node.path
         if max(path.count, node.data?.count ?? 0) > maximumLength {
@@ -144,7 +144,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
 
     private static let slash = UInt8(ascii: "/")
 
-    /// Returns if the rest of the record may still come.
+    /// Throws unless the record may just be incomplete.
     private func checkThatMoreHelps(
         after error: WireError, _ readableByteCount: Int
     ) throws(StorageError) {

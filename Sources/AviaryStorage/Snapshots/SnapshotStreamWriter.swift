@@ -3,7 +3,7 @@ package import NIOCore
 
 /// The constants of the stream that follows a leader's SNAP.
 enum SnapshotStreamFormat {
-    /// The only thing that tells a whole stream from one that broke off: it has no checksum.
+    /// The stream has no checksum, so only this distinguishes a complete one from a truncated one.
     static let signature = Array("BenWasHere".utf8)
 }
 
@@ -20,9 +20,9 @@ package struct SnapshotStreamWriter: Sendable {
         body = SnapshotBody(snapshot)
     }
 
-    /// Writes the next piece: until there are so many bytes in the buffer, with whole records only.
+    /// Writes whole records until the buffer holds at least `count` bytes.
     ///
-    /// - Returns: false when the whole of it is written; what is in the buffer is its end.
+    /// - Returns: false if the buffer holds the final chunk.
     package mutating func writeNext(to buffer: inout ByteBuffer, atLeast count: Int) -> Bool {
         if body.writeNext(to: &buffer, atLeast: count) { return true }
         if !isSigned {

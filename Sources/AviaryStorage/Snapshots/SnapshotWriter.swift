@@ -26,10 +26,10 @@ struct SnapshotWriter<Files: FileSystem & ~Copyable>: ~Copyable {
     /// What was written so far.
     private(set) var byteCount = 0
 
-    /// So much is written and synced at a time: one sync of it all would hold up those of the log.
+    /// The bytes written and synced at a time: one large sync would stall the log's syncs.
     private static var pieceByteCount: Int { 64 << 10 }
-    /// So much room is reserved at a time. Where a file system finds room only when it writes, as
-    /// ext4 does, a sync of the log waits for what is being found for the snapshot.
+    /// The bytes preallocated at a time. With delayed allocation, as in ext4, a log sync would
+    /// otherwise wait for the snapshot's block allocation.
     private static var reserveByteCount: Int { 8 << 20 }
     private var reserved = 0
 
