@@ -1,4 +1,4 @@
-/// A reading of the monotonic clock, as the driver tells it.
+/// A reading of the monotonic clock, supplied by the driver.
 package struct Instant: Hashable, Comparable, Sendable {
     package var milliseconds: Int64
 

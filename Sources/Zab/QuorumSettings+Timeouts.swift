@@ -4,24 +4,25 @@ extension QuorumSettings {
     /// How far a serving member may lag.
     var syncTime: Int64 { syncLimit * tickTime }
 
-    /// A learner leaves a leader that is silent for this long, and a leader steps down when a quorum is.
+    /// A learner leaves a leader that is silent for this long, and a leader steps down when its
+    /// quorum is silent for as long.
     package var silenceLimit: Int64 { min(leaderTimeout, syncTime) }
 
     /// Half a tick as in ZooKeeper, or less.
     var pingInterval: Int64 { max(1, min(tickTime / 2, silenceLimit / 6, 250)) }
 
-    /// The longest pause between two repetitions of a vote, each of which redials broken links.
+    /// The longest interval between resends of a vote, each of which reconnects broken links.
     var voteInterval: Int64 {
         max(minimumNotificationInterval, min(maximumNotificationInterval, silenceLimit / 3))
     }
 
-    /// How long new voters wait before a mere quorum of them founds an ensemble; nil: forever. `initLimit` only
-    /// lowers the default, since some sites set it to hours.
+    /// How long new voters wait before they found an ensemble with only a quorum present; nil:
+    /// forever. `initLimit` only lowers the default, since some sites set it to hours.
     var foundingDelay: Int64? {
         joinsOnly || foundsWithAllVoters ? nil : foundingWait ?? min(initTime, 10_000)
     }
 
-    /// How long voters pass over a leader that has failed them.
+    /// How long voters avoid electing a leader that has just failed them.
     var passOverTime: Int64 { silenceLimit * 2 / 3 }
 
     /// The silence limit before a role serves. It doubles with every fourth failed attempt, so that slow networks and
@@ -38,7 +39,8 @@ extension QuorumSettings {
     /// How long a deposed leader and its learners may serve beside a new leader: one limit until the old
     /// leader notices, and one until its learners do.
     ///
-    /// - Parameter hasLegacyVoters: whether it may be Apache's or of an earlier release, and wait for `syncLimit`.
+    /// - Parameter hasLegacyVoters: whether the old leader may run Apache or an earlier release,
+    ///   and so wait for `syncLimit`.
     func overlap(hasLegacyVoters: Bool) -> Int64 {
         hasLegacyVoters ? syncTime + max(tickTime, silenceLimit) : 2 * silenceLimit
     }

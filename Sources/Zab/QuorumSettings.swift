@@ -1,11 +1,12 @@
 package import AviaryWire
 
-/// What a member knows of itself and its ensemble. Times are in milliseconds, names ZooKeeper's.
+/// A member's settings for itself and its ensemble. Times are in milliseconds; names follow
+/// ZooKeeper.
 package struct QuorumSettings: Hashable, Sendable {
     package var server: ServerID
-    /// The ensemble as it is when the server starts. `DurableState` has it as it is.
+    /// The configuration at startup. `DurableState` has the current one.
     package var ensemble: EnsembleConfiguration
-    /// What was proposed before, and neither decided nor withdrawn.
+    /// A configuration that was proposed before startup, and neither committed nor withdrawn.
     package var proposedEnsemble: EnsembleConfiguration?
     /// `reconfigEnabled`. See `Membership`.
     package var mayReconfigure = false
@@ -13,13 +14,13 @@ package struct QuorumSettings: Hashable, Sendable {
     package var tickTime: Int64 = 3000
     /// Ticks for discovery and for synchronization, each.
     package var initLimit: Int64 = 10
-    /// Ticks that a synchronized peer may be silent, and a proposal without an answer.
+    /// Ticks that a synchronized peer may be silent, or a proposal may go unacknowledged.
     package var syncLimit: Int64 = 5
     /// How long a leader and its quorum may be out of touch. The other timeouts derive from it.
     package var leaderTimeout: Int64 = 1500
     /// `joinOnly`: without data, this server never helps to found an ensemble.
     package var joinsOnly = false
-    /// `foundWithAllVoters`: a mere quorum never founds an ensemble.
+    /// `foundWithAllVoters`: founding an ensemble needs all voters, not just a quorum.
     package var foundsWithAllVoters = false
     /// `foundingWait`: how long a quorum of new voters waits for the others; nil: see `foundingDelay`.
     package var foundingWait: Int64?
@@ -38,25 +39,26 @@ package struct QuorumSettings: Hashable, Sendable {
     package var connectToLearnerMasterLimit: Int64 = 0
     /// Committed proposals kept for learners that lag. `commitLogCount`.
     package var historyLimit = 500
-    /// Whether a learner with a history of its own is sent a snapshot rather than told to
-    /// truncate, where that is safe.
+    /// Whether a learner with a diverged history is sent a snapshot rather than told to truncate,
+    /// where that is safe.
     package var prefersSnapshots = true
-    /// Whether a learner that lacks anything is sent a snapshot whatever it has.
+    /// Whether a learner that is behind always gets a snapshot.
     package var forceSnapshotSync = false
     /// How many observers may be sent a snapshot at a time. `leader.maxConcurrentSnapSyncs`.
     package var maximumSnapSyncs = 10
-    /// How many observers may be sent what they lack at a time. `leader.maxConcurrentDiffSyncs`.
+    /// How many observers may be sent a diff at a time. `leader.maxConcurrentDiffSyncs`.
     package var maximumDiffSyncs = 100
-    /// An observer hears what is decided from any voter that follows (`observerMasterPort`), in place
-    /// of the leader.
+    /// Observers sync from any follower (`observerMasterPort`) instead of the leader.
     package var usesObserverMasters = false
     /// Whether the driver can read proposals back from the log. See `SyncPlan.readLog`.
     package var readsLog = false
     /// The wall clock minus the monotonic one, when the server started; nil: epochs never come from the clock.
     package var wallClockOffset: Int64?
-    /// Drawn when the server starts. It identifies the process, and seeds the nonces of its epochs.
+    /// Chosen at random when the server starts. It identifies the process, and seeds the nonces of
+    /// its epochs.
     package var incarnation: UInt64 = 0
-    /// The counter that no transaction of an epoch has. A simulation has one that it can reach.
+    /// The zxid counter at which an epoch is exhausted. Simulations lower it so that they can reach
+    /// it.
     package var endOfEpoch = UInt32.max
 
     package init(server: ServerID, ensemble: EnsembleConfiguration) {
@@ -69,14 +71,14 @@ package struct QuorumSettings: Hashable, Sendable {
             of: server, in: ensemble, proposed: proposedEnsemble, mayChange: mayReconfigure)
     }
 
-    /// Never 0, and no other leader's; see `Lineage`.
+    /// Never 0, and unique to this leader; see `Lineage`.
     func nonce(of epoch: Int64) -> UInt64 {
         var nonce = incarnation ^ UInt64(bitPattern: epoch &* 0x9e37_79b9)
         nonce ^= UInt64(bitPattern: server.rawValue) << 56
         return Lineage.Epoch.nonce(nonce &* 0x2545_f491_4f6c_dd1d)
     }
 
-    /// An epoch above all that elections can have counted to.
+    /// A clock-derived epoch, higher than any that elections can have reached.
     func epochByClock(at now: Instant, after known: Int64) -> Int64 {
         wallClockOffset.map {
             Zxid.epochByClock(atMilliseconds: now.milliseconds + $0, after: known)
@@ -91,7 +93,8 @@ package enum Safeguard: Hashable, Sendable {
     case stepDown
     case expiryGrace
     case syncConfirmation
-    /// Rule 8 in elections, in a leader, and in a learner.
+    /// The checks of rule 8 against diverged histories: in an election, by a leader, and by a
+    /// learner.
     case candidateCheck, learnerCheck, leaderCheck
     case gapCheck
     case diskBypass

@@ -1,10 +1,10 @@
 package import AviaryWire
 package import NIOCore
 
-/// A transaction on its way into the log, encoded once for every lane it goes to.
+/// A proposed transaction, encoded once and shared by the log and all learner links.
 package struct Proposal: Hashable, Sendable {
     package let zxid: Zxid
-    /// Header, record and digest, as they stand in the log and on the wire.
+    /// Header, record and digest, as encoded in the log and on the wire.
     package let bytes: ByteBuffer
 
     package init(zxid: Zxid, bytes: ByteBuffer) {
@@ -14,7 +14,7 @@ package struct Proposal: Hashable, Sendable {
 }
 
 extension Proposal {
-    /// The members that a reconfiguration is for; nil for every other transaction.
+    /// The new configuration of a reconfig; nil for any other transaction.
     var configuration: EnsembleConfiguration? {
         let type: Int32? = bytes.getInteger(at: bytes.readerIndex + TxnHeader.typeOffset)
         guard type == OpCode.reconfig.rawValue else { return nil }

@@ -3,11 +3,11 @@ import DequeModule
 
 /// The last proposals of the log, in order, for learners that lack them.
 ///
-/// It has no holes: a learner that is at its base or at any of its proposals lacks what follows
-/// there, and nothing else. Source: ZKDatabase.committedLog, ZooKeeper 3.9.5, which has holes in
+/// It has no holes: a learner that is at its base or at any of its proposals is missing exactly the
+/// proposals after that point. Source: ZKDatabase.committedLog, ZooKeeper 3.9.5, which has holes in
 /// some versions (ZOOKEEPER-4925).
 package struct ProposalHistory: Sendable {
-    /// What the first proposal comes right after.
+    /// The zxid that immediately precedes the first proposal.
     package private(set) var base: Zxid
     private var proposals: Deque<Proposal> = []
     /// How many committed ones are kept.
@@ -25,16 +25,16 @@ package struct ProposalHistory: Sendable {
     package mutating func append(_ proposal: Proposal) {
         precondition(proposal.zxid > last, "a history only grows at its end")
         if proposal.zxid.epoch == last.epoch && proposal.zxid != last.next {
-            // Something is missing in between, so that no learner can go over it.
+            // There is a gap, across which no learner can be synchronized by DIFF.
             reset(to: proposal.zxid)
         } else {
             proposals.append(proposal)
         }
     }
 
-    /// Forgets the oldest of what is committed, where that is more than the limit.
+    /// Drops the oldest committed proposals that exceed the limit.
     ///
-    /// An eighth at a time, so that most commits have nothing to move.
+    /// An eighth at a time, so that most commits do no work here.
     package mutating func trim(committed: Zxid) {
         let surplus = limit / 8 + 1
         while proposals.count >= limit + surplus,

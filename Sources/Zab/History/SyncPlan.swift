@@ -1,23 +1,22 @@
 package import AviaryWire
 
-/// How a learner is brought to where its leader is.
+/// How a learner is synchronized with its leader.
 ///
 /// Source: LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
 package enum SyncPlan: Hashable, Sendable {
-    /// The learner's history is a beginning of ours: it gets what follows.
+    /// DIFF: the learner's history is a prefix of ours, and it receives the rest.
     case diff(Zxid, [Proposal])
-    /// The learner drops what it has beyond a zxid, and gets what follows there.
+    /// TRUNC: the learner drops everything after a zxid, and receives our proposals from there.
     case truncate(after: Zxid, [Proposal])
-    /// The learner drops all it has.
+    /// SNAP: the learner replaces all its data.
     case snapshot
-    /// Made anew when the log has been read from the entry at or before the one zxid through the
-    /// other.
+    /// Read the log from the entry at or before `from` through `through`, and then plan again.
     case readLog(from: Zxid, through: Zxid)
 
-    /// What is known of the leader's side.
+    /// The leader's state.
     package struct Leader: Sendable {
-        /// The zxid that a snapshot would have now: the last committed one, which is a new epoch
-        /// with a counter of zero from when a quorum follows until the first transaction.
+        /// The zxid that a snapshot would have now: the last committed one. Between establishing an
+        /// epoch and its first transaction, that is the new epoch with a counter of zero.
         package var last: Zxid
         package var history: ProposalHistory
         /// What the log held, in answer to `readLog`. Empty if it could not be read.
@@ -38,8 +37,8 @@ package enum SyncPlan: Hashable, Sendable {
         if learner == leader.last { return .diff(learner, []) }
         if learner <= .none { return .snapshot }
         if learner > newest && learner.beginsEpoch {
-            // It has served in an epoch of which nothing was proposed: what came before that was
-            // decided, and we have it.
+            // The learner served in an epoch without proposals. Its earlier history was committed,
+            // so we have it.
             return .diff(newest, [])
         }
         if learner > newest {
@@ -61,7 +60,7 @@ package enum SyncPlan: Hashable, Sendable {
 
     /// Looks for the learner's last zxid among ours.
     ///
-    /// - Parameter base: what comes right before the first of the list.
+    /// - Parameter base: the zxid that immediately precedes the list.
     private static func walk(
         _ list: [Proposal], from base: Zxid, _ learner: Zxid, _ leader: Leader
     ) -> SyncPlan {
@@ -70,15 +69,15 @@ package enum SyncPlan: Hashable, Sendable {
         let rest = Array(list[start...])
         let newest = list.last?.zxid ?? base
         if previous == learner || learner.beginsEpoch { return .diff(newest, rest) }
-        // Never across epochs: what the learner has of an old one may go further back than it seems
-        // (ZOOKEEPER-1154).
+        // Never truncate across epochs: the learner's history in an old one may diverge earlier
+        // than it seems (ZOOKEEPER-1154).
         guard let first = rest.first, first.zxid.epoch == learner.epoch else { return .snapshot }
         return truncation(of: learner, after: previous, then: rest, leader)
     }
 
-    /// A learner may hold a snapshot with what it is to truncate, and believe that later. To be
-    /// given another snapshot helps, but only if that is newer than all its log: else it would read
-    /// the rest of that log on top of it when it starts again.
+    /// A learner may have a snapshot that contains the transactions to truncate, and load it later.
+    /// Sending a snapshot avoids that, but only if it is newer than the learner's whole log;
+    /// otherwise the learner would replay the rest of that log on top of it after a restart.
     private static func truncation(
         of learner: Zxid, after zxid: Zxid, then rest: [Proposal], _ leader: Leader
     ) -> SyncPlan {

@@ -1,8 +1,8 @@
 import AviaryWire
 import DequeModule
 
-/// Where the log ended at recent heartbeats. A disk or learner that has not reached the position of some time
-/// ago lags by at least that much.
+/// The log's last zxid at recent heartbeats. A disk or learner that has not reached the position
+/// from some time ago lags by at least that time.
 struct ZxidTimeline: Sendable {
     private var samples: Deque<(zxid: Zxid, time: Instant)> = []
 
@@ -16,7 +16,7 @@ struct ZxidTimeline: Sendable {
 
     var latest: Zxid { samples.last?.zxid ?? .none }
 
-    /// `none` if the timeline began later.
+    /// The log's position that many milliseconds ago; `none` if the timeline began later.
     func position(_ milliseconds: Int64, before now: Instant) -> Zxid {
         samples.last { $0.time.adding(milliseconds: milliseconds) <= now }?.zxid ?? .none
     }

@@ -17,15 +17,15 @@ extension EnsembleConfiguration {
         return ByteString(lines.joined(separator: "\n"))
     }
 
-    /// Reads what another server has sent. It was taken by an ensemble, so that no more is checked than
-    /// is needed to vote by it.
+    /// Parses a configuration from another server. An ensemble has already accepted it, so only
+    /// what voting needs is validated.
     package init(received text: ByteString) throws(MemberLine.Mistake) {
         try self.init(lines: text.description.split(whereSeparator: \.isNewline), text: text)
     }
 
     /// - Parameters:
-    ///   - lines: in any order; a version among them counts unless one is given.
-    ///   - text: of which these are the lines.
+    ///   - lines: in any order; a version among them is used unless `version` is given.
+    ///   - text: the original text of the lines.
     package init(
         lines: [Substring], version: Zxid? = nil, text: ByteString? = nil
     ) throws(MemberLine.Mistake) {
@@ -78,7 +78,7 @@ extension EnsembleConfiguration {
                 + "group.N=… or weight.N=…")
     }
 
-    /// Somebody can decide, and every voter is in one group if there are any.
+    /// Checks that there is a voter and that, with groups, every voter is in exactly one.
     private func checkVotes() throws(MemberLine.Mistake) {
         if voters.isEmpty { throw MemberLine.Mistake(reason: "has no voter") }
         if groups.isEmpty { return }

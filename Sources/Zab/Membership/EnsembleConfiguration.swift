@@ -1,13 +1,12 @@
 package import AviaryWire
 
-/// The members of an ensemble, and which of them decide: the part of a configuration that all
-/// members share.
+/// The members of an ensemble and their roles: the part of a configuration that all members share.
 package struct EnsembleConfiguration: Sendable, Hashable {
     package struct Member: Sendable, Hashable {
         package let id: ServerID
-        /// One or more, in the order of their text.
+        /// One or more, sorted by host and ports.
         package let addresses: [QuorumAddress]
-        /// Hears what is decided, and decides nothing.
+        /// An observer receives commits but does not vote.
         package let isObserver: Bool
         /// Where clients connect, if the member's line says so.
         package let clientAddress: ClientAddress?
@@ -62,7 +61,7 @@ package struct EnsembleConfiguration: Sendable, Hashable {
         package var text: String { HostText.text(host, ports: port) }
     }
 
-    /// Of a hierarchical quorum.
+    /// A group of a hierarchical quorum.
     package struct Group: Sendable, Hashable {
         package let id: Int64
         /// Sorted.
@@ -76,18 +75,19 @@ package struct EnsembleConfiguration: Sendable, Hashable {
 
     /// Sorted by id.
     package let members: [Member]
-    /// Sorted by id; empty: a majority of the voters decides.
+    /// Sorted by id; empty for a simple majority quorum.
     package let groups: [Group]
-    /// Empty without groups; with them, what every voter weighs, and what observers are said to.
+    /// Empty without groups. With groups, every voter's weight, and any weights given for
+    /// observers.
     package let weights: [ServerID: Int64]
-    /// The zxid of the change that made it; zero: it is as an operator wrote it.
+    /// The zxid of the reconfig that created it; zero if an operator wrote it.
     package let version: Zxid
     /// As members send it to each other, and as `/zookeeper/config` holds it.
     package let text: ByteString
 
     /// - Parameters:
-    ///   - weights: what is not 1. Without groups they mean nothing.
-    ///   - text: as it was received; nil: as ZooKeeper would write it.
+    ///   - weights: those that differ from 1. Ignored without groups.
+    ///   - text: the text as received; nil generates it in ZooKeeper's format.
     package init(
         members: [Member], groups: [Group] = [], weights: [ServerID: Int64] = [:],
         version: Zxid = .zero, text: ByteString? = nil
@@ -103,7 +103,7 @@ package struct EnsembleConfiguration: Sendable, Hashable {
         self.text = text ?? Self.text(of: self.members, self.groups, all, version)
     }
 
-    /// Members that nobody has to reach, each on a host named after its number.
+    /// A configuration with placeholder addresses, each on a host named after the server id.
     package init(
         voters: [ServerID], observers: [ServerID] = [], groups: [Group] = [],
         weights: [ServerID: Int64] = [:], version: Zxid = .zero
@@ -123,7 +123,7 @@ package struct EnsembleConfiguration: Sendable, Hashable {
     /// - Complexity: O(*n*) in the number of members.
     package func member(_ id: ServerID) -> Member? { members.first { $0.id == id } }
 
-    /// Which voters may decide for all.
+    /// The quorum verifier for this configuration.
     ///
     /// - Precondition: there is a voter, and every voter is in one group if there are groups.
     package var verifier: QuorumVerifier {
@@ -134,8 +134,8 @@ package struct EnsembleConfiguration: Sendable, Hashable {
             })
     }
 
-    /// Whether a member has an address that another one has too. Addresses that are another machine's
-    /// for each that reads them say nothing.
+    /// Whether a member shares an address with another one. Loopback and wildcard addresses are
+    /// ignored, since they mean a different machine on each host.
     package func hasClash(with member: Member) -> Bool {
         let own = Set(member.endpoints(withLocal: false))
         return members.contains {
@@ -143,7 +143,7 @@ package struct EnsembleConfiguration: Sendable, Hashable {
         }
     }
 
-    /// What a vote leaves of its frame.
+    /// The maximum text length that fits into an election notification.
     package static let longestText = Notification.maximumLength - 44
 
     /// The same with another version.
@@ -160,10 +160,10 @@ package struct EnsembleConfiguration: Sendable, Hashable {
 }
 
 extension EnsembleConfiguration.Member {
-    /// Every address that no other member can have too, as text to compare.
+    /// The endpoints that must be unique among members, as comparable text.
     ///
-    /// - Parameter withLocal: whether addresses for the other members count though they are of the
-    ///   machine itself, or of all its interfaces. Those for clients do not.
+    /// - Parameter withLocal: whether to include loopback and wildcard quorum addresses. Such
+    ///   client addresses are never included.
     package func endpoints(withLocal: Bool) -> [String] {
         let quorum = addresses.filter { withLocal || !HostText.isLocal(canonical: $0.host) }
             .flatMap {
@@ -177,7 +177,7 @@ extension EnsembleConfiguration.Member {
         return quorum + clients.map { HostText.text($0.host.lowercased(), ports: $0.port) }
     }
 
-    /// What stands behind `server.N=`.
+    /// The value of the member's `server.N` line.
     ///
     /// Source: QuorumPeer.QuorumServer.toString, ZooKeeper 3.10.
     package var text: String {

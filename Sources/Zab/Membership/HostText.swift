@@ -15,7 +15,7 @@ package enum HostText {
         ipv6Groups(String(host.prefix { $0 != "%" })) != nil
     }
 
-    /// Whether the host is an address, which needs no name service to be compared.
+    /// Whether the host is a numeric address, which can be compared without DNS.
     package static func isAddress(_ host: String) -> Bool {
         (try? SocketAddress(ipAddress: host, port: 0)) != nil || isIPv6(host)
     }
@@ -25,13 +25,14 @@ package enum HostText {
         canonical == "0.0.0.0" || canonical == "0:0:0:0:0:0:0:0"
     }
 
-    /// Whether `canonical` is another machine for each that reads it.
+    /// Whether `canonical` is a loopback name or address.
     package static func isLoopback(canonical: String) -> Bool {
         canonical == "localhost" || canonical == "0:0:0:0:0:0:0:1"
             || (canonical.hasPrefix("127.") && isAddress(canonical))
     }
 
-    /// Whether `canonical` says nothing to another machine.
+    /// Whether `canonical` is a loopback or wildcard address, which is meaningless to other
+    /// machines.
     static func isLocal(canonical: String) -> Bool {
         isWildcard(canonical: canonical) || isLoopback(canonical: canonical)
     }
@@ -42,9 +43,9 @@ package enum HostText {
         return ports.reduce(host) { "\($0):\($1)" }
     }
 
-    /// The eight groups of an address, in hexadecimal without leading zeros; nil if it is none.
+    /// The eight groups of an address, in hexadecimal without leading zeros; nil if it is not IPv6.
     private static func ipv6Groups(_ text: String) -> [Substring]? {
-        // What is well formed comes back in its short form.
+        // A valid address is returned in its compressed form.
         guard text.contains(":"), let address = try? SocketAddress(ipAddress: text, port: 0),
             let short = address.ipAddress
         else { return nil }

@@ -1,12 +1,12 @@
 package import AviaryWire
 
-/// Reads what stands behind `server.N=`.
+/// Parses the value of a `server.N` line.
 ///
 /// `host:quorumPort:electionPort[:role]`, more of these after `|`, then `;[host:]clientPort`
 /// and `;[host:]secureClientPort`. The client port may be empty if the secure one follows.
 /// Source: QuorumPeer.QuorumServer, ZooKeeper 3.10.
 package enum MemberLine {
-    /// Why a line cannot be used; reads on from the line.
+    /// Why a line is invalid, phrased as a continuation of the quoted line.
     package struct Mistake: Error, Hashable {
         package var reason: String
 
@@ -18,7 +18,7 @@ package enum MemberLine {
     private typealias Address = EnsembleConfiguration.QuorumAddress
     private typealias Client = EnsembleConfiguration.ClientAddress
 
-    /// - Parameter allowsSeveral: whether `|` may stand between addresses.
+    /// - Parameter allowsSeveral: whether `|` may separate addresses.
     package static func member(
         _ id: ServerID, _ text: String, allowsSeveral: Bool
     ) throws(Mistake) -> EnsembleConfiguration.Member {
@@ -116,7 +116,7 @@ package enum MemberLine {
             host: host, port: try Self.port(rest[0], name, in: 0...65_535, example: example))
     }
 
-    /// The host without its brackets, and what the colons behind it part.
+    /// The host without its brackets, and the colon-separated fields after it.
     private static func host(of text: String) throws(Mistake) -> (String, rest: [Substring]) {
         guard text.first == "[" else {
             let parts = text.split(separator: ":", omittingEmptySubsequences: false)

@@ -11,7 +11,7 @@ package struct MemberRules: Sendable {
         case sameAddress(String, as: ServerID)
     }
 
-    /// Above it, session ids look like those of nodes with a time to live.
+    /// With a higher server id, session ids would look like TTL node owners.
     package static let highestExtendedID: Int64 = 254
 
     private let allowsSeveralAddresses: Bool

@@ -1,22 +1,21 @@
 package import AviaryWire
 
-/// Who the members of the ensemble are, as one of them knows it: what was decided last, and what is
-/// proposed since.
+/// One member's view of the ensemble: the last committed configuration, and any proposed since.
 ///
 /// Source: QuorumPeer.setQuorumVerifier and setLastSeenQuorumVerifier, ZooKeeper 3.9.5.
 package struct Membership: Hashable, Sendable {
-    /// This one.
+    /// This member's id.
     package let server: ServerID
-    /// `reconfigEnabled`. Without it only a later version of the same members is taken over: an Apache
-    /// leader that has it gives the configuration its first version, and its members follow nobody who
-    /// has an older one.
+    /// `reconfigEnabled`. Without it, only a later version with the same members is adopted: an
+    /// Apache leader with reconfig enabled assigns the configuration its first version, and its
+    /// members do not follow a server with an older one.
     package let mayChange: Bool
     package private(set) var committed: EnsembleConfiguration
-    /// Later than what is committed. It may never be.
+    /// A configuration newer than the committed one. It may never be committed.
     package private(set) var proposed: EnsembleConfiguration?
-    /// Of both configurations, while there are two.
+    /// A joint verifier while a configuration is proposed.
     package private(set) var verifier: QuorumVerifier
-    /// An observer hears what is decided, and decides nothing.
+    /// An observer receives commits but does not vote.
     package private(set) var isObserver: Bool
 
     package init(
@@ -42,20 +41,20 @@ package struct Membership: Hashable, Sendable {
 
     package var isVoter: Bool { !isObserver && verifier.voters.contains(server) }
 
-    /// Whether all who may have to elect a server know it. Who is only proposed to vote is unknown to
-    /// those that lack the proposal.
+    /// Whether a server is a voter in the committed configuration. A voter that is only proposed is
+    /// unknown to members that lack the proposal, so they could not elect it.
     func mayLead(_ server: ServerID) -> Bool { verifier.current.voters.contains(server) }
 
-    /// The last that this member has heard of.
+    /// The newest configuration that this member knows.
     package var latest: EnsembleConfiguration { proposed ?? committed }
 
     private func admits(_ next: EnsembleConfiguration) -> Bool {
         mayChange || next.hasSameVotes(as: committed)
     }
 
-    /// From now on, sets of servers that decide have to do so in this configuration too.
+    /// Records a proposed configuration. From now on a quorum must be one in it too.
     ///
-    /// - Returns: whether it is news.
+    /// - Returns: whether anything changed.
     mutating func propose(_ next: EnsembleConfiguration) -> Bool {
         guard next.version > latest.version, admits(next) else { return false }
         proposed = next
@@ -64,7 +63,7 @@ package struct Membership: Hashable, Sendable {
     }
 
     /// - Parameter overrules: whether it replaces a later version too.
-    /// - Returns: whether it is news.
+    /// - Returns: whether anything changed.
     mutating func commit(_ next: EnsembleConfiguration, overrules: Bool = false) -> Bool {
         guard next.version > committed.version || overrules && next.version < committed.version,
             admits(next)
@@ -75,11 +74,11 @@ package struct Membership: Hashable, Sendable {
         return true
     }
 
-    /// Knows of no other proposal than a leader does. One that was cut off with the end of the log is
-    /// gone.
+    /// Adopts the leader's proposed configuration, dropping one that was truncated from the log.
     ///
-    /// - Parameter latest: the last configuration that the leader has heard of; nil: what is committed.
-    /// - Returns: whether it is news.
+    /// - Parameter latest: the newest configuration that the leader knows; nil means the committed
+    ///   one.
+    /// - Returns: whether anything changed.
     mutating func agree(on latest: EnsembleConfiguration?) -> Bool {
         let next = latest.flatMap { $0.version > committed.version && admits($0) ? $0 : nil }
         if next == proposed { return false }

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// Says which sets of servers may decide for all.
+/// Decides which sets of servers are a quorum.
 package struct QuorumVerifier: Hashable, Sendable {
     /// A group of a hierarchical quorum, with its members' weights.
     package struct Group: Hashable, Sendable {
@@ -31,7 +31,7 @@ package struct QuorumVerifier: Hashable, Sendable {
     private enum Rule: Hashable, Sendable {
         case majority
         case hierarchical([Group])
-        /// Both must agree, while a reconfiguration is on its way.
+        /// A quorum of both configurations, while a reconfiguration is in progress.
         indirect case joint(current: QuorumVerifier, next: QuorumVerifier)
     }
 
@@ -46,7 +46,7 @@ package struct QuorumVerifier: Hashable, Sendable {
         rule = .majority
     }
 
-    /// More than half of the groups that weigh anything, each with more than half of its weight.
+    /// More than half of the groups with non-zero weight, each with more than half of its weight.
     ///
     /// Source: QuorumHierarchical.containsQuorum, ZooKeeper 3.9.5.
     /// - Precondition: every voter is in exactly one group.
@@ -77,8 +77,8 @@ package struct QuorumVerifier: Hashable, Sendable {
         return current.isQuorum(servers) || next.isQuorum(servers)
     }
 
-    /// Whether the servers that meet a condition are a quorum. Allocates nothing: each acknowledgement is
-    /// judged by it.
+    /// Whether the servers that meet a condition are a quorum. Allocates nothing: it runs for every
+    /// acknowledgement.
     private func isQuorum(of isOf: (ServerID) -> Bool) -> Bool {
         switch rule {
         case .majority:
@@ -91,7 +91,7 @@ package struct QuorumVerifier: Hashable, Sendable {
         }
     }
 
-    /// A server that weighs nothing cannot be elected.
+    /// A server with zero weight cannot be elected.
     package func weight(of server: ServerID) -> Int64 {
         switch rule {
         case .majority: return 1
@@ -119,7 +119,7 @@ package struct QuorumVerifier: Hashable, Sendable {
     }
 }
 
-/// How far a server has confirmed that its log outlives a crash.
+/// The zxid up to which a server has acknowledged that its log is durable.
 package struct LearnerProgress: Hashable, Sendable {
     package let server: ServerID
     package var acknowledged: Zxid

@@ -1,25 +1,24 @@
 package import AviaryWire
 
-/// What monitoring asks of a member's elections, since the start or the last reset. Times are in
-/// milliseconds.
+/// A member's election statistics since startup or the last reset. Times are in milliseconds.
 package struct QuorumStatistics: Sendable {
     /// How often this server went looking for a leader.
     package internal(set) var lookingCount = 0
-    /// From there to a leader that is elected.
+    /// The time from entering LOOKING until a leader is elected.
     package internal(set) var elections = Distribution()
-    /// From the election to a follower, or observer, that serves.
+    /// The time from the election until a follower, or an observer, serves.
     package internal(set) var followerSyncs = Distribution()
     package internal(set) var observerSyncs = Distribution()
 
-    /// How often this server led, or was about to, and the voters wished for another.
+    /// How often this server gave up leading because the voters wanted another leader.
     package internal(set) var unwantedLeaderships = 0
 
     package init() {}
 }
 
-/// How long learners take to acknowledge a proposal: of each, one proposal is timed at a time.
+/// How long learners take to acknowledge a proposal. One proposal per learner is timed at a time.
 ///
-/// Deviation: Apache times every thousandth transaction, and has nothing to show where there are few
+/// Deviation: Apache times every thousandth transaction, and so has no data at low write rates
 /// (Leader.processAck, 3.9.5).
 package struct AcknowledgementTimes: Sendable {
     package private(set) var learners: [(server: ServerID, milliseconds: Distribution)] = []

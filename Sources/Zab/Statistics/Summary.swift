@@ -1,4 +1,4 @@
-/// Values that came up; times are in milliseconds.
+/// The count, sum and extremes of a series of values; times are in milliseconds.
 package struct Summary: Sendable, Hashable {
     package private(set) var count = 0
     package private(set) var sum: Int64 = 0
@@ -18,7 +18,7 @@ package struct Summary: Sendable, Hashable {
         last = value
     }
 
-    /// Adds values that were counted elsewhere.
+    /// Merges another summary into this one.
     package mutating func add(_ other: Summary) {
         if other.count == 0 { return }
         minimum = count == 0 ? other.minimum : min(minimum, other.minimum)
@@ -29,11 +29,11 @@ package struct Summary: Sendable, Hashable {
     }
 }
 
-/// Values and how they are spread, to within a fifth of their size.
+/// A histogram of values, accurate to within a fifth of each value.
 package struct Distribution: Sendable, Hashable {
     package private(set) var summary = Summary()
-    /// How many values fell between two bounds: the first ones hold one value each, then four share
-    /// the way from one power of two to the next.
+    /// The bucket counts. The first buckets hold one value each; after them, there are four per
+    /// power of two.
     private var counts = [Int](repeating: 0, count: bucketCount)
 
     private static let exactBuckets = 16
@@ -54,13 +54,14 @@ package struct Distribution: Sendable, Hashable {
         counts[Self.bucket(of: value)] += 1
     }
 
-    /// Adds values that were counted elsewhere.
+    /// Merges another distribution into this one.
     package mutating func add(_ other: Distribution) {
         summary.add(other.summary)
         for bucket in counts.indices { counts[bucket] += other.counts[bucket] }
     }
 
-    /// The value that this part of the values since an earlier state does not pass; nil if there are none.
+    /// A percentile (`part` from 0 to 1) of the values added since an earlier state; nil if there
+    /// are none.
     package func percentile(_ part: Double, since earlier: Distribution?) -> Int64? {
         guard let earlier else { return summary.count == 0 ? nil : percentile(part) }
         var recent = self
@@ -69,14 +70,14 @@ package struct Distribution: Sendable, Hashable {
         return count > 0 ? recent.percentile(part, of: count) : nil
     }
 
-    /// How many values did not pass each of some bounds.
+    /// The cumulative count of values up to each bound.
     package func counts(upTo bounds: [Int64]) -> [Int] {
         bounds.map { bound in
             counts.indices.prefix { Self.upperBound(of: $0) <= bound }.reduce(0) { $0 + counts[$1] }
         }
     }
 
-    /// The value that this part of all values does not pass; 0 if there are none.
+    /// A percentile (`part` from 0 to 1) of all values; 0 if there are none.
     package func percentile(_ part: Double) -> Int64 { percentile(part, of: summary.count) }
 
     private func percentile(_ part: Double, of count: Int) -> Int64 {
