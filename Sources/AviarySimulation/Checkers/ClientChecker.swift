@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// What all clients together were told.
+/// Checks what the clients, taken together, were told.
 struct ClientChecker {
     private(set) var violation: Violation?
     /// The highest zxid of a write that was answered.
@@ -12,9 +12,9 @@ struct ClientChecker {
 
     mutating func ended(_ session: SessionID) { ended.insert(session) }
 
-    /// A server says that a session is not there any more.
+    /// Records that a server refused a session as expired.
     ///
-    /// - Parameter isLive: whether its end is not committed.
+    /// - Parameter isLive: whether the session's close is not yet committed.
     mutating func refused(_ session: SessionID, of client: String, isLive: Bool, at time: Int64) {
         guard violation == nil, session != .none, isLive || !ended.contains(session) else { return }
         let reason = ended.contains(session) ? "whose end is not decided" : "which nobody has ended"

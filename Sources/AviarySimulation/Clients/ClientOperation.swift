@@ -2,17 +2,17 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// What a client asks for, with what has to be known to judge the answer.
+/// A client's request, with the state needed to check its reply.
 struct ClientOperation {
     enum Request {
-        /// The path of a sequential node is a beginning.
+        /// For a sequential node, the path is a prefix.
         case create(Path, data: [UInt8], CreateMode)
         case delete(Path)
         case setData(Path, data: [UInt8])
-        /// Sets the data of two nodes, or of none.
+        /// Sets the data of two nodes atomically.
         case multi(Path, Path, data: [UInt8])
         case sync(Path)
-        /// Members that decide from then on, and others that only hear.
+        /// The new voters and observers.
         case reconfigure(voters: [Int], observers: [Int])
         case getData(Path, watch: Bool)
         case exists(Path, watch: Bool)
@@ -24,9 +24,9 @@ struct ClientOperation {
     let xid: Int32
     let request: Request
     let invokedAt: Int64
-    /// The highest zxid of a write that was answered, to anyone, before this was asked.
+    /// The highest zxid of a write acknowledged to any client before this request was sent.
     let floor: Zxid
-    /// For a sync: what was committed when it was asked.
+    /// For a sync: the last committed zxid when it was sent.
     let committed: Zxid
 
     var isWrite: Bool {

@@ -4,9 +4,9 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// A client's connection: found, kept alive, lost and found again elsewhere.
+/// A simulated client's connection handling: connecting, pinging and failing over.
 extension Simulator {
-    /// A client does the next thing that it has to do.
+    /// Runs a client's next step.
     func act(_ client: SimulatedClient) {
         let think = 1 + client.random.below(knobs.thinkTime)
         schedule(.client(client.index), in: min(Int64(think), client.timeout / 4))
@@ -18,7 +18,7 @@ extension Simulator {
             if now - client.lastHeard > client.timeout { client.drop(self) }
         case .established:
             let isSilent = now - client.lastHeard > client.timeout * 2 / 3
-            // Who can only read looks for a better server now and then.
+            // A read-only client occasionally looks for a read-write server.
             if isSilent || client.isTiredOfReading { return client.drop(self) }
             if isQuiet(for: client) || client.pending.count >= knobs.pipelineDepth {
                 if now - client.lastSent > client.timeout / 3 { client.ping(self) }
@@ -28,7 +28,8 @@ extension Simulator {
         }
     }
 
-    /// At the end, a client that has written is content: else short epochs would never end.
+    /// After the faults end, a client stops once it has written; otherwise short epochs would keep
+    /// rolling over.
     private func isQuiet(for client: SimulatedClient) -> Bool {
         switch ending {
         case .quiet: true
@@ -46,7 +47,7 @@ extension SimulatedClient: WireClient {
     // MARK: Connecting
 
     fileprivate func connect(_ simulator: Simulator) {
-        // Rather than wait for a leader, some begin anew where they may read at least.
+        // Rather than wait for a leader, some clients start a new session, which may be read-only.
         if takesReadOnly, simulator.now - lastHeard > 2 * timeout, random.below(2) == 0 { forget() }
         phase = .connecting
         connectedAt = simulator.now
@@ -72,14 +73,14 @@ extension SimulatedClient: WireClient {
         send(frame, simulator)
     }
 
-    /// Gives the connection up; what was asked may or may not come to be.
+    /// Drops the connection; pending requests may or may not take effect.
     fileprivate func drop(_ simulator: Simulator) {
         simulator.note("\(name) gives up its connection")
         if let wire { simulator.close(wire, by: .initiator) }
         disconnected(simulator)
     }
 
-    /// Another application takes this one's place.
+    /// Restarts the client as a new application, without a session or a last seen zxid.
     func beginAnew(_ simulator: Simulator) {
         if wire != nil { drop(simulator) }
         forget()
@@ -141,7 +142,7 @@ extension SimulatedClient: WireClient {
                 let frame = wire[.initiator].input.readSlice(length: Int(length))
             else { return }
             lastHeard = simulator.now
-            // It is served from a history that does not go on.
+            // The server is on a fork of the history that has been abandoned.
             if simulator.checker.isAstray(wire[.acceptor].node) { return beginAnew(simulator) }
             do throws(WireError) {
                 var reader = JuteReader(frame.readableBytesSpan)
@@ -199,8 +200,8 @@ extension SimulatedClient: WireClient {
         }
     }
 
-    /// What a server without a leader shows may never have been decided, as in ZooKeeper; but it
-    /// changes nothing.
+    /// As in ZooKeeper, a server without a leader may show uncommitted data, but it must not accept
+    /// writes.
     private func takeReadOnly(
         _ header: ReplyHeader, _ simulator: Simulator
     ) throws(WireError) {

@@ -1,7 +1,7 @@
 import AviaryWire
 import NIOCore
 
-/// Whether a client is told what it was promised.
+/// Checks replies and events against ZooKeeper's guarantees.
 extension SimulatedClient {
     func judge(
         _ operation: ClientOperation, _ header: ReplyHeader, _ reader: consuming JuteReader,
@@ -177,7 +177,8 @@ extension SimulatedClient {
     func hear(_ notice: WatchNotice, _ zxid: Zxid, _ simulator: Simulator) {
         simulator.note("\(name) hears event \(notice.type) at \(notice.path), zxid \(zxid)")
         simulator.statistics[.eventsReceived] += 1
-        // A server that has just been elected still shows those that only read what it takes over.
+        // A newly elected server still sends read-only clients events for the history that it
+        // adopts.
         if isReadOnly { return }
         let wasSet =
             switch WatchEventType(rawValue: notice.type) {
@@ -186,7 +187,8 @@ extension SimulatedClient {
             case .nodeDeleted: removeBoth(notice.path)
             case nil: false
             }
-        // Who sets both kinds of watch anew at a node that is gone is told for each, as in ZooKeeper.
+        // A client that re-registers both kinds of watch on a deleted node gets an event for each,
+        // as in ZooKeeper.
         let isRepeated = notice.type == WatchEventType.nodeDeleted.rawValue && zxid == .none
         if !wasSet && !isRepeated {
             simulator.fail(
@@ -199,7 +201,7 @@ extension SimulatedClient {
         return childWatches.remove(path) || hadData
     }
 
-    /// Nothing may be seen that a watch has not told of.
+    /// A client must receive a watch's event before it sees the change.
     func checkWatches(_ zxid: Zxid, _ simulator: Simulator) {
         let model = simulator.checker.history.model
         for watch in dataWatches.all where !watch.isStale {
@@ -225,7 +227,8 @@ extension SimulatedClient {
                 + " it watches since \(watch.since)")
     }
 
-    /// The server has taken all watches over, and told of what was missed.
+    /// Checks that setWatches reported all missed changes, and marks the watches as registered
+    /// again.
     private func renewWatches(_ zxid: Zxid, since: Zxid, _ simulator: Simulator) {
         let model = simulator.checker.history.model
         for watch in dataWatches.all where watch.isStale {

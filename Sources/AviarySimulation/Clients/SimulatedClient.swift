@@ -3,12 +3,12 @@ import AviaryWire
 import DequeModule
 import NIOCore
 
-/// A client of the ensemble: keeps a session, moves it from server to server, and asks for things.
+/// A client of the ensemble: keeps a session, moves it from server to server, and sends requests.
 final class SimulatedClient {
     enum Phase: Hashable {
         case disconnected
         case connecting
-        /// The session is asked for.
+        /// The connect request has been sent.
         case greeting
         case established
         /// It has closed its session, and waits for the answer.
@@ -21,11 +21,11 @@ final class SimulatedClient {
     var phase = Phase.disconnected
     var wire: Wire?
     var session = SessionID.none
-    /// Whether it is content with a server that has no leader, and whether it has one now.
+    /// Whether it accepts a read-only server, and whether it is connected to one now.
     let takesReadOnly: Bool
     var isReadOnly = false
-    /// The session was that of one member when the client asked for it, and cannot go to another, also
-    /// if it becomes one of the ensemble meanwhile.
+    /// The session was local when the client tried to resume it, so it may be refused even if it is
+    /// upgraded meanwhile.
     var asksForLocal = false
     var lastZxidSeen = Zxid.zero
     var lastXid: Int32 = 0
@@ -37,9 +37,9 @@ final class SimulatedClient {
     var lastSent: Int64 = 0
     var connectedAt: Int64 = 0
     private var written = 0
-    /// In this session, if they are counted.
+    /// The ephemerals created in this session, if `ephemeralsPerSession` is set.
     private var ephemeralsMade = 0
-    /// A write that was asked for and answered after the faults had ended.
+    /// Whether a write was sent and acknowledged after the faults ended.
     var hasWrittenSince = false
 
     init(_ index: Int, _ knobs: Knobs, seed: UInt64) {
@@ -51,21 +51,21 @@ final class SimulatedClient {
 
     var isTiredOfReading: Bool { isReadOnly && random.below(40) == 0 }
 
-    /// Of a connection over which the session was given, or given back.
+    /// The session, if it is established on the current connection.
     var establishedSession: SessionID? {
         phase == .established || phase == .closing ? session : nil
     }
 
     var timeout: Int64 { Int64(knobs.sessionTimeoutMilliseconds) * 1000 }
 
-    // MARK: What it does
+    // MARK: Workload
 
     func nextXid() -> Int32 {
         lastXid += 1
         return lastXid
     }
 
-    /// Something to ask for.
+    /// A random request.
     func makeRequest() -> ClientOperation.Request {
         if let request = makeCountedRequest() { return request }
         if knobs.reconfigures, random.below(25) == 0 { return makeReconfiguration() }
@@ -90,7 +90,7 @@ final class SimulatedClient {
         }
     }
 
-    /// Each member decides, hears, or is left out.
+    /// Makes each member a voter or an observer, or leaves it out, at random.
     private func makeReconfiguration() -> ClientOperation.Request {
         var voters: [Int] = []
         var observers: [Int] = []
@@ -104,7 +104,8 @@ final class SimulatedClient {
         return .reconfigure(voters: voters, observers: observers)
     }
 
-    /// Every other request makes an ephemeral, until there are as many as the session is to have.
+    /// Creates ephemerals with about every second request, and closes the session at
+    /// `ephemeralsPerSession`.
     private func makeCountedRequest() -> ClientOperation.Request? {
         guard knobs.ephemeralsPerSession > 0 else { return nil }
         if ephemeralsMade >= knobs.ephemeralsPerSession { return .close }
@@ -113,7 +114,7 @@ final class SimulatedClient {
         return .create("/q/e-", data: data(), .ephemeralSequential)
     }
 
-    /// The session is no more.
+    /// Forgets the session and its watches.
     func forget() {
         session = .none
         ephemeralsMade = 0
@@ -130,7 +131,7 @@ final class SimulatedClient {
         return random.below(2) == 0 ? top : top.child(Array("c\(random.below(2))".utf8))
     }
 
-    /// No two writes have the same.
+    /// Data that is unique to each write.
     private func data() -> [UInt8] {
         written += 1
         let padding = String(repeating: ".", count: random.below(40))
@@ -148,11 +149,11 @@ extension Path {
 struct WatchList {
     struct Watch {
         let path: Path
-        /// What happened up to here was seen when it was set.
+        /// The client had seen all changes up to this zxid when it set the watch.
         var since: Zxid
-        /// There was no node.
+        /// The node did not exist when the watch was set.
         var isForCreation: Bool
-        /// It was set on another connection, and is not told of again on this one yet.
+        /// Set on an earlier connection, and not yet re-registered on this one.
         var isStale = false
     }
 
@@ -160,7 +161,7 @@ struct WatchList {
 
     subscript(path: Path) -> Watch? { all.first { $0.path == path } }
 
-    /// One that is there already stays as it is.
+    /// An existing watch is kept, with the earlier `since`.
     mutating func add(_ path: Path, since: Zxid, isForCreation: Bool) {
         if let index = all.firstIndex(where: { $0.path == path }) {
             all[index].since = min(all[index].since, since)
@@ -179,12 +180,12 @@ struct WatchList {
 
     mutating func removeAll() { all.removeAll() }
 
-    /// The connection is gone.
+    /// Marks all watches as stale after a disconnect.
     mutating func age() {
         for index in all.indices { all[index].isStale = true }
     }
 
-    /// They are set anew, with all that happened up to here.
+    /// Marks all watches as re-registered at this zxid.
     mutating func renew(at zxid: Zxid, where isThere: (Path) -> Bool) {
         for index in all.indices {
             all[index].isStale = false

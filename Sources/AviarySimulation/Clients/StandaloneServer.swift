@@ -3,22 +3,22 @@ import AviaryWire
 package import NIOCore
 import Zab
 
-/// One server behind several addresses, for clients that are no part of this simulation: whoever goes
-/// from one address to another changes servers, as far as a client can tell.
+/// One server behind several addresses, for clients outside this simulation. To a client, switching
+/// addresses looks like switching servers.
 ///
-/// Everything is drawn from the timeline, which the clients share with it.
+/// All time and randomness come from the timeline, which the clients share.
 package final class StandaloneServer {
     package let timeline: Timeline
     package private(set) var core: ServerCore
-    /// Until when nobody can connect to an address, or be connected to it.
+    /// The time until which each address is down.
     private var downUntil: [Int64]
     private let sleeper: Sleeper
     private var effects = StepEffects()
-    /// By their connections' slots, in no order that matters.
+    /// The open connections by id; their order does not matter.
     private var links: [ConnectionID: ClientLink] = [:]
     private var timerAt = Int64.max
     private var persistedAt: Int64 = 0
-    /// The longest way through the network, in microseconds.
+    /// The maximum network latency, in microseconds.
     private let delay: Int64
 
     package init(
@@ -102,8 +102,8 @@ package final class StandaloneServer {
         where link.address == address { cut(link) }
     }
 
-    /// What is under way is lost. Each end learns of it when it does, and the client sometimes only from
-    /// the silence.
+    /// Breaks a connection, losing bytes in flight. Each end notices after a random delay, and the
+    /// client sometimes only by timeout.
     package func cut(_ link: ClientLink) {
         guard link.isOpen else { return }
         link.isOpen = false
@@ -148,7 +148,7 @@ package final class StandaloneServer {
         timeline.schedule(at: due) { self.timerFired(due) }
     }
 
-    /// A server that was held up hears its clients before it takes them for dead, as `Host` does.
+    /// After a pause the server reads from its clients before it expires sessions, as `Host` does.
     private func timerFired(_ due: Int64) {
         guard due == timerAt else { return }
         if sleeper.isAsleep {
@@ -190,12 +190,12 @@ package final class StandaloneServer {
     }
 }
 
-/// A connection to a `StandaloneServer`: the client's end, and what lies between.
+/// A connection to a `StandaloneServer`: the client's end, and the network path.
 package final class ClientLink {
-    /// One way through the network. Bytes do not overtake each other.
+    /// One direction of the connection. Bytes are delivered in order.
     package struct Way {
         fileprivate var lastArrival: Int64 = 0
-        /// Packets are lost until then, and sent again.
+        /// Packets are lost until this time, and then retransmitted.
         package var heldUntil: Int64 = 0
     }
 
@@ -210,7 +210,7 @@ package final class ClientLink {
     package fileprivate(set) var isOpen = true
     fileprivate var isCut = false
     fileprivate let id: ConnectionID
-    /// What the server has not taken.
+    /// Bytes that the server has not consumed yet.
     fileprivate var input = ByteBuffer()
     private unowned let server: StandaloneServer
 
