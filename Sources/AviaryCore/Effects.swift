@@ -18,6 +18,8 @@ package struct StepEffects: ~Copyable, Sendable {
         indirect case saveSummary(LogSummary)
         /// See `QuorumPeer.Effect.finishRecovery`.
         case finishRecovery
+        /// See `QuorumPeer.Effect.noteEnsembleExists`.
+        case noteEnsembleExists
         case noteCommitted(Zxid)
         /// The committed and the proposed configuration.
         indirect case saveMembership(Membership)

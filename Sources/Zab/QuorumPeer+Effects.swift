@@ -117,6 +117,8 @@ extension QuorumPeer {
         case saveEpochs(accepted: Int64, current: Int64)
         /// This member is complete again: remove what marks it as recovering. Not answered.
         case finishRecovery
+        /// This recovering member must not count as new after a restart. Not answered.
+        case noteEnsembleExists
         /// Where the history that is logged from here on comes from. Not answered: durable before what
         /// is ordered after it.
         indirect case saveSummary(LogSummary)

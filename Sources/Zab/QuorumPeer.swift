@@ -90,6 +90,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .started: start(at: now, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, into: &effects)
         case .vote(let notification, let sender):
+            if notification.summary.map({ !$0.isNew }) ?? (notification.zxid > .zero) {
+                election.peers.foundingAt = nil
+                durable.noteEnsembleExists(into: &effects)
+            }
             election.own = durable.summary
             adoptMembers(from: notification, of: sender, at: now, into: &effects)
             elect(.received(notification, from: sender), at: now, into: &effects)

@@ -98,6 +98,7 @@ final class CoreHarness {
                 var reader = JuteReader(bytes.raw)
                 if let entry = try? LogEntry(from: &reader) { appended.append(entry) }
             case .rollLog, .saveSummary, .saveMembership, .quarantine, .finishRecovery,
+                .noteEnsembleExists,
                 .noteCommitted:
                 break
             case .writeSnapshot(let snapshot):

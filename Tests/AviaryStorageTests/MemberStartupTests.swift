@@ -61,6 +61,15 @@ struct MemberStartupTests {
         #expect(disk.sizes.isEmpty)
     }
 
+    @Test func `an empty member that has seen a server with data is not new after a restart`()
+        throws
+    {
+        _ = try start()
+        var files = MemoryFiles(disk: disk)
+        try RecoveringFile.noteEnsembleExists(in: &files)
+        for _ in 0..<2 { #expect(try start().recovered.condition == .recovering(hadData: true)) }
+    }
+
     /// With a snapshot and without the marker, it would pass for a member that has entered the epoch.
     @Test
     func `a crash at any point of a first synchronization leaves a member recovering or done`()

@@ -95,6 +95,47 @@ struct FoundingTests {
         #expect(bench.savedSummary?.lineage.contains(5) == true)
     }
 
+    /// Server 2 led the first epoch and logged a proposal. Server 1 had entered that epoch, and server 3 had not.
+    @Test func `a founder continues the history that a learner had entered`() throws {
+        let former = LogSummary.complete(upTo: zxid(5, 1))
+        var entered = former
+        (entered.last, entered.committed) = (.zero, .zero)
+        entered.status?.isNew = true
+        var bench = PeerBench(3, with: .empty)
+        _ = bench.pass(10_000)
+        bench.hear(1, entered, for: (1, .empty))
+        bench.win(as: 3, with: [1: entered])
+        bench.introduce(1, entered)
+        bench.step(.epochsSaved)
+        _ = bench.fromLearner(.ackEpoch(lastZxid: .zero, currentEpoch: 0), link: 1)
+        let saved = bench.savedSummary
+        let founded = try #require(saved)
+        #expect(founded.history == former.history && founded.covers(former))
+    }
+
+    @Test func `an empty voter records once that it has seen a server with data`() {
+        var bench = PeerBench(3, with: .empty)
+        bench.hear(1, .empty)
+        #expect(!bench.ordered.contains(.noteEnsembleExists) && bench.peer.summary.isNew)
+        bench.hear(2, .complete())
+        #expect(bench.ordered.contains(.noteEnsembleExists) && !bench.peer.summary.isNew)
+        bench.hear(2, .complete())
+        #expect(!bench.ordered.contains(.noteEnsembleExists))
+    }
+
+    /// It has served in an epoch without transactions, and the others have lost their disks.
+    @Test func `a voter without weight backs a candidate that ranks below it`() {
+        var served = LogSummary.complete(upTo: zxid(5, 0))
+        served.last = .zero
+        var bench = PeerBench(3, with: served) {
+            $0.ensemble = EnsembleConfiguration(
+                voters: servers(1, 2, 3), groups: [.init(id: 1, servers: servers(1, 2, 3))],
+                weights: [ServerID(3): 0])
+        }
+        bench.hear(2, .empty, for: (2, .empty))
+        #expect(bench.vote?.leader == ServerID(2))
+    }
+
     @Test func `a voter that was told to be new votes at once`() {
         var bench = PeerBench(3)
         bench.step(.started)
@@ -142,6 +183,19 @@ struct FoundingTests {
         var tentative = LogSummary.complete()
         tentative.history = HistoryID(value: 66, epoch: 6)
         #expect(!tentative.conflicts(with: .complete()))
+    }
+
+    /// The leader's log was rolled back to 5:3 after it had begun epoch 6 with all of epoch 5.
+    @Test func `an epoch ends where the earliest of the later ones begins`() {
+        var leader = LogSummary.complete()
+        leader.lineage.enter(6, nonce: 66, after: zxid(5, 7))
+        leader.lineage.enter(7, nonce: 77, after: zxid(5, 3))
+        (leader.last, leader.committed) = (zxid(7, 9), zxid(7, 9))
+        var member = LogSummary.complete()
+        member.committed = zxid(5, 3)
+        #expect(leader.covers(member))
+        member.committed = zxid(5, 4)
+        #expect(!leader.covers(member))
     }
 
     // MARK: Absent and duplicate voters

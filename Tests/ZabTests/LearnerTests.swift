@@ -49,6 +49,20 @@ struct LearnerTests {
         return bench
     }
 
+    @Test func `a learner whose disk stalls before it serves begins with all that is committed`() {
+        var bench = accepted(isObserver: true)
+        _ = bench.fromLeader(.diff(zxid(1, 2)))
+        _ = bench.fromLeader(.newLeader(zxid(2, 0), configuration: PeerBench.configuration))
+        bench.step(.epochsSaved)
+        _ = bench.fromLeader(.inform(zxid(2, 1), ByteBuffer()))
+        for _ in 0..<2 {
+            _ = bench.fromLeader(.ping(zxid(2, 1)))
+            _ = bench.pass(200)
+        }
+        _ = bench.fromLeader(.upToDate)
+        #expect(bench.ordered.contains(.commit(upTo: zxid(2, 1))))
+    }
+
     @Test func `after a message that ends a link the rest of what was read is ignored`() {
         var bench = serving()
         // The third would be the next one, if the second were not there.

@@ -32,7 +32,7 @@ struct RecoveryRuleTests {
         _ = bench.fromLeader(.snap(zxid(5, 7)))
         bench.step(.snapshotReceived(zxid(5, 7), LinkID(1)))
         bench.step(.snapshotInstalled(zxid(5, 7)))
-        #expect(bench.peer.condition == .recovering(hadData: false))
+        #expect(bench.peer.condition == .recovering(hadData: true))
         _ = bench.fromLeader(.newLeader(zxid(6, 0), configuration: PeerBench.configuration))
         #expect(bench.ordered == [.saveEpochs(accepted: 6, current: 6), .finishRecovery])
         bench.step(.epochsSaved)

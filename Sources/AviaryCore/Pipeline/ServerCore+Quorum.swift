@@ -105,6 +105,7 @@ extension ServerCore {
             effects.disk.append(.saveEpochs(accepted: accepted, current: current))
         case .quarantine: effects.disk.append(.quarantine)
         case .finishRecovery: effects.disk.append(.finishRecovery)
+        case .noteEnsembleExists: effects.disk.append(.noteEnsembleExists)
         case .saveSummary(let summary): effects.disk.append(.saveSummary(summary))
         case .noteCommitted(let zxid): effects.disk.append(.noteCommitted(zxid))
         case .truncate(let zxid): effects.disk.append(.truncate(after: zxid))

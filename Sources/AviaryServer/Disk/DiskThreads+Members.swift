@@ -34,6 +34,10 @@ extension DiskThreads {
             case .quarantine: try quarantine()
             case .finishRecovery:
                 try member.withLock { member throws(StorageError) in try member?.finishRecovery() }
+            case .noteEnsembleExists:
+                try member.withLock { member throws(StorageError) in
+                    try member?.noteEnsembleExists()
+                }
             case .saveSummary(let summary):
                 pendingNote.withLock { $0 = nil }
                 try member.withLock { member throws(StorageError) in try member?.save(summary) }

@@ -128,8 +128,7 @@ final class DiskThreads: Sendable {
                 write(snapshot, host)
             case .noteCommitted(let zxid): note(committed: zxid)
             case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveMembership,
-                .truncate,
-                .installSnapshot:
+                .noteEnsembleExists, .truncate, .installSnapshot:
                 guard flush(&batch, host), carryOut(order, host) else { return false }
             }
         }

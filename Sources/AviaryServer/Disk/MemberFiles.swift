@@ -33,6 +33,10 @@ struct MemberFiles: ~Copyable, Sendable {
         try state.quarantine(in: &store)
     }
 
+    mutating func noteEnsembleExists() throws(StorageError) {
+        try RecoveringFile.noteEnsembleExists(in: &epochFiles)
+    }
+
     mutating func finishRecovery() throws(StorageError) {
         try state.finishRecovery(in: &epochFiles)
     }

@@ -70,7 +70,7 @@ extension Simulator {
         switch order {
         case .append, .rollLog, .writeSnapshot, .noteCommitted: true
         case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveMembership, .truncate,
-            .installSnapshot:
+            .installSnapshot, .noteEnsembleExists:
             false
         }
     }
@@ -96,6 +96,7 @@ extension Simulator {
             try flush(server)
             begin(snapshot, server)
         case .quarantine: _ = try server.state.quarantine(in: &server.store)
+        case .noteEnsembleExists: try RecoveringFile.noteEnsembleExists(in: &files)
         case .finishRecovery:
             let isRepair = server.state.repair != nil
             try server.state.finishRecovery(in: &files)

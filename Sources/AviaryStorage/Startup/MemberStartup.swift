@@ -136,7 +136,9 @@ package struct MemberStartup: Sendable {
             notes.append("the file lineage is missing or corrupt, so this member is recovering")
         }
         if try files.contains(RecoveringFile.name) || isEmpty || lacksLineage {
-            recovered.condition = .recovering(hadData: settings.former != nil || lacksLineage)
+            let hasSeenData = try RecoveringFile.saysEnsembleExists(in: files)
+            recovered.condition = .recovering(
+                hadData: settings.former != nil || lacksLineage || hasSeenData)
         } else if hasPeers, !recovery.digests.notes.isEmpty {
             recovered.condition = .suspect
         }

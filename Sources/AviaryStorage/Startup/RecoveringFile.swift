@@ -2,10 +2,27 @@
 package enum RecoveringFile {
     package static let name = "recovering"
 
+    private static let text =
+        "This member counts towards no quorum until it has the whole log of a leader.\n"
+    private static let ensembleExists = "It has seen a server with data, so it is not new.\n"
+    private static let maximumByteCount = 256
+
     /// Returns when it would outlive a crash.
     static func write<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
         if try files.contains(name) { return try files.syncDirectory() }
-        let text = "This member counts towards no quorum until it has the whole log of a leader.\n"
         try files.replace(name, with: text)
+    }
+
+    /// Returns when it would outlive a crash.
+    package static func noteEnsembleExists<Files: FileSystem & ~Copyable>(in files: inout Files)
+        throws(StorageError)
+    {
+        try files.replace(name, with: text + ensembleExists)
+    }
+
+    static func saysEnsembleExists<Files: FileSystem & ~Copyable>(in files: borrowing Files)
+        throws(StorageError) -> Bool
+    {
+        try files.text(of: name, limit: maximumByteCount) == text + ensembleExists
     }
 }

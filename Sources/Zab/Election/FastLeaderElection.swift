@@ -111,7 +111,6 @@ package struct FastLeaderElection: Hashable, Sendable {
     package mutating func step(_ event: Event, at now: Instant, into effects: inout [Effect]) {
         switch event {
         case .received(let heard, let sender):
-            if heard.summary.map({ !$0.isNew }) ?? (heard.zxid > .zero) { peers.foundingAt = nil }
             guard membership.verifier.voters.contains(sender) else {
                 return answerNonVoter(sender, at: now, into: &effects)
             }

@@ -18,11 +18,9 @@ package struct Vote: Hashable, Sendable {
     package static let nobody = Vote(
         leader: ServerID(.min), zxid: Zxid(.min), peerEpoch: .min)
 
-    /// Source: FastLeaderElection.totalOrderPredicate, ZooKeeper 3.9.5. Deviation: a server without weight wins no tie,
-    /// because a proposed configuration may need its vote.
+    /// Source: FastLeaderElection.totalOrderPredicate, ZooKeeper 3.9.5.
     package func isBetter(than other: Vote, in verifier: QuorumVerifier) -> Bool {
         if verifier.weight(of: leader) == 0 { return false }
-        if verifier.weight(of: other.leader) == 0 { return !isBehind(other) }
         return (peerEpoch, zxid, leader) > (other.peerEpoch, other.zxid, other.leader)
     }
 }

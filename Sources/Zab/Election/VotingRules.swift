@@ -46,7 +46,8 @@ extension FastLeaderElection {
         guard membership.isVoter, membership.mayLead(settings.server) || mustLeadAsProposedVoter
         else { return .nobody }
         if isAbstaining { return Vote(leader: settings.server, zxid: .none, peerEpoch: 0) }
-        return own.standing == .damaged || yieldsUntil != nil ? .nobody : position
+        let hasWeight = membership.verifier.weight(of: settings.server) > 0
+        return hasWeight && own.standing != .damaged && yieldsUntil == nil ? position : .nobody
     }
 
     func mustAbstain(at now: Instant) -> Bool {

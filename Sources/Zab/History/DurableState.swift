@@ -81,24 +81,27 @@ struct DurableState: Sendable {
         precondition(history.last == recovered.lastZxid, "the history ends where the log does")
     }
 
+    /// Whether it has a transaction, or has served.
+    private var hasData: Bool { max(appended, committed) > .zero }
+
     /// Whether this member has no trace of any data.
     private var isNew: Bool {
-        max(appended, committed) <= .zero
-            && (condition == .complete || condition == .recovering(hadData: false))
+        !hasData && (condition == .complete || condition == .recovering(hadData: false))
     }
 
-    /// An interrupted founding or repair leaves nothing that an election may go by.
-    private var hasNoRank: Bool { isNew || condition.standing == .damaged }
-
     /// The epoch whose history the log holds, by which members are ranked. It is ahead of `currentEpoch` if the
-    /// leader was lost in the middle of a synchronization, and is what a restart would find.
-    var historyEpoch: Int64 { hasNoRank ? 0 : max(currentEpoch, Self.epoch(of: persisted)) }
+    /// leader was lost in the middle of a synchronization, and is what a restart would find. An
+    /// interrupted founding or repair gives no rank.
+    var historyEpoch: Int64 {
+        hasData && condition.standing != .damaged ? max(currentEpoch, Self.epoch(of: persisted)) : 0
+    }
 
     /// What this member reports to others.
     var summary: LogSummary {
         var summary = LogSummary(last: .zero, committed: .zero)
-        if !hasNoRank {
-            summary = LogSummary(lineage: lineage, last: appended, committed: committed)
+        if condition.standing != .damaged {
+            summary = LogSummary(lineage: lineage, last: max(.zero, appended), committed: committed)
+            summary.history = historyID
             // The log can have a part of an epoch whose leader was lost before this member had entered it.
             summary.lineage.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
             // An entry proves that its epoch was established, even if the synchronization that brought it failed.
@@ -106,7 +109,6 @@ struct DurableState: Sendable {
                 summary.committed = max(committed, Zxid(epoch: Self.epoch(of: appended)))
             }
         }
-        if condition.standing != .damaged { summary.history = historyID }
         summary.leaderTimeout = leaderTimeout
         summary.status = .init(condition.standing, isNew: isNew, incarnation: incarnation)
         return summary
@@ -181,6 +183,13 @@ struct DurableState: Sendable {
         save(Epochs(accepted: acceptedEpoch, current: epoch, isEntry: true), into: &effects)
         // Rule 1.
         if condition.isRecovering { effects.append(.finishRecovery) }
+    }
+
+    /// A member without data has heard from a server that is not new, so its ensemble exists.
+    mutating func noteEnsembleExists(into effects: inout [QuorumPeer.Effect]) {
+        guard condition == .recovering(hadData: false), saving?.isEntry != true else { return }
+        condition = .recovering(hadData: true)
+        effects.append(.noteEnsembleExists)
     }
 
     /// Takes over the lineage of the history that this member is about to get, or to lead with. It is

@@ -66,16 +66,19 @@ extension LogSummary {
 
     var isNew: Bool { status?.isNew ?? !hasData }
 
+    /// The last epoch that it has entered.
+    var epoch: Int64 { lineage.epochs.last?.number ?? 0 }
+
     /// The id, once a transaction proves that the epoch which drew it was established.
     var establishedHistory: HistoryID? {
         history.flatMap { last > .zero && last >= Zxid(epoch: $0.epoch) ? $0 : nil }
     }
 
     /// Whether this log would win an election against another.
-    func isAhead(of other: LogSummary) -> Bool {
-        (lineage.epochs.last?.number ?? 0, last)
-            > (other.lineage.epochs.last?.number ?? 0, other.last)
-    }
+    func isAhead(of other: LogSummary) -> Bool { rank > other.rank }
+
+    /// As `DurableState.historyEpoch`; Apache and earlier releases count their epoch even without data.
+    private var rank: (Int64, Zxid) { (hasData || status == nil ? epoch : 0, last) }
 
     /// The last transaction that is surely committed; nil if it came before an epoch whose base is not known.
     var lastCommitted: Zxid? {
@@ -106,7 +109,8 @@ extension LogSummary {
         }
         if nonce != 0, epoch.nonce != 0, nonce != epoch.nonce { return false }
         if zxid.counter == 0 { return last >= epoch.base }
-        return zxid <= (index + 1 < epochs.count ? min(epochs[index + 1].base, last) : last)
+        // After a rollback, an epoch can begin further back than the one before it.
+        return zxid <= last && epochs[(index + 1)...].allSatisfy { zxid <= $0.base }
     }
 
     /// Whether a server with another log may follow a leader with this one: both are of one history, and this

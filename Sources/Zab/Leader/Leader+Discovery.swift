@@ -170,14 +170,16 @@ extension Leader {
                 .report(.writesMayBeLost(after: initialZxid, present.voters(.recovering))))
         }
         let nonce = settings.nonce(of: epoch)
-        // Not the summary's: that omits a first epoch in which this server never served, and others may have.
-        lineage = durable.lineage
-        lineage.removeAll(from: max(durable.currentEpoch, initialEpoch) + 1)
+        // A learner with the same log may have entered an epoch that this server missed, and a third may have served in it.
+        let summaries = present.present.compactMap(\.summary)
+        let latest = summaries.filter { $0.last == durable.summary.last }.max {
+            $0.epoch < $1.epoch
+        }
+        lineage = initialZxid <= .zero ? latest?.lineage ?? Lineage() : durable.summary.lineage
         lineage.enter(epoch, nonce: nonce, after: initialZxid)
         let knowsIDs = present.present.filter { $0.summary?.status != nil }.map(\.id)
         history =
-            present.present.lazy.compactMap { $0.summary?.establishedHistory }.first ?? durable
-            .historyID
+            summaries.compactMap(\.establishedHistory).first ?? latest?.history ?? durable.historyID
             ?? (present.verifier.isQuorum(knowsIDs) ? HistoryID(value: nonce, epoch: epoch) : nil)
     }
 

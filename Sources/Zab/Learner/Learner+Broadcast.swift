@@ -33,8 +33,7 @@ extension Learner {
         case .ping(let zxid):
             effects.append(.answerPing(zxid, link))
             requestEcho(at: now, into: &effects)
-            timeline.record(durable.appended, at: now, horizon: settings.syncTime)
-            if !durable.checkDisk(against: timeline, settings, at: now) { resign(.diskStalled) }
+            checkDisk(at: now, &durable)
             leaveIfUnheard(at: now, durable)
             applyCommitted(&durable, into: &effects)
             durable.noteCommitted(into: &effects)
@@ -50,6 +49,12 @@ extension Learner {
         case .upToDate, .unknown: break
         case .leaderInfo, .diff, .trunc, .snap, .newLeader: refuse(message)
         }
+    }
+
+    /// To be called at each heartbeat once the history is acknowledged, so that serving never begins with a stale tree.
+    mutating func checkDisk(at now: Instant, _ durable: inout DurableState) {
+        timeline.record(durable.appended, at: now, horizon: settings.syncTime)
+        if !durable.checkDisk(against: timeline, settings, at: now) { resign(.diskStalled) }
     }
 
     /// More of the log would outlive a crash.

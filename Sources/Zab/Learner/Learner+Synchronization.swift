@@ -23,7 +23,10 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         defer { heard(at: now) }
-        if !isActive, case .ping = message { return }
+        if !isActive, case .ping = message {
+            if stage == .synchronized { checkDisk(at: now, &durable) }
+            return
+        }
         // Rule 4: a leader that is still inviting asks whether this process is still there.
         if stage == .savingAccepted || stage == .accepted, case .confirm(let round) = message {
             return send(.ping(Zxid(round: round), touched: []), into: &effects)

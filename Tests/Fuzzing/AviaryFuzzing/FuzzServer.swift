@@ -106,6 +106,7 @@ final class FuzzServer {
             case .rollLog: break
             case .writeSnapshot(let snapshot): snapshots.append(snapshot)
             case .saveEpochs, .saveSummary, .saveMembership, .quarantine, .finishRecovery,
+                .noteEnsembleExists,
                 .noteCommitted, .truncate,
                 .installSnapshot:
                 fatalError("a standalone server has no leader")

@@ -179,7 +179,7 @@ struct Understudy: ~Copyable {
         case .disconnectLearner, .disconnectLearners, .disconnectLeader: hasLeft = true
         case .readLog, .receivedFromLearner, .receivedFromLeader, .commit, .adopt, .startEpoch,
             .changed, .listen, .sendToLearners, .saveSummary, .quarantine, .noteCommitted,
-            .configured, .finishRecovery,
+            .configured, .finishRecovery, .noteEnsembleExists,
             .report:
             break
         }
