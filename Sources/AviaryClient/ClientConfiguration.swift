@@ -1,27 +1,27 @@
 public import AviaryWire
 public import NIOCore
 
-/// What a ``ZooKeeper`` is told besides where its servers are.
+/// All settings of a ``ZooKeeper`` except the connect string.
 public struct ClientConfiguration: Sendable {
-    /// How long the ensemble keeps the session without a word from here. Servers have bounds of
-    /// their own (2 and 20 ticks): ``ZooKeeper/negotiatedTimeout`` is what came of it.
+    /// The requested session timeout. Servers clamp it to their own bounds (by default 2 and 20
+    /// ticks); the result is ``ZooKeeper/negotiatedTimeout``.
     public var sessionTimeout: Duration = .seconds(10)
     /// Whether the client considers its session expired after four thirds of the timeout without a connection,
     /// as Java's client does. If false, only a server can expire it: the client keeps reconnecting, and its
     /// session survives an outage of the whole ensemble, however long.
     public var expiresSessionLocally = true
-    /// For requests that bring no timeout of their own; nil is no limit.
+    /// The default timeout for requests; nil means no limit.
     public var requestTimeout: Duration?
-    /// How long requests and ``ZooKeeper/waitUntilConnected(timeout:)`` wait for the first connection. Then
-    /// they fail with ``ClientError/Code/timedOut`` and say why no server was found, while the search goes on.
-    /// Nil is no limit.
+    /// How long requests and ``ZooKeeper/waitUntilConnected(timeout:)`` wait for the first
+    /// connection. Then they fail with ``ClientError/Code/timedOut`` and report why each server
+    /// failed, while the client keeps trying. Nil means no limit.
     ///
-    /// There is none either once this process has been connected to the same servers: what is asked then waits
-    /// as long as the session lives, and the next session for as long as it takes.
+    /// The limit does not apply once this process has connected to the same servers. Requests then
+    /// wait as long as the session lives, and a new session waits indefinitely.
     public var firstConnectionTimeout: Duration? = .seconds(30)
-    /// Whether a server without a quorum will do, for reads, while none with one is found.
+    /// Whether to accept a read-only server while no server with a quorum is reachable.
     public var allowsReadOnly = false
-    /// Given to the server on every connection, before any request.
+    /// Credentials sent on every connection, before any request.
     public var credentials: [AuthCredential] = []
     /// Authenticates with SASL DIGEST-MD5 on every connection, before any request.
     public var sasl: SASLCredential?
@@ -30,27 +30,28 @@ public struct ClientConfiguration: Sendable {
     /// The ACL of every node that is created without one, by requests and by recipes, including their parents.
     public var defaultACL = ACL.openToAll
     #if TLS
-        /// Encrypts every connection; nil: none is. The package's trait `TLS`, which is on by default, has to be.
+        /// TLS settings for every connection; nil means plaintext. Requires the package trait
+        /// `TLS`, which is enabled by default.
         public var tls: ClientTLS?
     #endif
-    /// A session to go on with, from another ``ZooKeeper``'s ``ZooKeeper/credentials``.
+    /// An existing session to resume, taken from another ``ZooKeeper``'s ``ZooKeeper/credentials``.
     public var resuming: SessionCredentials?
-    /// Whether servers are tried in an order drawn by lot, which spreads clients over them.
+    /// Whether servers are tried in random order, which spreads clients across them.
     public var shufflesServers = true
     public var backoff = Backoff()
-    /// How many requests may wait for their replies.
+    /// The maximum number of outstanding requests.
     public var maximumOutstanding = 100_000
-    /// How many bytes of requests may wait to be sent.
+    /// The maximum total size of unsent requests, in bytes.
     public var maximumQueuedBytes = 64 << 20
-    /// The longest request, in bytes; the servers' `jute.maxbuffer`, which would break the
-    /// connection over a longer one.
+    /// The maximum request size in bytes. It should match the servers' `jute.maxbuffer`, because
+    /// they close the connection on a larger request.
     public var maximumRequestBytes = 0xfffff
-    /// The longest reply, in bytes; one that is longer breaks the connection.
+    /// The maximum reply size in bytes. A larger reply closes the connection.
     public var maximumFrameBytes = 64 << 20
-    /// How many events a watch keeps for a reader that is slow, before it drops them all for one
+    /// How many events a watch buffers for a slow consumer before it replaces them all with one
     /// ``WatchEvent/Kind/resync``.
     public var watchBuffer = 1024
-    /// Whose threads do input and output; nil is NIO's singleton.
+    /// The event loop group for I/O; nil selects NIO's singleton.
     public var eventLoopGroup: (any EventLoopGroup)?
     /// Replaces TCP and TLS, in simulations.
     package var transport: Transport?
@@ -58,7 +59,7 @@ public struct ClientConfiguration: Sendable {
     public init() {}
 }
 
-/// The pause between attempts to connect: a random part of a span that doubles after every round
+/// The delay between connection attempts: exponential backoff with jitter, doubling after each pass
 /// through the servers.
 public struct Backoff: Hashable, Sendable {
     public var initial: Duration
@@ -70,7 +71,7 @@ public struct Backoff: Hashable, Sendable {
     }
 }
 
-/// What a client says about itself, in a scheme the servers provide.
+/// A credential for one of the servers' authentication schemes.
 public struct AuthCredential: Hashable, Sendable {
     public var scheme: String
     public var credential: [UInt8]
@@ -80,7 +81,7 @@ public struct AuthCredential: Hashable, Sendable {
         self.credential = credential
     }
 
-    /// The `digest` scheme's: a user and a password.
+    /// A user name and password for the `digest` scheme.
     public static func digest(user: String, password: String) -> AuthCredential {
         AuthCredential(scheme: "digest", credential: Array("\(user):\(password)".utf8))
     }
@@ -97,7 +98,7 @@ public struct SASLCredential: Hashable, Sendable {
     }
 }
 
-/// What it takes to go on with a session.
+/// The id and password needed to resume a session.
 public struct SessionCredentials: Hashable, Sendable {
     public var id: SessionID
     public var password: [UInt8]

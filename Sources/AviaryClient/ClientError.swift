@@ -1,49 +1,49 @@
 public import AviaryWire
 
-/// Why something asked of a ``ZooKeeper`` did not come about, and whether it may have been done.
+/// Why a ``ZooKeeper`` operation failed, and whether it may have taken effect.
 public struct ClientError: Error, Hashable, Sendable {
     /// What happened.
     public enum Code: Hashable, Sendable {
         /// The server refused the request; nothing was changed.
         case refused(ZooKeeperError)
-        /// The server refused the request for a reason that this client has no name for.
+        /// The server returned an error code that this client does not know.
         case refusedWithUnknownCode(Int32)
-        /// The connection broke before the reply came.
+        /// The connection was lost before the reply arrived.
         case connectionLost
-        /// The time given to the request, or to waiting, is over.
+        /// The request or the wait timed out.
         case timedOut
-        /// The task that waited was cancelled.
+        /// The waiting task was cancelled.
         case cancelled
-        /// The session is over: its ephemeral nodes and watches are gone.
+        /// The session has expired: its ephemeral nodes and watches are gone.
         case sessionExpired
         /// The session was closed by this client.
         case closed
-        /// The server does not believe the credentials.
+        /// The server rejected the credentials.
         case authenticationFailed
-        /// Too many requests wait for their replies.
+        /// Too many requests are outstanding.
         case queueFull
-        /// What was asked for cannot be; nothing was sent.
+        /// An argument is invalid; nothing was sent.
         case invalidArgument
-        /// The server's answer cannot be read.
+        /// The server's reply is malformed.
         case protocolViolation
     }
 
     /// Whether the request had an effect.
     public enum Outcome: Hashable, Sendable {
-        /// It had none, and will have none.
+        /// The request had no effect, and never will.
         case notDone
-        /// A write was on its way when its reply was lost: read, to know whether it was done.
+        /// A write was sent but no reply arrived. Read to find out whether it was applied.
         case unknown
     }
 
     public let code: Code
     public let outcome: Outcome
-    /// The request's name, as the method's: "setData".
+    /// The name of the method that failed, such as "setData".
     public let operation: String?
     public let path: Path?
-    /// The index of the operation of a multi that was refused.
+    /// For a multi, the index of the operation that failed.
     public let failedOperation: Int?
-    /// More than the code says.
+    /// A more specific explanation than the code's default.
     package let detail: String?
 
     package init(
@@ -62,7 +62,7 @@ public struct ClientError: Error, Hashable, Sendable {
     ///
     ///     do throws(ClientError) { … } catch where error.refusal == .noNode { … }
     ///
-    /// Where other errors can come as well, a `do` without a type catches `any Error`: write
+    /// Where other errors can be thrown too, an untyped `do` catches `any Error`: write
     /// `catch let error as ClientError where error.refusal == .noNode`.
     public var refusal: ZooKeeperError? {
         if case .refused(let reason) = code { reason } else { nil }
@@ -100,7 +100,7 @@ extension ClientError: CustomStringConvertible {
         return text
     }
 
-    /// What happened, without what was asked.
+    /// The explanation, without the operation and path.
     package var cause: String { detail ?? explanation }
 
     private var explanation: String {

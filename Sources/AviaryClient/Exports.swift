@@ -1,2 +1,2 @@
-// The values that the client speaks of: Path, Stat, ACL, CreateMode, Zxid and the like.
+// The types in the client's API: Path, Stat, ACL, CreateMode, Zxid and so on.
 @_exported public import AviaryWire

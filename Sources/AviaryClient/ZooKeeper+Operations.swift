@@ -1,14 +1,14 @@
 public import AviaryWire
 
-// Each of these is a request of the same name, submitted and awaited.
+// Each method submits the request of the same name and awaits its reply.
 
 extension ZooKeeper {
-    /// Makes a node, whose parent must be there.
+    /// Creates a node. Its parent must exist.
     ///
-    /// `data` that is null is not the same as empty data. `ttl`, for the modes with a time to live, is
-    /// how long the node outlives its last change while it has no children.
+    /// Null `data` is not the same as empty data. `ttl` applies to the TTL modes: the node is
+    /// deleted once it has no children and has been unmodified for this long.
     ///
-    /// - Returns: its path, with the number if the mode is sequential.
+    /// - Returns: the node, whose path includes the suffix if the mode is sequential.
     @discardableResult
     public func create(
         _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault,
@@ -19,7 +19,7 @@ extension ZooKeeper {
 
     /// Deletes a node that has no children.
     ///
-    /// `version`: the one the node must have; nil for any.
+    /// `version` is the expected version; nil matches any.
     public func delete(_ path: Path, version: Int32? = nil) async throws(ClientError) {
         try await ask(.delete(path, version: version))
     }
@@ -33,7 +33,7 @@ extension ZooKeeper {
         try await ask(.getData(path))
     }
 
-    /// `version`: the one the node must have; nil for any.
+    /// Sets a node's data. `version` is the expected version; nil matches any.
     @discardableResult
     public func setData(
         _ path: Path, _ data: [UInt8]?, version: Int32? = nil
@@ -45,7 +45,7 @@ extension ZooKeeper {
         try await ask(.getACL(path))
     }
 
-    /// `version`: the `aversion` that the node must have; nil for any.
+    /// Sets a node's ACL. `version` is the expected `aversion`; nil matches any.
     @discardableResult
     public func setACL(
         _ path: Path, _ acl: [ACL], version: Int32? = nil
@@ -53,7 +53,7 @@ extension ZooKeeper {
         try await ask(.setACL(path, acl, version: version))
     }
 
-    /// The names of the children, in no order.
+    /// The names of the children, unordered.
     public func getChildren(_ path: Path) async throws(ClientError) -> [String] {
         try await ask(.getChildren(path))
     }
@@ -62,7 +62,7 @@ extension ZooKeeper {
         try await ask(.getChildrenWithStat(path))
     }
 
-    /// Waits until the server has everything that was committed before: a read after it sees it.
+    /// Waits until the server has applied all earlier commits, so that a later read sees them.
     public func sync(_ path: Path = .root) async throws(ClientError) {
         try await ask(.sync(path))
     }
@@ -79,9 +79,9 @@ extension ZooKeeper {
         return try await reply.value
     }
 
-    /// All of the operations, or none.
+    /// Applies the operations atomically.
     ///
-    /// - Throws: for a refused operation its reason, and which it was in
+    /// - Throws: the error of the operation that failed, with its index in
     ///   ``ClientError/failedOperation``.
     @discardableResult
     public func multi(_ multi: Multi) async throws(ClientError) -> MultiResults {
@@ -93,7 +93,7 @@ extension ZooKeeper {
         try await ask(.multiRead(reads))
     }
 
-    /// This session's ephemeral nodes whose paths begin with the prefix, in no order.
+    /// This session's ephemeral nodes whose paths begin with the prefix, unordered.
     public func getEphemerals(prefix: Path? = nil) async throws(ClientError) -> [Path] {
         try await ask(.getEphemerals(prefix: prefix))
     }
@@ -103,14 +103,14 @@ extension ZooKeeper {
         try await ask(.getAllChildrenNumber(path))
     }
 
-    /// Whom the server takes this connection for: schemes, and names without secrets.
+    /// The identities that this connection is authenticated as, without secrets.
     public func whoAmI() async throws(ClientError) -> [Identity] {
         try await ask(.whoAmI())
     }
 
-    /// Adds an identity to this connection, and to each that follows it.
+    /// Authenticates this connection and all later ones with a credential.
     ///
-    /// - Throws: if the server refuses it, and then the session is over for this client.
+    /// - Throws: if the server rejects the credential, which ends the session for this client.
     public func addAuth(scheme: String, _ credential: [UInt8]) async throws(ClientError) {
         try await ask(.addAuth(scheme: scheme, credential))
     }
@@ -120,9 +120,10 @@ extension ZooKeeper {
         try await ask(.getConfig())
     }
 
-    /// Changes the ensemble's members: `server.N=host:port:port;port` to come in, ids to go out.
+    /// Reconfigures the ensemble incrementally. `joining` lists `server.N=host:port:port;port`
+    /// entries, and `leaving` lists server ids.
     ///
-    /// `version`: that of the configuration the change is meant for; nil for any.
+    /// `version` is the expected configuration version; nil matches any.
     @discardableResult
     public func reconfig(
         joining: [String], leaving: [String], version: Int64? = nil
@@ -130,7 +131,7 @@ extension ZooKeeper {
         try await ask(.reconfig(joining: joining, leaving: leaving, version: version))
     }
 
-    /// Puts other members in place of all.
+    /// Replaces the ensemble's entire membership.
     @discardableResult
     public func reconfig(
         members: [String], version: Int64? = nil
@@ -165,15 +166,15 @@ extension ZooKeeper {
         try await ask(.getConfigAndWatch())
     }
 
-    /// A watch that stays, on a node that need not exist, or on a whole tree.
+    /// Adds a persistent watch on a node or a subtree. The node need not exist.
     public func addWatch(
         _ path: Path, mode: AddWatchMode = .persistent
     ) async throws(ClientError) -> Watch {
         try await ask(.addWatch(path, mode: mode))
     }
 
-    /// Ends all watches of this session on the path that are of the kind. Dropping a ``Watch`` ends
-    /// that one.
+    /// Removes all of this session's watches of the given kind on the path. To remove a single
+    /// ``Watch``, drop it.
     ///
     /// - Throws: `.noWatcher` if the server had none.
     public func removeWatches(
@@ -182,7 +183,7 @@ extension ZooKeeper {
         try await ask(.removeWatches(path, kind: kind))
     }
 
-    /// Whether the server has such a watch of this connection.
+    /// Whether the server has a watch of this kind on the path for this connection.
     public func checkWatches(
         _ path: Path, kind: WatchKind = .any
     ) async throws(ClientError) -> Bool {

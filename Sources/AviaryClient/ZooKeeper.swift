@@ -8,28 +8,28 @@ import Synchronization
     import ServiceLifecycle
 #endif
 
-/// One session with a ZooKeeper ensemble, and what is asked in it.
+/// One session with a ZooKeeper ensemble.
 ///
-/// It is made idle: ``run()`` connects it and keeps it connected, or ``withSession(_:configuration:logger:_:)``
-/// does so for as long as a closure runs. It ends once, by ``close()``, or because the ensemble ended
-/// it; then another has to be made.
+/// It starts idle. ``run()`` connects it and keeps it connected, and
+/// ``withSession(_:configuration:logger:_:)`` does so while a closure runs. Once the session has
+/// expired or been ended by ``close()``, create a new instance.
 ///
-/// Requests are sent in the order in which they are submitted, over all methods and threads, and the
-/// ensemble carries them out in that order. When the connection breaks, all requests without a reply
-/// fail, those that were not sent as well, so that none overtakes another.
+/// Requests are sent and executed in submission order, across all methods and threads. When the
+/// connection is lost, all outstanding requests fail, including unsent ones, so that no request
+/// overtakes another.
 public final class ZooKeeper: Sendable {
     let driver: Driver
     let confirmations: Confirmations
     let pathLocks = PathLocks()
 
     /// - Parameters:
-    ///   - connectString: `host:port,[::1]:2181/chroot`: servers that belong together, and a path
-    ///     that stands before all paths. The port is 2181 where none is given. An Aviary server on this
-    ///     machine can also be `unix:/path/of/socket:/chroot`, by its `clientSocket`.
-    ///   - configuration: everything else.
+    ///   - connectString: `host:port,[::1]:2181/chroot`: the servers of one ensemble, and an
+    ///     optional chroot. The default port is 2181. A local Aviary server can also be reached as
+    ///     `unix:/path/of/socket:/chroot`, through its `clientSocket`.
+    ///   - configuration: the other settings.
     ///   - logger: nil logs nothing.
-    /// - Throws: `.invalidArgument` if the connect string cannot be read, or a file for TLS, or the
-    ///   Kerberos library.
+    /// - Throws: `.invalidArgument` if the connect string is malformed, or a TLS file or the
+    ///   Kerberos library cannot be loaded.
     public convenience init(
         _ connectString: String, configuration: ClientConfiguration = ClientConfiguration(),
         logger: Logger? = nil
@@ -62,8 +62,8 @@ public final class ZooKeeper: Sendable {
 
     /// Connects, and keeps the session connected until it ends.
     ///
-    /// Returns when it was closed; cancelling the task closes it, as does a graceful shutdown where
-    /// the package's trait `ServiceLifecycle` is on.
+    /// Returns when the session is closed. Cancelling the task closes it, as does a graceful
+    /// shutdown if the `ServiceLifecycle` trait is enabled.
     ///
     /// - Throws: `.sessionExpired` or `.authenticationFailed`, if that ended it.
     public func run() async throws(ClientError) {
@@ -74,7 +74,7 @@ public final class ZooKeeper: Sendable {
         }
     }
 
-    /// Stays on the caller's isolation, as the closures do that capture it.
+    /// The closures capture `isolation` in order to stay on the caller's actor.
     private func untilEnded(isolation: isolated (any Actor)?) async {
         await withTaskCancellationHandler {
             _ = isolation
@@ -93,12 +93,13 @@ public final class ZooKeeper: Sendable {
         }
     }
 
-    /// A session for as long as `body` runs: closed when it returns or throws.
+    /// Runs `body` with a new session, and closes the session when `body` returns or throws.
     ///
-    /// `body` need not wait for the connection: what it asks for is sent when there is one.
+    /// `body` need not wait for the connection: requests are queued until there is one.
     ///
-    /// Who is cancelled may still wait for a server, to take back what it has there. If none can be
-    /// reached for as long as the session's timeout, the session is closed then, and the ensemble does it.
+    /// After cancellation, `body` may still wait for a server in order to clean up its nodes. If
+    /// the client is disconnected a session timeout later, the session is closed locally and the
+    /// ensemble cleans up when it expires.
     @discardableResult
     public static func withSession<Result>(
         _ connectString: String, configuration: ClientConfiguration = ClientConfiguration(),
@@ -120,47 +121,49 @@ public final class ZooKeeper: Sendable {
         }
     }
 
-    /// Ends the session at the ensemble, with its ephemeral nodes. What was asked before is still
-    /// answered, if there is a connection; without one the ensemble keeps the session until its
-    /// timeout. Returns when it is over, at most after some seconds, also in a cancelled task.
+    /// Closes the session, which deletes its ephemeral nodes. If connected, earlier requests are
+    /// still answered; otherwise the ensemble keeps the session until it times out. Returns once
+    /// the session is closed, within a few seconds, even in a cancelled task.
     public func close() async {
         driver.close()
         await driver.untilEnded()
     }
 
-    /// Waits until a server serves the session.
+    /// Waits until the client is connected to a server.
     ///
     /// - Parameter timeout: nil for ``ClientConfiguration/firstConnectionTimeout`` if there has been no
     ///   connection yet, and for no limit if there has been one.
-    /// - Throws: `.timedOut`, with why each server does not serve it; `.cancelled`; or why the session is over.
+    /// - Throws: `.timedOut`, with each server's failure; `.cancelled`; or the reason why the
+    ///   session ended.
     public func waitUntilConnected(timeout: Duration? = nil) async throws(ClientError) {
         try await driver.waitUntilConnected(timeout, givesUp: false)
     }
 
-    /// As ``waitUntilConnected(timeout:)``, but throws at once if no name has an address, and after two seconds if
-    /// nobody listens: for people who wait for an answer.
+    /// Like ``waitUntilConnected(timeout:)``, but fails fast for interactive use: immediately if no
+    /// host name resolves, and after two seconds if every server refuses connections.
     package func connect(within timeout: Duration) async throws(ClientError) {
         try await driver.waitUntilConnected(timeout, givesUp: true)
     }
 
-    /// True from before the ensemble learns that the session is closed.
+    /// Whether closing has started. Set before the ensemble learns of it.
     package var isClosing: Bool { driver.isClosing.load(ordering: .acquiring) }
 
-    /// Where the session stands.
+    /// The session's current state.
     public var state: SessionState { driver.state.withLock { $0.toldState } }
 
-    /// Where the session stands, and what comes.
+    /// The current state, followed by each state change.
     public var states: SessionStates { SessionStates(driver: driver) }
 
-    /// The session's number, as in the `ephemeralOwner` of its nodes; `.none` before there is one.
+    /// The session id, as in the `ephemeralOwner` of its nodes; `.none` until the session is
+    /// established.
     public var sessionID: SessionID { driver.state.withLock { $0.session.sessionID } }
 
-    /// What another ``ZooKeeper`` needs to go on with this session.
+    /// The credentials with which another ``ZooKeeper`` can resume this session.
     public var credentials: SessionCredentials? {
         driver.state.withLock { $0.session.sessionCredentials }
     }
 
-    /// How long the ensemble keeps the session without a word from here.
+    /// The session timeout that the server granted.
     public var negotiatedTimeout: Duration {
         .nanoseconds(driver.state.withLock { $0.session.negotiatedTimeout.nanoseconds })
     }
@@ -169,22 +172,22 @@ public final class ZooKeeper: Sendable {
         driver.state.withLock { $0.session.settings.configuration }
     }
 
-    /// The newest transaction that a reply has told of.
+    /// The highest zxid seen in a reply.
     public var lastZxid: Zxid { driver.state.withLock { $0.session.lastZxid } }
 
-    /// The server that serves the session, as the connect string names it.
+    /// The connected server, as named in the connect string.
     public var connectedServer: String? {
         driver.state.withLock { $0.session.connectedHost?.description }
     }
 
-    /// What stands before all paths, from the connect string.
+    /// The chroot from the connect string.
     public var chroot: Path? { driver.chroot }
 
-    /// Gives a request its place in the order, from any thread, and sends it as soon as can be.
+    /// Enqueues a request and sends it as soon as possible. Callable from any thread.
     ///
-    /// Never waits: what is wrong with the request is told by the reply.
+    /// Never blocks. Errors, including invalid arguments, are reported through the result.
     ///
-    /// `timeout`: from now to the reply; nil for ``ClientConfiguration/requestTimeout``.
+    /// `timeout` runs from now until the reply; nil selects ``ClientConfiguration/requestTimeout``.
     public func submit<Reply>(
         _ request: Request<Reply>, timeout: Duration? = nil
     ) -> Pending<Reply> {

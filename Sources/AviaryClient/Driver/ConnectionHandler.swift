@@ -1,14 +1,14 @@
 import Logging
 import NIOCore
 
-/// A connection's bytes, brought to the driver.
+/// Passes a connection's inbound bytes to the driver.
 final class ConnectionHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
     private let driver: Driver
     private let attempt: UInt64
-    /// What has come and is not a whole frame yet.
+    /// Received bytes that do not form a complete frame yet.
     private var pending = ByteBuffer()
 
     init(driver: Driver, attempt: UInt64) {
@@ -27,8 +27,9 @@ final class ConnectionHandler: ChannelInboundHandler {
         takePending(context.eventLoop)
     }
 
-    /// Hands the driver what is pending. It may send something at that, and a write that fails brings what
-    /// was still to be read, in the middle of this: the driver has that come again.
+    /// Passes the pending bytes to the driver. This can be re-entered: the driver may write, and a
+    /// failed write makes NIO deliver the remaining input. The driver declines the nested call,
+    /// which is then rescheduled.
     private func takePending(_ loop: any EventLoop) {
         var bytes = ByteBuffer()
         swap(&bytes, &pending)

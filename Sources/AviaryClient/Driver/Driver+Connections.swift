@@ -18,7 +18,7 @@ extension Driver {
         }
     }
 
-    /// Takes the address whose turn it is.
+    /// Connects to the next of the host's addresses.
     private func connect(_ host: Host, at addresses: [String], _ attempt: UInt64) {
         let choice = state.withLock {
             $0.session.choose(among: addresses, for: attempt, at: .now())
@@ -36,7 +36,7 @@ extension Driver {
         }
     }
 
-    /// Ready for the first request.
+    /// Opens a connection, including the TLS handshake if one is configured.
     private func connection(
         to target: Host, as host: Host, _ limit: TimeAmount
     ) -> EventLoopFuture<any Channel> {
@@ -89,7 +89,7 @@ extension Driver {
 
     func probe(_ host: Host, _ number: UInt64) {
         transport.lookUp(host, loop).assumeIsolated().whenComplete { result in
-            // A name that nobody knows fails to connect as well.
+            // If resolution failed, use the name; the connect then fails too.
             let address = (try? result.get())?.randomElement()
             let target = address.map { Host(name: $0, port: host.port) } ?? host
             self.probe(target, as: host, at: address, number)
@@ -151,7 +151,7 @@ extension Driver {
                 state.session.connectedHost
             )
         }
-        // The next session, which may share the ticket, should not be refused for a stale one.
+        // Keeps the next session from reusing a shared ticket that may be stale.
         if new == .authenticationFailed { state.withLock { $0.kerberos }?.reportRefusal() }
         if new.isConnected { ProvenServers.add(servers) }
         log(new, session, server)
@@ -188,14 +188,14 @@ extension Driver {
         logger.log(level: level, "session state changed", metadata: metadata)
     }
 
-    /// Why the session is over, once that has been told.
+    /// Why the session ended; nil until the final state has been published.
     var ending: ClientError.Code? {
         state.withLock { $0.toldState.isFinal ? $0.session.ending : nil }
     }
 
     var endingDetail: String? { state.withLock { $0.session.endingDetail } }
 
-    /// Waits for the end, also in a task that is cancelled: it comes within a limit of its own.
+    /// Waits for the session to end. Ignores cancellation, because closing has its own timeout.
     func untilEnded() async {
         let waiter = Handover<Void>()
         let isOver = state.withLock { state in
@@ -205,18 +205,18 @@ extension Driver {
         if !isOver { await waiter.value }
     }
 
-    /// The error of those who wait for a connection in vain.
+    /// The error thrown when waiting for a connection times out.
     private var unreachable: ClientError {
         ClientError(
             .timedOut, operation: "waitUntilConnected",
             detail: state.withLock { $0.session.unreachability })
     }
 
-    /// How long a server that refuses connections may take to start: scripts go on as soon as they have
-    /// started one.
+    /// The grace period for a server that refuses connections, because scripts connect right after
+    /// starting one.
     private static let longestStart = TimeAmount.seconds(2)
 
-    /// Ends the wait of those who do not want to wait for a server to be started.
+    /// Fails the fail-fast waiters once no server can be expected to come up.
     func releaseImpatient() {
         let impatient = state.withLock { state -> [EventQueue<SessionState>] in
             guard !state.impatient.isEmpty, state.session.isHopeless,
@@ -228,7 +228,8 @@ extension Driver {
         for queue in impatient { queue.finish(unreachable) }
     }
 
-    /// - Parameter givesUp: whether to throw as soon as no name has an address, or nobody listens for some seconds.
+    /// - Parameter givesUp: whether to fail fast: as soon as no host name resolves, or after every
+    ///   server has refused connections for a few seconds.
     func waitUntilConnected(_ timeout: Duration?, givesUp: Bool) async throws(ClientError) {
         let subscription = subscribe()
         let name = "waitUntilConnected"

@@ -11,7 +11,7 @@ extension Driver {
 
     func continueKerberos(_ challenge: [UInt8], _ attempt: UInt64) {
         state.withLock { $0.kerberos }?.step(challenge) { [weak self] result in
-            // An ended session's event loop may have been shut down while the KDC was silent.
+            // If the session ended while waiting for the KDC, its event loop may be shut down.
             guard let self, ending == nil else { return }
             loop.execute {
                 self.state.withLock { $0.session.kerberosStepped(result, on: attempt, at: .now()) }

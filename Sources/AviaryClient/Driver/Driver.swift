@@ -4,36 +4,36 @@ import Logging
 import NIOCore
 import Synchronization
 
-/// Carries out what a `ClientSession` orders: connections, timers, replies to those who wait.
+/// Performs the effects of a `ClientSession`: connections, timers and the delivery of replies.
 ///
-/// The session is under one lock. Any thread may put requests in; what follows from them is done by
-/// one event loop, in order. Nothing is called out to under the lock.
+/// One lock guards the session. Any thread may submit requests; the resulting effects run in order
+/// on one event loop. No callback is invoked while the lock is held.
 final class Driver: Sendable {
     typealias Session = ClientSession<any ReplySink, WatchQueue>
 
     struct State: Sendable {
         var session: Session
-        /// The loop has been told to look here.
+        /// Whether a `pump` is scheduled on the event loop.
         var isPumpDue = false
-        /// The loop is busy with a burst of effects.
+        /// Whether the event loop is performing a burst of effects.
         var isCarryingOut = false
-        /// It is to look again when it is done with that.
+        /// Whether to check for more effects after the current burst.
         var isMoreDue = false
         var channel: (any Channel)?
-        /// The connection that the channel is, or is to be.
+        /// The connection attempt that `channel` belongs to, or will belong to.
         var attempt: UInt64 = 0
         /// The Kerberos login of the latest connection.
         var kerberos: KerberosInitiator?
         var timer: Scheduled<Void>?
         var timerDeadline: NIODeadline?
-        /// The newest state that those who look have been told.
+        /// The latest state published to observers.
         var toldState = SessionState.connecting
         var observers: [UInt64: EventQueue<SessionState>] = [:]
         var nextObserver: UInt64 = 0
         var waitersForEnd: [Handover<Void>] = []
-        /// Of those who stop waiting when no server can be expected.
+        /// The queues of fail-fast waiters.
         var impatient: [EventQueue<SessionState>] = []
-        /// When a server that refuses connections is taken for one that is not there.
+        /// When fail-fast waiters give up on servers that refuse connections.
         var impatientFrom = NIODeadline.distantPast
     }
 
@@ -66,7 +66,7 @@ final class Driver: Sendable {
         watchLimit = settings.configuration.watchBuffer
     }
 
-    // MARK: what any thread may call
+    // MARK: callable from any thread
 
     func start() {
         enter { $0.start(at: .now()) }
@@ -77,7 +77,7 @@ final class Driver: Sendable {
         enter { $0.close(at: .now()) }
     }
 
-    /// Closes the session if it has no connection after its timeout, or after another.
+    /// Checks once per session timeout, and closes the session if it is disconnected.
     func closeWhenLost() {
         let timeout = state.withLock { $0.session.negotiatedTimeout }
         loop.scheduleTask(in: timeout) {
@@ -115,7 +115,7 @@ final class Driver: Sendable {
         return Pending(cell: cell, sequence: sequence, driver: self)
     }
 
-    /// Submits requests that belong together: they go out on one connection, one after the other.
+    /// Submits requests as a batch: they are sent consecutively on the same connection.
     func submit<First, Other>(
         _ first: Request<First>, followedBy others: [Request<Other>], timeout: Duration? = nil,
         isUrgent: Bool = false
@@ -133,7 +133,7 @@ final class Driver: Sendable {
             }
             return number
         }
-        // They are numbered one by one under the lock.
+        // The lock was held throughout, so the sequence numbers are consecutive.
         return (
             Pending(cell: firstCell, sequence: number, driver: self),
             cells.enumerated().map { index, cell in
@@ -142,7 +142,7 @@ final class Driver: Sendable {
         )
     }
 
-    /// Also in a task that is cancelled.
+    /// Sleeps, ignoring cancellation.
     func pause(_ time: Duration) async {
         let waiter = Handover<Void>()
         loop.scheduleTask(in: TimeAmount(time)) { waiter.give(()) }
@@ -158,7 +158,7 @@ final class Driver: Sendable {
             limit: watchLimit, keepsFirstZxid: request.keepsFirstZxid)
     }
 
-    /// Steps the session; the loop sees to what it orders, once for all that gathers until then.
+    /// Mutates the session and schedules a `pump`, unless one is already scheduled.
     private func enter<Value: Sendable>(_ body: (inout Session) -> Value) -> Value {
         let (value, isFirst) = state.withLock { state in
             let value = body(&state.session)
@@ -171,24 +171,24 @@ final class Driver: Sendable {
     }
 }
 
-// MARK: what the loop does
+// MARK: on the event loop
 
 extension Driver {
-    /// What is taken out of the session in one hold of the lock.
+    /// The work taken from the session in one critical section.
     private struct Burst {
         var effects: [Session.Effect]
         var outbox: ByteBuffer?
         var channel: (any Channel)?
-        /// When the timer is to be set to, if it is not already.
+        /// The new timer deadline; nil if the timer needs no change.
         var deadline: NIODeadline?
     }
 
-    /// Does what the session has ordered.
+    /// Performs the session's pending effects.
     func pump() {
         step { _ in }
     }
 
-    /// - Returns: false if nothing was taken, because a burst is being carried out: come again.
+    /// - Returns: false if nothing was consumed because a burst is in progress. Call again later.
     func received(_ bytes: inout ByteBuffer, on attempt: UInt64) -> Bool {
         let now = NIODeadline.now()
         let taken = unsafe bytes.withUnsafeReadableBytes { raw -> (Int, Burst?)? in
@@ -219,7 +219,7 @@ extension Driver {
         if let burst { carryOut(all: burst) }
     }
 
-    /// Carries out the burst, and what comes up meanwhile.
+    /// Performs the burst and any effects that it triggers.
     private func carryOut(all burst: Burst) {
         var next: Burst? = burst
         while let burst = next {
@@ -228,13 +228,13 @@ extension Driver {
         }
     }
 
-    /// What came up while the last burst was carried out.
+    /// The effects that accumulated during the last burst.
     private static func takeMore(from state: inout State) -> Burst? {
         state.isMoreDue ? take(from: &state) : nil
     }
 
-    /// - Returns: nil while a burst is carried out, to whose end this one must wait: closing and
-    ///   writing may call back here.
+    /// - Returns: nil if a burst is in progress, which must finish first. Closing or writing to the
+    ///   channel can re-enter here.
     private static func take(from state: inout State) -> Burst? {
         state.isMoreDue = state.isCarryingOut
         if state.isCarryingOut { return nil }
@@ -257,7 +257,7 @@ extension Driver {
         return burst
     }
 
-    /// - Parameter bytes: what the effects' ranges are of.
+    /// - Parameter bytes: the buffer that the effects' ranges refer to.
     private func carryOut(_ burst: Burst, _ bytes: ByteBuffer) {
         if let outbox = burst.outbox, let channel = burst.channel {
             channel.writeAndFlush(outbox, promise: nil)

@@ -1,12 +1,12 @@
 import DequeModule
 import Synchronization
 
-/// Values on their way to readers that take them one by one. It is bounded by `merge`, which may
-/// put a new value in the place of old ones, but never drops the last.
+/// An asynchronous queue. `merge` bounds it: it may replace buffered values with a new one, but
+/// never drops the latest.
 final class EventQueue<Element: Sendable>: Sendable {
     enum Step: Sendable {
         case element(Element)
-        /// The end, with its reason.
+        /// The end of the queue, with its error if there is one.
         case end(ClientError?)
     }
 
@@ -19,7 +19,7 @@ final class EventQueue<Element: Sendable>: Sendable {
     private let state = Mutex(State())
     private let merge: @Sendable (inout Deque<Element>, Element) -> Void
 
-    /// - Parameter merge: adds a value to what waits; whatever was added must leave something.
+    /// - Parameter merge: adds a value to the buffer, and must leave the buffer non-empty.
     init(merge: @escaping @Sendable (inout Deque<Element>, Element) -> Void) {
         self.merge = merge
     }
@@ -34,7 +34,7 @@ final class EventQueue<Element: Sendable>: Sendable {
         waiter?.give(.element(element))
     }
 
-    /// What was offered before can still be taken.
+    /// Ends the queue. Buffered values can still be consumed.
     func finish(_ error: ClientError? = nil) {
         let waiters = state.withLock { state -> [Handover<Step>] in
             if state.ending != nil { return [] }
@@ -45,7 +45,7 @@ final class EventQueue<Element: Sendable>: Sendable {
         for waiter in waiters { waiter.give(.end(error)) }
     }
 
-    /// Whether who asks for the next value need not wait.
+    /// Whether `next` would return without waiting.
     var hasNext: Bool { state.withLock { !$0.buffer.isEmpty || $0.ending != nil } }
 
     func drain() -> Deque<Element> {
@@ -55,10 +55,10 @@ final class EventQueue<Element: Sendable>: Sendable {
         }
     }
 
-    /// Waits for the next value. A task that is cancelled gets the end.
+    /// Waits for the next value. Returns `.end` if the task is cancelled.
     ///
-    /// The closure stays on the isolation only because it captures it. Off it and back, tasks may
-    /// overtake each other.
+    /// The closure stays on the caller's actor only because it captures `isolation`. Hopping off
+    /// the actor and back could reorder tasks.
     func next(isolation: isolated (any Actor)? = #isolation) async -> Step {
         let waiter = Handover<Step>()
         return await withTaskCancellationHandler {

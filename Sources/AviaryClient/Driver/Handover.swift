@@ -1,11 +1,11 @@
 import Synchronization
 
-/// A value on its way to the one task that waits for it.
+/// A one-shot promise with a single waiting task.
 ///
-/// The task waits as a job of this executor. Whoever brings the value runs the job, which does no
-/// more than to take the value and to line up for the task's own actor. So tasks of one actor get
-/// there in the order in which they are given their values. With continuations they would not: what
-/// is resumed goes to the global executor first, and there one task overtakes another.
+/// The task waits as a job on this executor. `give` runs that job inline, and the job only takes
+/// the value and enqueues the task on its own actor. Tasks of one actor therefore resume in the
+/// order in which they were given their values. Continuations do not guarantee that: a resumed task
+/// passes through the global executor, where tasks can be reordered.
 actor Handover<Value: Sendable>: SerialExecutor {
     private enum State {
         case new
@@ -27,7 +27,8 @@ actor Handover<Value: Sendable>: SerialExecutor {
         }
     }
 
-    /// Once, from any thread, which must not hold a lock that the task's actor could want.
+    /// Call once, from any thread. The caller must not hold a lock that the task's actor might
+    /// need.
     nonisolated func give(_ value: Value) {
         let job = state.withLock { state -> UnownedJob? in
             defer { state = .given(value) }

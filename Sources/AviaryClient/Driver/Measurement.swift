@@ -5,8 +5,8 @@ import AviaryWire
     import NIOCore
 #endif
 
-/// What is measured of a request and of a session, with the trait `Metrics`: by the names of
-/// OpenTelemetry's conventions for database clients.
+/// Request and session metrics, enabled by the `Metrics` trait. Names follow OpenTelemetry's
+/// conventions for database clients.
 struct Measurement: Sendable {
     #if Metrics
         private let start = NIODeadline.now()
@@ -49,7 +49,7 @@ struct Measurement: Sendable {
 }
 
 extension Operation {
-    /// As the method is called.
+    /// The name of the corresponding client method.
     var name: String {
         switch opCode {
         case .create2, .createContainer, .createTTL: "create"
@@ -61,7 +61,7 @@ extension Operation {
 }
 
 extension ClientError {
-    /// A name for dimensions of metrics and attributes of spans, of few values.
+    /// A low-cardinality name for metric dimensions and span attributes.
     var kind: String {
         switch code {
         case .refused(let reason): "\(reason)"

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Asks a server with the word "isro" whether it is read-only.
+/// Sends the four-letter word "isro" to find out whether a server is read-only.
 final class Probe: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer

@@ -1,7 +1,8 @@
 import Synchronization
 
-/// Lists of servers with which this process has been connected. They are no mistake, so the next session may wait
-/// for them without a limit: a program that begins another session when one expires outlasts any outage.
+/// The server lists that this process has connected to. They are known to be correct, so later
+/// sessions wait for them indefinitely, and a program that renews expired sessions survives any
+/// outage.
 enum ProvenServers {
     private static let lists = Mutex<Set<[Host]>>([])
 

@@ -3,9 +3,9 @@
     import Tracing
 
     extension ZooKeeper {
-        /// A span around a request, by OpenTelemetry's conventions for database clients.
+        /// Wraps a request in a span that follows OpenTelemetry's conventions for database clients.
         ///
-        /// Not by `withSpan`, whose closures leave the caller's actor: see `Pending.result`.
+        /// Avoids `withSpan`, whose closures leave the caller's actor; see `Pending.result`.
         func traced<Reply>(_ request: Request<Reply>) async throws(ClientError) -> Reply {
             let operation = request.operation.name
             let span = startSpan(operation, ofKind: .client)

@@ -21,7 +21,7 @@
             var transport = Transport.tcp
             transport.secure = { channel, host, limit in
                 let refreshed = NIOThreadPool.singleton.runIfActive(eventLoop: channel.eventLoop) {
-                    // What was in use until now may still do.
+                    // If reloading fails, keep using the current certificates.
                     _ = try? context.refresh()
                 }
                 return refreshed.flatMap {

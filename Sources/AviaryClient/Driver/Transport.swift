@@ -4,14 +4,14 @@ import NIOPosix
 
 /// How connections are made.
 package struct Transport: Sendable {
-    /// A connection on the loop. Nothing is read from it before it is told to.
+    /// Opens a connection on the event loop, with auto-read disabled.
     package var connect:
         @Sendable (Host, any EventLoop, _ limit: TimeAmount) -> EventLoopFuture<any Channel>
-    /// Encrypts a new connection to a host, as the connect string names it, before anything is read from it. Nil:
-    /// nothing does.
+    /// Performs the TLS handshake on a new connection before anything is read. The host is the one
+    /// named in the connect string. Nil for plaintext.
     package var secure:
         (@Sendable (any Channel, Host, _ limit: TimeAmount) -> EventLoopFuture<Void>)?
-    /// The addresses that a host's name has now, in numbers; none if it is not a name.
+    /// Resolves a host name to IP addresses; empty if the host is not a name.
     package var lookUp: @Sendable (Host, any EventLoop) -> EventLoopFuture<[String]>
 
     package init(
@@ -42,12 +42,13 @@ package struct Transport: Sendable {
         return tcp.connect(to: address)
     }
 
-    /// Asks the system, on a thread that may wait.
+    /// Runs the blocking system resolver on a thread pool.
     @Sendable
     package static func resolve(
         _ host: Host, on loop: any EventLoop
     ) -> EventLoopFuture<[String]> {
-        // An address with a zone, as in fe80::1%eth0, is not one that NIO knows, and no name either.
+        // NIO cannot parse an address with a zone, such as fe80::1%eth0, but it is not a name
+        // either.
         if host.isSocket || host.address != nil || host.name.contains("%") {
             return loop.makeSucceededFuture([])
         }
@@ -58,7 +59,7 @@ package struct Transport: Sendable {
 }
 
 extension Host {
-    /// Nil if a name has to be looked up.
+    /// Nil if the name must be resolved.
     fileprivate var address: SocketAddress? { try? SocketAddress(ipAddress: name, port: port) }
 }
 

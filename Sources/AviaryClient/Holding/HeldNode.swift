@@ -1,12 +1,12 @@
 import AviaryWire
 import Synchronization
 
-/// A node by which this session holds something: a lock, a lead, a place. Made by
-/// ``ZooKeeper/hold(_:)``.
+/// A node through which this session owns something, such as a lock, leadership or a membership.
+/// Created by ``ZooKeeper/hold(_:)``.
 ///
-/// A session's state does not say whether such a node is still there: a server that has lost its
-/// leader goes on answering pings and reads while the rest of the ensemble lets the session expire.
-/// ``confirm()`` asks through the leader.
+/// The session state does not prove that the node still exists: a server that has lost its leader
+/// keeps answering pings and reads while the rest of the ensemble expires the session.
+/// ``confirm()`` checks through the leader.
 public final class HeldNode: Sendable {
     public let node: CreatedNode
     private let number: UInt64
@@ -22,18 +22,19 @@ public final class HeldNode: Sendable {
         confirmations.remove(number)
     }
 
-    /// Asks through the leader whether the node is still there.
+    /// Checks through the leader that the node still exists.
     ///
-    /// One question serves everything that the session holds: whoever asks while it is under way gets
-    /// its answer. If the server is silent for an eighth of the session timeout meanwhile, and there is another, the
-    /// client changes servers.
+    /// One check covers all nodes that the session holds, and concurrent callers share its result.
+    /// If the server does not respond for an eighth of the session timeout meanwhile, the client
+    /// switches to another server, if there is one.
     ///
-    /// - Parameter after: an answer will do that is there already, if it was asked for after this
-    ///   moment. Who holds several nodes gives the newest confirmation of each, and asks once for all.
-    /// - Returns: when the question was sent, or a moment earlier. The node was there then, and the
-    ///   ensemble keeps the session for its timeout from there on.
-    /// - Throws: `.refused(.noNode)` if the node is gone, also if another has its name. After
-    ///   `.connectionLost`, ask again.
+    /// - Parameter after: allows reusing a completed check that was sent after this instant. A
+    ///   caller that holds several nodes passes each node's latest confirmation, so that one check
+    ///   serves them all.
+    /// - Returns: when the check was sent, or slightly earlier. The node existed then, and the
+    ///   ensemble keeps the session for one timeout from then.
+    /// - Throws: `.refused(.noNode)` if the node was deleted, even if it has been recreated. Retry
+    ///   after `.connectionLost`.
     public func confirm(
         after: ContinuousClock.Instant? = nil
     ) async throws(ClientError) -> ContinuousClock.Instant {
@@ -48,20 +49,20 @@ public final class HeldNode: Sendable {
 }
 
 extension ZooKeeper {
-    /// Counts a node of this session's among those that are confirmed together, until the result is
-    /// dropped. The node itself stays as it is.
+    /// Adds one of this session's nodes to the set that is confirmed together, until the result is
+    /// dropped. The node itself is not modified.
     public func hold(_ node: CreatedNode) -> HeldNode {
         HeldNode(node, confirmations)
     }
 }
 
-/// Asks the leader about all that a session holds at once.
+/// Confirms all nodes that a session holds with a single sync.
 final class Confirmations: Sendable {
     private struct Question: Sendable {
         let sync: Pending<ContinuousClock.Instant>
         let nodes: [UInt64: Pending<Stat?>]
 
-        /// What was asked about a node, if that is under way, or answered and new enough.
+        /// The check of a node, if it is in flight, or completed and recent enough.
         func answer(
             about number: UInt64, after: ContinuousClock.Instant?
         ) -> Pending<Stat?>? {
@@ -102,10 +103,11 @@ final class Confirmations: Sendable {
         }
     }
 
-    /// The last question, if it is about the node and under way or new enough, else a new one.
+    /// Reuses the last check if it covers the node and is in flight or recent enough; otherwise
+    /// starts a new one.
     ///
-    /// The reply to the sync says that this server has everything that was decided; what it answers
-    /// after that is as new as the question.
+    /// After the sync, the server has applied every committed transaction, so the reads that follow
+    /// are at least as recent as the sync.
     func question(
         about number: UInt64, after: ContinuousClock.Instant?
     ) -> (Pending<ContinuousClock.Instant>, Pending<Stat?>) {

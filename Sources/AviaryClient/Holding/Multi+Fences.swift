@@ -1,14 +1,16 @@
 package import AviaryWire
 
 extension Multi {
-    /// A check of a node whose name the next owner uses too. Servers cannot compare a czxid, so the client does.
+    /// A check of a node whose path the next owner reuses. Servers cannot compare a czxid, so the
+    /// client does.
     struct Fence: Sendable {
         let index: Int
         let node: CreatedNode
         let isHeld: @Sendable () -> Bool
     }
 
-    /// Makes the transaction fail with `noNode` unless this very node exists, and `isHeld` when it is submitted.
+    /// Makes the transaction fail with `noNode` unless this exact node exists and `isHeld` returns
+    /// true at submission.
     package mutating func check(_ node: CreatedNode, isHeld: @escaping @Sendable () -> Bool) {
         fences.append(Fence(index: count, node: node, isHeld: isHeld))
         check(node.path, version: -1)
@@ -21,7 +23,7 @@ extension Multi {
         return multi.operations
     }
 
-    /// Checks a child instead, which an ephemeral node never has.
+    /// Forces the check to fail by pointing it at a child, which an ephemeral node never has.
     fileprivate mutating func close(_ fence: Fence) {
         operations[fence.index] = .check(
             VersionRequest(path: fence.node.path / "lost", version: -1))

@@ -3,9 +3,11 @@ import DequeModule
 import Synchronization
 
 extension ZooKeeper {
-    /// Runs `body` when no other task of this session runs one for the path, in the order of the calls. Not reentrant.
+    /// Runs `body` exclusively among this session's tasks for the path, in call order. Not
+    /// reentrant.
     ///
-    /// Servers cannot tell the tasks of a session apart, so operations of several requests must not interleave.
+    /// Servers cannot distinguish the tasks of a session, so multi-request operations must not
+    /// interleave.
     package func serialized<Value>(
         on path: Path, _ body: () async throws(ClientError) -> Value
     ) async throws(ClientError) -> Value {

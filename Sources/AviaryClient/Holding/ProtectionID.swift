@@ -1,12 +1,13 @@
 import AviaryWire
 
-/// A random number in the names of nodes, by which they are found again when the reply to their
-/// create was lost.
+/// A random id embedded in a node's name, so that the node can be found if the reply to its create
+/// is lost.
 public struct ProtectionID: Hashable, Sendable, CustomStringConvertible {
-    /// 32 digits, as kazoo writes them.
+    /// 32 hexadecimal digits, in kazoo's format.
     public let hexadecimal: String
 
-    /// Begins with a letter, so that Curator sorts names that begin with it behind its own.
+    /// Creates a random id. It starts with a letter, so that Curator sorts names that start with it
+    /// after its own.
     public init() {
         let first = "abcdef".randomElement() ?? "a"
         hexadecimal = String(first) + (1..<32).map { _ in Self.digits.randomElement() ?? "0" }
@@ -14,7 +15,7 @@ public struct ProtectionID: Hashable, Sendable, CustomStringConvertible {
 
     private static let digits = Array("0123456789abcdef")
 
-    /// With hyphens, as in a UUID and as Curator writes it.
+    /// The hyphenated UUID form that Curator uses.
     public var description: String {
         var text = hexadecimal
         for place in [8, 13, 18, 23] {
@@ -23,12 +24,12 @@ public struct ProtectionID: Hashable, Sendable, CustomStringConvertible {
         return text
     }
 
-    /// Whether a node with this name was made with the id.
+    /// Whether the node name contains this id.
     public func isIn(_ name: String) -> Bool {
         name.contains(description) || name.contains(hexadecimal)
     }
 
-    /// The path with the id in its name: as it is, if the id is in it, else as Curator would name it.
+    /// Adds the id to the node name in Curator's format, unless the name already contains it.
     func protect(_ path: Path) -> Path {
         guard let parent = path.parent, !isIn(path.lastComponent) else { return path }
         return parent / "_c_\(self)-\(path.lastComponent)"

@@ -5,9 +5,9 @@ package struct Retry {
     package enum Scope: Sendable {
         /// A single call, which reports a request timeout and a read-only server.
         case request
-        /// Waiting, following and holding, which outlast those too.
+        /// Waits, watches and held resources, which retry after those errors too.
         case background
-        /// The same, and it continues in a cancelled task.
+        /// Like `background`, but also ignores cancellation.
         case cleanup
     }
 
@@ -25,7 +25,7 @@ package struct Retry {
 
     /// Backs off after a transient error, and throws any other.
     ///
-    /// - Parameter conflicts: refusals which mean that another client was faster.
+    /// - Parameter conflicts: server errors that mean another client won a race.
     package mutating func wait(after error: ClientError, conflicts: [ZooKeeperError] = [])
         async throws(ClientError)
     {
@@ -48,7 +48,7 @@ package struct Retry {
     package func isTransient(_ error: ClientError) -> Bool {
         switch error.code {
         case .connectionLost, .queueFull, .refused(.throttledOp), .refused(.sessionMoved): true
-        // Before the first connection, a timeout means that the servers are wrong.
+        // Before the first connection, a timeout means that the connect string is wrong.
         case .timedOut, .refused(.notReadOnly): scope != .request && zk.sessionID != .none
         case .refused, .refusedWithUnknownCode, .cancelled, .sessionExpired, .closed,
             .authenticationFailed,

@@ -1,22 +1,24 @@
 public import AviaryWire
 import Logging
 
-// What must not be given up halfway: a node that nobody knows of blocks those behind it for as long
-// as the session lives.
+// Operations that must not be abandoned halfway, because an orphaned node blocks later contenders
+// for as long as the session lives.
 
 extension ZooKeeper {
-    /// Creates a node once, and says which it is, also when the reply is lost with a connection.
+    /// Creates a node exactly once and returns it, even if the reply is lost.
     ///
-    /// It then looks whether the node was created, and creates it if not. A sequential node is found by
-    /// the id, which goes into its name as Curator puts it there: `_c_<id>-name`; a name that has
-    /// the id in it stays as it is. An ephemeral node is found by its session and its czxid.
+    /// After a lost reply, the client checks whether the node was created, and retries if not. A
+    /// sequential node is found by the id, which is added to its name in Curator's format,
+    /// `_c_<id>-name`, unless the name already contains it. An ephemeral node is found by its
+    /// session and czxid.
     ///
-    /// A task that is cancelled takes the request back if it has not been sent. If it has, the call
-    /// returns the node if there is one, so that you can delete it: check for cancellation afterwards.
+    /// Cancelling the task withdraws the request if it has not been sent. Otherwise the call
+    /// returns the node if it was created, so that you can delete it: check for cancellation
+    /// afterwards.
     ///
-    /// - Throws: `.invalidArgument` for a mode that is neither sequential nor ephemeral: such a node
-    ///   could be anyone's. The outcome is unknown only if the session is over, or the parent's
-    ///   children may not be read.
+    /// - Throws: `.invalidArgument` if the mode is neither sequential nor ephemeral, because such a
+    ///   node's creator cannot be identified. The outcome is unknown only if the session has ended
+    ///   or the parent's children are not readable.
     @discardableResult
     public func createProtected(
         _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault, mode: CreateMode,
@@ -51,7 +53,7 @@ extension ZooKeeper {
         }
     }
 
-    /// The same with text, which is sent as UTF-8.
+    /// Creates a protected node with text, which is sent as UTF-8.
     @discardableResult
     public func createProtected(
         _ path: Path, _ text: String, acl: [ACL] = ACL.clientDefault, mode: CreateMode,
@@ -60,7 +62,7 @@ extension ZooKeeper {
         try await createProtected(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl, id: id)
     }
 
-    /// The node that a create whose reply was lost has made.
+    /// Looks for the node of a create whose reply was lost.
     private func find(
         _ path: Path, _ id: ProtectionID?, after newest: Zxid
     ) async throws(ClientError) -> CreatedNode? {
@@ -76,10 +78,10 @@ extension ZooKeeper {
         }
     }
 
-    /// The children that were created with the id, as the leader knows them. For what `createProtected`
-    /// does not do: after a `multi` whose outcome is unknown, say.
+    /// Returns the children that were created with the id, after a sync with the leader. Use it
+    /// where `createProtected` does not apply, for example after a `multi` with an unknown outcome.
     ///
-    /// Goes on over broken connections, and in a task that is cancelled.
+    /// Retries after connection loss, and ignores cancellation.
     public func findProtected(
         _ id: ProtectionID, in parent: Path
     ) async throws(ClientError) -> [CreatedNode] {
@@ -98,12 +100,13 @@ extension ZooKeeper {
         }
     }
 
-    /// Deletes a node, and does not give up before a server has answered: over broken connections, and
-    /// in a task that is cancelled. A node that is not there is fine.
+    /// Deletes a node, retrying after connection loss and ignoring cancellation until a server
+    /// replies. A missing node is not an error.
     ///
     /// Use it for unique names only: after a lost reply it also deletes a new node with the same path.
     ///
-    /// - Throws: the server's refusal, or that the session is over, and its ephemeral nodes with it.
+    /// - Throws: the server's error, or that the session has ended, which removes its ephemeral
+    ///   nodes.
     public func deleteGuaranteed(_ path: Path) async throws(ClientError) {
         try await retrying(.cleanup) { () throws(ClientError) in
             let pending = submit(.delete(path), timeout: .unlimited)
@@ -112,8 +115,8 @@ extension ZooKeeper {
         }
     }
 
-    /// Reads behind a sync and on its connection, with when that was sent; again for as long as
-    /// connections break, and also in a task that is cancelled.
+    /// Sends a sync and then the reads on the same connection, and returns the replies with the
+    /// sync's send time. Retries after connection loss, and ignores cancellation.
     package func readSurely<Reply>(
         _ reads: [Request<Reply>]
     ) async throws(ClientError) -> (replies: [Reply], sentAt: ContinuousClock.Instant) {
@@ -131,7 +134,7 @@ extension ZooKeeper {
 }
 
 extension ZooKeeper {
-    /// Tells whoever reads the client's log, once where that is enough.
+    /// Writes a notice to the client's log.
     package func notice(_ message: String, about path: Path) {
         driver.logger.notice("\(message)", metadata: ["path": "\(path)"])
     }

@@ -1,6 +1,6 @@
 public import AviaryWire
 
-/// Operations that are done all or not at all, under one transaction.
+/// Operations that are applied atomically, as one transaction.
 ///
 /// ```swift
 /// var multi = Multi()
@@ -10,7 +10,7 @@ public import AviaryWire
 /// print(results[job].path)
 /// ```
 public struct Multi: Sendable {
-    /// Where an operation's result will be found.
+    /// A key for looking up an operation's result.
     public struct Result<Value: Sendable>: Hashable, Sendable {
         let index: Int
     }
@@ -32,12 +32,12 @@ public struct Multi: Sendable {
         return add(.create(code, request))
     }
 
-    /// `version`: the one the node must have; nil for any.
+    /// Deletes a node. `version` is the expected version; nil matches any.
     public mutating func delete(_ path: Path, version: Int32? = nil) {
         operations.append(.delete(VersionRequest(path: path, version: version ?? -1)))
     }
 
-    /// `version`: the one the node must have; nil for any.
+    /// Sets a node's data. `version` is the expected version; nil matches any.
     @discardableResult
     public mutating func setData(
         _ path: Path, _ data: [UInt8]?, version: Int32? = nil
@@ -45,7 +45,7 @@ public struct Multi: Sendable {
         add(.setData(SetDataRequest(path: path, data: data, version: version ?? -1)))
     }
 
-    /// Nothing is done unless the node is there and has the version; -1 for any.
+    /// Fails the transaction unless the node exists with this version; -1 matches any.
     public mutating func check(_ path: Path, version: Int32) {
         operations.append(.check(VersionRequest(path: path, version: version)))
     }
@@ -56,12 +56,12 @@ public struct Multi: Sendable {
     }
 }
 
-/// What the operations of a multi that was done came to.
+/// The results of a successful multi.
 public struct MultiResults: Sendable {
     private let replies: [MultiReply]
     private let chroot: Path?
     private let sentAt: ContinuousClock.Instant
-    /// The transaction.
+    /// The transaction's zxid.
     public let zxid: Zxid
 
     init(replies: [MultiReply], _ context: ReplyContext) {
@@ -71,7 +71,7 @@ public struct MultiResults: Sendable {
         sentAt = context.sentAt
     }
 
-    /// The index and code of the operation that failed, and all others with it.
+    /// The index and error code of the operation that failed the transaction.
     var failure: (index: Int, code: Int32)? {
         var first: (index: Int, code: Int32)?
         for (index, reply) in replies.enumerated() {
@@ -89,7 +89,7 @@ public struct MultiResults: Sendable {
             && zip(replies, operations).allSatisfy { $0.answers($1) }
     }
 
-    /// - Precondition: the result is one of the multi's own.
+    /// - Precondition: the key belongs to this multi.
     public subscript(_ result: Multi.Result<CreatedNode>) -> CreatedNode {
         guard case .created(let path, let stat) = replies[result.index] else {
             preconditionFailure("the result is of another multi")
@@ -98,7 +98,7 @@ public struct MultiResults: Sendable {
             path: path.stripped(of: chroot), stat: stat ?? statOfNewNode, sentAt: sentAt)
     }
 
-    /// What is known of it anyway, where a server answers as to an old client's create.
+    /// The fields that follow from the zxid, for servers that reply to a create without a stat.
     private var statOfNewNode: Stat {
         var stat = Stat()
         stat.czxid = zxid
@@ -107,7 +107,7 @@ public struct MultiResults: Sendable {
         return stat
     }
 
-    /// - Precondition: the result is one of the multi's own.
+    /// - Precondition: the key belongs to this multi.
     public subscript(_ result: Multi.Result<Stat>) -> Stat {
         guard case .dataSet(let stat) = replies[result.index] else {
             preconditionFailure("the result is of another multi")
@@ -116,9 +116,9 @@ public struct MultiResults: Sendable {
     }
 }
 
-/// Several reads in one request. They are not of one moment: writes may come between them.
+/// Several reads in one request. They are not atomic: writes may be applied between them.
 public struct MultiRead: Sendable {
-    /// Where a read's result will be found.
+    /// A key for looking up a read's result.
     public struct Result<Value: Sendable>: Hashable, Sendable {
         let index: Int
     }
@@ -138,7 +138,7 @@ public struct MultiRead: Sendable {
     }
 }
 
-/// What the reads of a multiRead came to, each for itself.
+/// The results of a multiRead. Each read succeeds or fails independently.
 public struct MultiReadResults: Sendable {
     private let replies: [MultiReply]
     private let operations: [MultiRequest.Operation]
@@ -154,7 +154,7 @@ public struct MultiReadResults: Sendable {
             && zip(replies, operations).allSatisfy { $0.isError || $0.answers($1) }
     }
 
-    /// - Precondition: the result is one of the multiRead's own.
+    /// - Precondition: the key belongs to this multiRead.
     public subscript(_ result: MultiRead.Result<NodeData>) -> Result<NodeData, ClientError> {
         switch replies[result.index] {
         case .data(let reply): .success(NodeData(reply))
@@ -163,7 +163,7 @@ public struct MultiReadResults: Sendable {
         }
     }
 
-    /// - Precondition: the result is one of the multiRead's own.
+    /// - Precondition: the key belongs to this multiRead.
     public subscript(_ result: MultiRead.Result<[String]>) -> Result<[String], ClientError> {
         switch replies[result.index] {
         case .children(let names): .success(names.map(\.description))

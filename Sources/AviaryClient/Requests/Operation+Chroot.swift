@@ -1,13 +1,13 @@
 import AviaryWire
 
 extension Operation {
-    /// The operation on the path that the server knows.
+    /// The operation with the chroot prepended to its paths.
     package func prefixed(by chroot: Path?) -> Operation {
         guard let chroot else { return self }
         return mapPaths { $0.prefixed(by: chroot) }
     }
 
-    /// What "no such node" means if it can only be the chroot that is missing; else nil.
+    /// An explanation for `noNode` if only a missing chroot can have caused it; otherwise nil.
     func missing(_ chroot: Path?) -> String? {
         guard let chroot else { return nil }
         if case .create(_, let request) = self {
@@ -16,7 +16,7 @@ extension Operation {
         return path == .root ? chroot.absence : nil
     }
 
-    /// Nil if all paths are such that a server would take them, else what is wrong.
+    /// Why a server would reject one of the paths; nil if all are valid.
     package var complaint: String? {
         switch self {
         case .create(_, let request): complaintAbout(request)
@@ -30,8 +30,7 @@ extension Operation {
         }
     }
 
-    /// There is no `default` here: a new operation must say which paths it has, or it would leave
-    /// the chroot.
+    /// No `default` case: a new operation must map its paths, or it would escape the chroot.
     private func mapPaths(_ change: (Path) -> Path) -> Operation {
         switch self {
         case .create(let code, let request): .create(code, request.mapPath(change))
@@ -51,7 +50,7 @@ extension Operation {
         case .addWatch(let request): .addWatch(request.mapPath(change))
         case .getEphemerals(let path): .getEphemerals(change(path))
         case .getAllChildrenNumber(let path): .getAllChildrenNumber(change(path))
-        // What is set again on a new connection is known by the server's paths.
+        // Re-registered watches already use server-side paths.
         case .setWatches: self
         case .reconfig, .whoAmI, .auth, .sasl, .ping, .closeSession: self
         }
@@ -59,13 +58,13 @@ extension Operation {
 }
 
 extension Path {
-    /// Said of a chroot.
+    /// The error message for a missing chroot.
     package var absence: String {
         "the chroot \(self) does not exist; create that node in a session without a chroot"
     }
 }
 
-/// A request's record that names one path.
+/// A request record with a single path.
 private protocol PathRecord {
     var path: Path { get set }
 }
@@ -116,7 +115,7 @@ private func complaintAbout(_ path: Path) -> String? {
     path.isValid ? nil : "\"\(path)\" is not a valid path: write /name/name, without . or .."
 }
 
-/// A sequential node's name is complete only with its number.
+/// A sequential node's path is validated with a suffix appended.
 private func complaintAbout(_ request: CreateRequest) -> String? {
     guard let mode = CreateMode(rawValue: request.flags) else { return "no such mode of create" }
     if mode.isTTL {

@@ -1,7 +1,7 @@
 package import AviaryWire
 package import NIOCore
 
-/// A request as it goes on the wire.
+/// A request in its wire form.
 package enum Operation: Hashable, Sendable {
     /// The op code is create2, createContainer or createTTL.
     case create(OpCode, CreateRequest)
@@ -86,7 +86,7 @@ package enum Operation: Hashable, Sendable {
         }
     }
 
-    /// The path that is the request's own; a multi has none.
+    /// The request's path; nil for a multi.
     package var path: Path? {
         switch self {
         case .create(_, let request): request.path
@@ -105,7 +105,7 @@ package enum Operation: Hashable, Sendable {
         }
     }
 
-    /// About how many bytes it will take, for what waits unsent.
+    /// The approximate encoded size, used to limit the queue of unsent requests.
     package var byteCount: Int {
         switch self {
         case .create(_, let request): 64 + request.path.bytes.count + (request.data?.count ?? 0)

@@ -1,9 +1,9 @@
 import AviaryWire
 import Synchronization
 
-/// A request that has its place in the order of requests, and its reply, when there is one.
+/// A handle for a submitted request and its eventual reply.
 ///
-/// Dropping it does not take the request back.
+/// Dropping it does not cancel the request.
 public struct Pending<Reply: Sendable>: Sendable {
     private let cell: ReplyCell<Reply>
     private let sequence: UInt64
@@ -15,21 +15,21 @@ public struct Pending<Reply: Sendable>: Sendable {
         self.driver = driver
     }
 
-    /// Waits for the reply. A task that is cancelled takes the request back if it has not been sent,
-    /// and stops waiting for it if it has.
+    /// Waits for the reply. Cancelling the task withdraws the request if it has not been sent, and
+    /// otherwise only stops waiting.
     ///
-    /// On an actor, tasks that were told something before have their turn before this one, also when
-    /// the reply is there already.
+    /// On an actor, tasks that received an earlier event or reply resume first, even if this reply
+    /// has already arrived.
     public var value: Reply {
         get async throws(ClientError) {
             try await result(isolation: #isolation).get()
         }
     }
 
-    /// When the request was sent, or a moment earlier; nil until a server has answered it.
+    /// When the request was sent, or slightly earlier; nil until a server has replied.
     ///
-    /// The session was alive then, and the ensemble keeps it for its timeout from there on, if the
-    /// answer came through the leader, as that of a write.
+    /// If the reply went through the leader, as a write's does, the session was alive at that time
+    /// and the ensemble keeps it for one timeout from then.
     public var sentAt: ContinuousClock.Instant? { cell.sentAt }
 
     var isSettled: Bool { cell.result != nil }
@@ -38,8 +38,8 @@ public struct Pending<Reply: Sendable>: Sendable {
         if case .failure = cell.result { true } else { false }
     }
 
-    /// The closure stays on the isolation only because it captures it. Off it and back, tasks may
-    /// overtake each other.
+    /// The closure stays on the caller's actor only because it captures `isolation`. Hopping off
+    /// the actor and back could reorder tasks.
     func result(
         isolation: isolated (any Actor)?, whenCancelled reaction: Reaction = .withdraw
     ) async -> Result<Reply, ClientError> {
@@ -62,18 +62,18 @@ public struct Pending<Reply: Sendable>: Sendable {
         }
     }
 
-    /// What a task does that is cancelled while it waits.
+    /// What happens when a waiting task is cancelled.
     enum Reaction {
-        /// Takes the request back, for all who wait.
+        /// Withdraws the request, for all waiters.
         case withdraw
-        /// Leaves the request to others who wait.
+        /// Stops this task's wait; other waiters are unaffected.
         case stopWaiting
-        /// Waits for the reply all the same.
+        /// Keeps waiting for the reply.
         case goOn
     }
 }
 
-/// Takes a reply, or the reason why there is none.
+/// Receives a request's reply or failure.
 protocol ReplySink: AnyObject, Sendable {
     /// - Parameter body: what follows the header.
     func reply(
@@ -82,14 +82,14 @@ protocol ReplySink: AnyObject, Sendable {
     func fail(_ code: ClientError.Code, _ outcome: ClientError.Outcome, detail: String?)
 }
 
-/// A request's reply, once it is there, and who waits for it.
+/// Holds a request's result and its waiters.
 final class ReplyCell<Reply: Sendable>: ReplySink {
     typealias Outcome = Result<Reply, ClientError>
 
     private enum State {
         case new
         case awaited(Handover<Outcome>)
-        /// By several tasks, which is rare.
+        /// Awaited by several tasks, which is rare.
         case awaitedByMany([Handover<Outcome>])
         case done(Outcome, sentAt: ContinuousClock.Instant?)
     }
@@ -117,7 +117,7 @@ final class ReplyCell<Reply: Sendable>: ReplySink {
         }
     }
 
-    /// - Returns: the result, if it is there; the waiter is not kept then.
+    /// - Returns: the result if it is available, in which case the waiter is not registered.
     func wait(_ waiter: Handover<Outcome>) -> Outcome? {
         state.withLock { state in
             switch state {
@@ -130,7 +130,7 @@ final class ReplyCell<Reply: Sendable>: ReplySink {
         }
     }
 
-    /// Ends the wait of one task; others go on.
+    /// Cancels one waiter, leaving the others waiting.
     func abandon(_ waiter: Handover<Outcome>) {
         let wasWaiting = state.withLock { state in
             switch state {
@@ -181,7 +181,7 @@ final class ReplyCell<Reply: Sendable>: ReplySink {
         }
     }
 
-    /// What is to be thought of a request whose reply cannot be read.
+    /// The outcome to report if the reply is malformed.
     private var unreadable: ClientError.Outcome {
         request.operation.opCode.changesData ? .unknown : .notDone
     }
@@ -203,7 +203,7 @@ final class ReplyCell<Reply: Sendable>: ReplySink {
             return before
         }
         if case .done = before { return }
-        // First, so that whoever has a reply finds it measured.
+        // Record metrics before waking the waiters, so that they see the measurement.
         measurement.end(outcome)
         switch before {
         case .new, .done: break

@@ -58,7 +58,7 @@ extension Request where Reply == Watched<NodeData> {
 }
 
 extension Request where Reply == [String] {
-    /// The names of the children, in no order.
+    /// The names of the children, unordered.
     public static func getChildren(_ path: Path) -> Request {
         Request(.getChildren(path)) { (reader, _) throws(WireError) in
             try reader.readStrings().map(\.description)
@@ -102,7 +102,7 @@ extension Request where Reply == NodeACL {
 }
 
 extension Request where Reply == [Path] {
-    /// This session's ephemeral nodes whose paths begin with the prefix, in no order.
+    /// This session's ephemeral nodes whose paths begin with the prefix, unordered.
     public static func getEphemerals(prefix: Path? = nil) -> Request {
         Request(.getEphemerals(prefix ?? .root)) { (reader, context) throws(WireError) in
             try reader.readStrings().map { Path($0.bytes).stripped(of: context.chroot) }
@@ -120,14 +120,14 @@ extension Request where Reply == Int {
 }
 
 extension Request where Reply == [Identity] {
-    /// Whom the server takes this connection for: schemes, and names without secrets.
+    /// The identities that this connection is authenticated as, without secrets.
     public static func whoAmI() -> Request {
         Request(.whoAmI) { (reader, _) throws(WireError) in try reader.readIdentities() }
     }
 }
 
 extension Request where Reply == MultiReadResults {
-    /// Several reads in one, each with a result of its own.
+    /// Several reads in one request, each with its own result.
     public static func multiRead(_ reads: MultiRead) -> Request {
         let request = MultiRequest(operations: reads.operations)
         var multi = Request(.multiRead(request)) { (reader, _) throws(WireError) in
@@ -140,7 +140,7 @@ extension Request where Reply == MultiReadResults {
 }
 
 extension Request where Reply == Watch {
-    /// A watch that stays, on a node that need not exist, or on a whole tree.
+    /// Adds a persistent watch on a node or a subtree. The node need not exist.
     public static func addWatch(_ path: Path, mode: AddWatchMode = .persistent) -> Request {
         let registration: WatchRegistration = mode == .persistent ? .persistent : .recursive
         return Request(
@@ -152,7 +152,7 @@ extension Request where Reply == Watch {
 }
 
 extension Request where Reply == Bool {
-    /// Whether the server has such a watch of this connection.
+    /// Whether the server has a watch of this kind on the path for this connection.
     public static func checkWatches(_ path: Path, kind: WatchKind = .any) -> Request {
         Request(
             .checkWatches(WatchRequest(path: path, type: kind.rawValue)), expectedError: .noWatcher

@@ -1,10 +1,10 @@
 public import AviaryWire
 
 extension Request where Reply == CreatedNode {
-    /// A new node. Null data is not the same as empty data.
+    /// Creates a node. Null data is not the same as empty data.
     ///
-    /// `ttl`: for the modes with a time to live: how long the node outlives its last
-    ///   change while it has no children.
+    /// `ttl` applies to the TTL modes: the node is deleted once it has no children and has been
+    /// unmodified for this long.
     public static func create(
         _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault,
         mode: CreateMode = .persistent, ttl: Duration? = nil
@@ -34,36 +34,36 @@ func createRequest(
 }
 
 extension Request where Reply == Void {
-    /// `version`: the one the node must have; nil for any.
+    /// Deletes a node. `version` is the expected version; nil matches any.
     public static func delete(_ path: Path, version: Int32? = nil) -> Request {
         Request(.delete(VersionRequest(path: path, version: version ?? -1))) { _, _ in }
     }
 
-    /// Waits until the server has everything that was committed before: a read behind it sees it.
+    /// Waits until the server has applied all earlier commits, so that a later read sees them.
     public static func sync(_ path: Path = .root) -> Request {
         Request(.sync(path)) { _, _ in }
     }
 
-    /// Adds an identity to the connection, and to each that follows it.
+    /// Authenticates this connection and all later ones with a credential.
     public static func addAuth(scheme: String, _ credential: [UInt8]) -> Request {
         Request(.auth(AuthPacket(scheme: ByteString(scheme), auth: credential))) { _, _ in }
     }
 
-    /// Ends all watches of this session on the path that are of the kind.
+    /// Removes all of this session's watches of the given kind on the path.
     public static func removeWatches(_ path: Path, kind: WatchKind = .any) -> Request {
         Request(.removeWatches(WatchRequest(path: path, type: kind.rawValue))) { _, _ in }
     }
 }
 
 extension Request where Reply == ContinuousClock.Instant {
-    /// A sync, and when it was sent.
+    /// A sync that returns its send time.
     static func syncTime() -> Request {
         Request(.sync(.root)) { (_, context) throws(WireError) in context.sentAt }
     }
 }
 
 extension Request where Reply == Stat {
-    /// `version`: the one the node must have; nil for any.
+    /// Sets a node's data. `version` is the expected version; nil matches any.
     public static func setData(
         _ path: Path, _ data: [UInt8]?, version: Int32? = nil
     ) -> Request {
@@ -73,7 +73,7 @@ extension Request where Reply == Stat {
         }
     }
 
-    /// `version`: the `aversion` that the node must have; nil for any.
+    /// Sets a node's ACL. `version` is the expected `aversion`; nil matches any.
     public static func setACL(
         _ path: Path, _ acl: [ACL], version: Int32? = nil
     ) -> Request {
@@ -85,7 +85,7 @@ extension Request where Reply == Stat {
 }
 
 extension Request where Reply == MultiResults {
-    /// All of the operations, or none.
+    /// Applies the operations atomically.
     public static func multi(_ operations: Multi) -> Request {
         let request = MultiRequest(operations: operations.fencedOperations)
         var multi = Request(.multi(request)) { (reader, context) throws(WireError) in
@@ -100,9 +100,10 @@ extension Request where Reply == MultiResults {
 }
 
 extension Request where Reply == NodeData {
-    /// Changes the ensemble's members: `server.N=host:port:port;port` to come in, ids to go out.
+    /// Reconfigures the ensemble incrementally. `joining` lists `server.N=host:port:port;port`
+    /// entries, and `leaving` lists server ids.
     ///
-    /// `version`: that of the configuration the change is meant for; nil for any.
+    /// `version` is the expected configuration version; nil matches any.
     public static func reconfig(
         joining: [String], leaving: [String], version: Int64? = nil
     ) -> Request {
@@ -113,7 +114,7 @@ extension Request where Reply == NodeData {
                 members: nil, currentConfigID: version ?? -1))
     }
 
-    /// Puts other members in place of all.
+    /// Replaces the ensemble's entire membership.
     public static func reconfig(members: [String], version: Int64? = nil) -> Request {
         reconfig(
             ReconfigRequest(

@@ -1,16 +1,16 @@
 public import AviaryWire
 
-/// Something to ask a server for, and how its reply is read: `zk.submit(.getData("/a"))`.
+/// A request and the decoder for its reply: `zk.submit(.getData("/a"))`.
 public struct Request<Reply: Sendable>: Sendable {
     package let operation: Operation
-    /// The chroot is not put before the path.
+    /// Whether the path bypasses the chroot.
     let isAbsolute: Bool
-    /// An error of the server that is a reply like others; 0 for none.
+    /// A server error code that counts as a normal reply; 0 for none.
     let expectedError: Int32
-    /// The watch that the server sets along with it.
+    /// The watch that the request sets.
     let watch: WatchRegistration?
     let decode: @Sendable (inout JuteReader, ReplyContext) throws(WireError) -> Reply
-    /// What is wrong with a reply that could be read.
+    /// Validates a decoded reply.
     var complaint: (@Sendable (Reply) -> ReplyComplaint?)?
     /// Whether the watch keeps the first of a node's consecutive changes, besides the last.
     package var keepsFirstZxid = false
@@ -28,21 +28,21 @@ public struct Request<Reply: Sendable>: Sendable {
     }
 }
 
-/// Why a reply that could be read is no success.
+/// Why a decoded reply counts as a failure.
 enum ReplyComplaint: Hashable, Sendable {
     case unreadable
-    /// An operation of a multi was refused, and so all of them.
+    /// An operation failed, and with it the whole multi.
     case refused(index: Int, code: Int32)
 }
 
-/// What reading a reply takes besides its bytes.
+/// The context needed to decode a reply.
 struct ReplyContext {
     /// 0, or the error that the request expects.
     var error: Int32
     var zxid: Zxid
     var sentAt: ContinuousClock.Instant
     var chroot: Path?
-    /// There if the request sets one.
+    /// Non-nil if the request sets a watch.
     var watch: Watch?
 
     func requiredWatch() -> Watch {
@@ -53,7 +53,7 @@ struct ReplyContext {
 
 /// The watch that a request sets if it succeeds.
 package enum WatchRegistration: Hashable, Sendable {
-    /// Of exists: one for data if the node is there, else one for its creation.
+    /// A data watch if the node exists, otherwise a watch for its creation.
     case exists
     case data
     case children
@@ -63,22 +63,22 @@ package enum WatchRegistration: Hashable, Sendable {
 
 /// A node that was created.
 public struct CreatedNode: Hashable, Sendable {
-    /// With its number, if the node is sequential.
+    /// The node's path, including the suffix if it is sequential.
     public var path: Path
     public var stat: Stat
-    /// When the request was sent whose answer told of the node, or a moment earlier. The session was
-    /// alive then, and the ensemble keeps it for its timeout from there on.
+    /// When the request that created or found the node was sent, or slightly earlier. The session
+    /// was alive then, and the ensemble keeps it for one timeout from then.
     public let sentAt: ContinuousClock.Instant
 }
 
-/// A node's data, and what is known of the node.
+/// A node's data and stat.
 public struct NodeData: Hashable, Sendable {
     public var data: [UInt8]
-    /// Whether the node was given no data at all, which is not the same as empty data.
+    /// Whether the data is null, which is not the same as empty.
     public var isNull: Bool
     public var stat: Stat
 
-    /// The data as UTF-8; what is not valid becomes U+FFFD.
+    /// The data decoded as UTF-8; invalid sequences become U+FFFD.
     public var text: String { String(decoding: data, as: UTF8.self) }
 
     init(_ reply: DataReply) {
@@ -88,19 +88,19 @@ public struct NodeData: Hashable, Sendable {
     }
 }
 
-/// The names of a node's children, in no order, and what is known of the node.
+/// The unordered names of a node's children, and the node's stat.
 public struct NodeChildren: Hashable, Sendable {
     public var names: [String]
     public var stat: Stat
 }
 
-/// A node's access control list, and what is known of the node.
+/// A node's ACL and stat.
 public struct NodeACL: Hashable, Sendable {
     public var acl: [ACL]
     public var stat: Stat
 }
 
-/// A value that was read, and the watch that was set in the same moment: no change is between them.
+/// A value and a watch that was set atomically with the read, so that no change is missed.
 public struct Watched<Value: Sendable>: Sendable {
     public let value: Value
     public let watch: Watch

@@ -1,10 +1,10 @@
 public import AviaryWire
 
-// Wherever bytes are given, text may be: it is sent as UTF-8. These overloads are disfavored so that a
+// Overloads that take text instead of bytes, and send it as UTF-8. They are disfavored so that a
 // reference without arguments, such as `zk.setData`, means the one for bytes.
 
 extension ZooKeeper {
-    /// Makes a node that holds a text.
+    /// Creates a node with text as its data.
     @discardableResult
     @_disfavoredOverload
     public func create(
@@ -15,7 +15,7 @@ extension ZooKeeper {
         try await create(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl)
     }
 
-    /// `version`: the one the node must have; nil for any.
+    /// Sets a node's data to text. `version` is the expected version; nil matches any.
     @discardableResult
     @_disfavoredOverload
     public func setData(
@@ -24,10 +24,10 @@ extension ZooKeeper {
         try await setData(path, Array(text.utf8), version: version)
     }
 
-    /// Adds an identity to this connection, and to each that follows it: `addAuth(scheme: "digest",
-    /// "user:password")`.
+    /// Authenticates this connection and all later ones with a credential:
+    /// `addAuth(scheme: "digest", "user:password")`.
     ///
-    /// - Throws: if the server refuses it, and then the session is over for this client.
+    /// - Throws: if the server rejects the credential, which ends the session for this client.
     @_disfavoredOverload
     public func addAuth(scheme: String, _ credential: String) async throws(ClientError) {
         try await addAuth(scheme: scheme, Array(credential.utf8))
@@ -35,7 +35,7 @@ extension ZooKeeper {
 }
 
 extension Request where Reply == CreatedNode {
-    /// A new node that holds a text.
+    /// Creates a node with text as its data.
     @_disfavoredOverload
     public static func create(
         _ path: Path, _ text: String, acl: [ACL] = ACL.clientDefault,
@@ -47,7 +47,7 @@ extension Request where Reply == CreatedNode {
 }
 
 extension Request where Reply == Stat {
-    /// `version`: the one the node must have; nil for any.
+    /// Sets a node's data to text. `version` is the expected version; nil matches any.
     @_disfavoredOverload
     public static func setData(_ path: Path, _ text: String, version: Int32? = nil) -> Request {
         setData(path, Array(text.utf8), version: version)
@@ -55,7 +55,7 @@ extension Request where Reply == Stat {
 }
 
 extension Request where Reply == Void {
-    /// Adds an identity to the connection, and to each that follows it.
+    /// Authenticates this connection and all later ones with a credential.
     @_disfavoredOverload
     public static func addAuth(scheme: String, _ credential: String) -> Request {
         addAuth(scheme: scheme, Array(credential.utf8))
@@ -63,7 +63,7 @@ extension Request where Reply == Void {
 }
 
 extension Multi {
-    /// A new node that holds a text.
+    /// Creates a node with text as its data.
     @discardableResult
     @_disfavoredOverload
     public mutating func create(
@@ -74,7 +74,7 @@ extension Multi {
         create(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl)
     }
 
-    /// `version`: the one the node must have; nil for any.
+    /// Sets a node's data to text. `version` is the expected version; nil matches any.
     @discardableResult
     @_disfavoredOverload
     public mutating func setData(

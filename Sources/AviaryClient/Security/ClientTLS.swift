@@ -2,21 +2,21 @@
     import AviaryDigests
     package import AviaryTLS
 
-    /// How a ``ZooKeeper`` encrypts its connections, and who it is to the servers.
+    /// The TLS settings of a ``ZooKeeper``: trusted CAs and the client certificate.
     ///
     /// ```swift
     /// var configuration = ClientConfiguration()
     /// configuration.tls = ClientTLS(authorities: "ca.pem", identity: "app.pem")
     /// ```
     ///
-    /// Files may be PEM, Java key stores or PKCS #12, and are read again when they have changed: a new
-    /// certificate counts from the next connection on.
+    /// Files may be PEM, Java key stores or PKCS #12. They are reloaded when they change, and a new
+    /// certificate takes effect on the next connection.
     public struct ClientTLS: Hashable, Sendable {
-        /// Whose certificates are accepted; nil: those of the system's authorities.
+        /// The trusted CAs; nil selects the system's trust store.
         public var authorities: Source?
-        /// This client's certificate and private key; nil: it shows none.
+        /// The client's certificate and private key; nil presents no certificate.
         public var identity: Source?
-        /// Whether a server's certificate has to be for the name or address in the connect string.
+        /// Whether to verify that a server's certificate matches the host in the connect string.
         public var checksHost = true
 
         public init(authorities: Source? = nil, identity: Source? = nil) {
@@ -34,7 +34,8 @@
 
             /// One file with everything, or `NAME.crt` with its key in `NAME.key`.
             ///
-            /// - Parameter passwordFile: a file with the password, which counts before `password`.
+            /// - Parameter passwordFile: a file containing the password, which takes precedence
+            ///   over `password`.
             public static func file(
                 _ path: String, password: String? = nil, passwordFile: String? = nil
             ) -> Source {

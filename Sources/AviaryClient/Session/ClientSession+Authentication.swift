@@ -4,7 +4,7 @@ import DequeModule
 import NIOCore
 
 extension ClientSession {
-    /// These replies overtake others; among themselves they are in order.
+    /// Auth replies may overtake other replies, but arrive in order among themselves.
     mutating func receiveCredentialReply(_ header: ReplyHeader) throws(WireError) {
         guard let request = sentCredentials.popFirst(), let sentAt = departures.first?.time else {
             throw .unknownType(header.xid)
@@ -14,7 +14,7 @@ extension ClientSession {
         if let ticket = request.ticket {
             effects.append(.reply(ticket, header, body: 0..<0, sentAt: sentAt))
         }
-        // The server closes the connection, and would do so each time.
+        // The server closes the connection, and would reject the credential on every reconnect.
         if header.error != 0 { end(.authenticationFailed) }
     }
 

@@ -10,9 +10,9 @@ extension ClientSession {
         effects.append(.connect(hosts.next(), attempt: attempt, limit: limit))
     }
 
-    /// The name of the host that the driver is to connect to has these addresses.
+    /// Picks one of the addresses that the current host's name resolved to.
     ///
-    /// - Returns: the index of the one to take, and how long that may last; nil if the attempt is over.
+    /// - Returns: the address's index and the connect timeout; nil if the attempt is obsolete.
     package mutating func choose(
         among addresses: [String], for attempt: UInt64, at now: NIODeadline
     ) -> (index: Int, limit: TimeAmount)? {
@@ -23,7 +23,7 @@ extension ClientSession {
         return (index, limit)
     }
 
-    /// The driver has a connection to the host it was to connect to.
+    /// Starts the handshake once the driver has connected.
     package mutating func connectionMade(_ attempt: UInt64, at now: NIODeadline) {
         guard attempt == self.attempt, case .connecting(let until) = phase else { return }
         phase = .handshaking(until: until)
@@ -42,7 +42,7 @@ extension ClientSession {
         outbox.endFrame(start)
     }
 
-    /// The connection could not be made, or is gone.
+    /// Handles a failed connection attempt or a lost connection.
     package mutating func connectionLost(
         _ attempt: UInt64, because failure: ConnectionFailure = .closed, at now: NIODeadline
     ) {
@@ -53,7 +53,7 @@ extension ClientSession {
         }
     }
 
-    /// Gives the connection up, and what was sent on it.
+    /// Abandons the connection and fails the requests sent on it.
     mutating func lose(_ failure: ConnectionFailure, at now: NIODeadline) {
         let wasConnected = phase == .connected
         effects.append(.disconnect(attempt: attempt))
@@ -71,7 +71,7 @@ extension ClientSession {
             if isKnownToQuorum { cutOffSince = now }
             urgent = nil
             enter(.suspended)
-            // What is sent after this is not to overtake what was asked before it.
+            // Fail queued requests too, so that no later request overtakes a failed one.
             failSent(.connectionLost)
             failQueued(.connectionLost)
         } else {
@@ -86,7 +86,7 @@ extension ClientSession {
     ) throws(WireError) {
         let response = try ConnectResponse(from: &reader)
         guard response.timeoutMilliseconds > 0, response.session != .none else {
-            // No server refuses a session that it has yet to make.
+            // Only an existing session can have expired. For a new one, try another server.
             if isKnownToQuorum { end(.sessionExpired) } else { lose(.closed, at: now) }
             return
         }
@@ -108,7 +108,7 @@ extension ClientSession {
         }
     }
 
-    /// Everything that waited goes out: first the watches, then the requests.
+    /// Re-registers the watches, then sends the queued requests.
     mutating func becomeConnected(sameSession: Bool, at now: NIODeadline) {
         phase = .connected
         hosts.succeeded()

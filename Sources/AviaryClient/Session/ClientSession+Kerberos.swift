@@ -2,14 +2,15 @@ import AviaryKerberos
 import AviaryWire
 import NIOCore
 
-/// Logs in by SASL GSSAPI. The driver makes the tokens, because that reads files and may wait for the KDC.
+/// Logs in by SASL GSSAPI. The driver generates the tokens, because that reads files and may wait
+/// for the KDC.
 extension ClientSession {
     enum KerberosPhase: Sendable {
-        /// Until the driver has made the first token.
+        /// Waiting for the driver to generate the first token.
         case awaitingTicket
-        /// Until the server has proven its identity, and the last token is sent.
+        /// Exchanging tokens, until the server is authenticated and the last token is sent.
         case negotiating
-        /// Until the server has confirmed the login.
+        /// Waiting for the server to confirm the login.
         case awaitingVerdict
     }
 
@@ -27,8 +28,8 @@ extension ClientSession {
         effects.append(.beginKerberos(service: kerberosService, attempt: attempt))
     }
 
-    /// The driver has made a token, or failed to. A failure may pass, or concern one server only, so the
-    /// session tries the next server.
+    /// Handles the driver's token or error. An error may be transient or specific to one server, so
+    /// the session tries the next server.
     mutating func kerberosStepped(
         _ result: Result<KerberosInitiator.Step, KerberosError>, on attempt: UInt64,
         at now: NIODeadline

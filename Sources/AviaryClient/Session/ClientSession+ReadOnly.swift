@@ -1,11 +1,11 @@
 package import NIOCore
 
-/// The search for a server that is not read-only, while one is that is.
+/// The search for a read-write server while connected to a read-only one.
 struct Probing: Hashable, Sendable {
-    /// When to ask the next; nil while an answer is awaited.
+    /// When to probe the next server; nil while a probe is in flight.
     var deadline: NIODeadline?
     var interval: TimeAmount = .milliseconds(100)
-    /// How many places behind the current server the last asked one comes.
+    /// The offset of the last probed server from the current one in the host list.
     var distance = 0
     var number: UInt64 = 0
 }
@@ -20,7 +20,7 @@ extension ClientSession {
 
     mutating func probeIfDue(at now: NIODeadline) {
         guard var probing, let deadline = probing.deadline, now >= deadline else { return }
-        // The current server is asked too, when there is no other: it may have found a quorum.
+        // If there is no other server, probe the current one: it may have joined a quorum.
         probing.distance = hosts.count == 1 ? 0 : probing.distance % (hosts.count - 1) + 1
         probing.number = nextSequence
         nextSequence += 1
@@ -29,9 +29,9 @@ extension ClientSession {
         effects.append(.probe(hosts.other(probing.distance), number: probing.number))
     }
 
-    /// What a server that was asked has answered; false also if it did not.
+    /// Handles a probe's result. `isReadWrite` is also false if the server did not respond.
     ///
-    /// - Parameter address: where it was asked, if its name was looked up.
+    /// - Parameter address: the address that was probed, if the host name was resolved.
     package mutating func probeAnswered(
         _ number: UInt64, isReadWrite: Bool, by address: String? = nil, at now: NIODeadline
     ) {

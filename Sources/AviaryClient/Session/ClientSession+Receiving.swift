@@ -3,9 +3,9 @@ import DequeModule
 package import NIOCore
 
 extension ClientSession {
-    /// Bytes came. Effects that reply refer to them by their offsets.
+    /// Processes received bytes. Reply effects refer to them by offset.
     ///
-    /// - Returns: how many are done with: the rest is a frame that is not all there.
+    /// - Returns: the number of bytes consumed; the rest is an incomplete frame.
     package mutating func receive(
         _ bytes: RawSpan, on attempt: UInt64, at now: NIODeadline
     ) -> Int {
@@ -51,8 +51,8 @@ extension ClientSession {
     private mutating func receiveReply(
         _ header: ReplyHeader, _ body: Range<Int>, _ reader: inout JuteReader, at now: NIODeadline
     ) throws(WireError) {
-        // It stays among those that fail if somebody has lost count: replies come in the order of
-        // requests.
+        // Replies arrive in request order. On a mismatch the request stays in `sent`, so that it
+        // fails with the connection.
         guard let request = sent.first, request.xid == header.xid,
             let sentAt = departure(of: request.sequence)
         else { throw .unknownType(header.xid) }
@@ -63,7 +63,7 @@ extension ClientSession {
         switch request.purpose {
         case .request: answer(request, header, body, sentAt, at: now)
         case .removing(let kind, let path):
-            // They end, whatever the server says.
+            // End the local watches regardless of the server's reply.
             for entry in watches.removeAll(kind, at: path) {
                 effects.append(.endWatch(entry.watcher, nil))
             }
@@ -89,7 +89,7 @@ extension ClientSession {
         if header.error != 0 { obey(header.error) }
     }
 
-    /// The server has set the watch, or not.
+    /// Registers the watch locally if the reply shows that the server set it.
     private mutating func settle(_ watch: NewWatch<Watcher>, _ error: Int32) {
         watches.endAdding(watch.registration.kind, at: watch.path)
         let isSet =
@@ -102,12 +102,13 @@ extension ClientSession {
         }
     }
 
-    /// Errors that say more than that a request was refused.
+    /// Handles error codes that end the session.
     private mutating func obey(_ error: Int32) {
         if error == ZooKeeperError.sessionClosedRequireAuth.rawValue {
             end(.authenticationFailed)
         } else if error == ZooKeeperError.sessionExpired.rawValue {
-            // The expiry may be lost with its leader, but callers already rely on their nodes being gone.
+            // The expiry may never commit if the leader fails, but callers already assume that
+            // their ephemeral nodes are gone.
             end(.sessionExpired)
         }
     }
@@ -126,7 +127,7 @@ extension ClientSession {
         for entry in found { effects.append(.event(entry.watcher, told)) }
     }
 
-    /// What happened between the connections, persistent watches have missed.
+    /// Sends a resync to persistent watches, which may have missed events while unregistered.
     private mutating func rearmed(_ persistent: [WatchID]) {
         for id in persistent {
             guard let (watcher, path) = watches.persistent(id) else { continue }
@@ -139,12 +140,12 @@ extension ClientSession {
 // MARK: watches
 
 extension ClientSession {
-    /// Nobody listens to the watch any more: tells the server, if no other watch needs it there.
+    /// Removes a watch, and removes it from the server too unless another watch needs it.
     package mutating func unwatch(_ id: WatchID, at now: NIODeadline) {
         guard let request = watches.remove(id), phase == .connected, closeDeadline == nil else {
             return
         }
-        // Whether the server still had it does not matter: it may have fired meanwhile.
+        // The reply is ignored, because the watch may have fired meanwhile.
         send(.removeWatches(request), purpose: .request, at: now)
         if request.type == WatchKind.data.rawValue {
             restoreRecursiveWatch(at: request.path, at: now)

@@ -12,15 +12,15 @@ struct QueuedRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var queuedAt: NIODeadline
 }
 
-/// A request that waits for its reply. They come in the order of the requests.
+/// A request that awaits its reply. Replies arrive in request order.
 struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     enum Purpose: Hashable, Sendable {
         case request
-        /// With the persistent watches among them.
+        /// A setWatches request, with the ids of the persistent watches in it.
         case rearming([WatchID])
         /// See `restoreRecursiveWatch`.
         case restoring(Path)
-        /// The watches of a path that the server removes.
+        /// A removeWatches request.
         case removing(WatchKind, Path)
         case closing
         case sasl
@@ -40,13 +40,13 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var xid: Int32
     var opCode: OpCode
     var purpose: Purpose
-    /// Nil if nobody waits any more.
+    /// Nil if the request was cancelled or timed out, or is internal.
     var ticket: Ticket?
     var watch: NewWatch<Watcher>?
     var deadline: NIODeadline?
 }
 
-/// Requests that the driver took in one go: those up to a number.
+/// The send time of a batch of requests, up to and including a sequence number.
 struct Departure: Sendable {
     var through: UInt64
     var time: ContinuousClock.Instant
@@ -64,7 +64,7 @@ package struct NewWatch<Watcher: Sendable>: Sendable {
     package var id: WatchID
     package var watcher: Watcher
     package var registration: WatchRegistration
-    /// As the server knows it.
+    /// The server-side path, including the chroot.
     var path = Path.root
 
     package init(id: WatchID, watcher: Watcher, registration: WatchRegistration) {
@@ -78,10 +78,10 @@ extension ClientSession {
     typealias Queued = QueuedRequest<Ticket, Watcher>
     typealias Sent = SentRequest<Ticket, Watcher>
 
-    /// Takes a request, to be sent in the order of these calls.
+    /// Accepts a request. Requests are sent in call order.
     ///
-    /// - Parameter isAbsolute: the chroot is not put before its path.
-    /// - Returns: its number, for `cancel`.
+    /// - Parameter isAbsolute: whether the path bypasses the chroot.
+    /// - Returns: its sequence number, for `cancel`.
     package mutating func submit(
         _ operation: Operation, isAbsolute: Bool = false, ticket: Ticket,
         watch: NewWatch<Watcher>? = nil, timeout: TimeAmount? = nil, at now: NIODeadline
@@ -122,7 +122,7 @@ extension ClientSession {
         return operation.complaint.map { (.invalidArgument, $0) }
     }
 
-    /// Nobody waits for the request any more: takes it back, if it has not been sent.
+    /// Fails the request as cancelled, and withdraws it if it has not been sent.
     package mutating func cancel(_ sequence: UInt64) {
         withdraw(sequence, .cancelled)
     }
@@ -157,9 +157,10 @@ extension ClientSession {
         return low < requests.endIndex && number(requests[low]) == sequence ? low : nil
     }
 
-    /// The driver takes what is to be written to the connection.
+    /// Returns the bytes to write to the connection, and records their send time.
     ///
-    /// The time is by a clock that goes on while the machine sleeps, as the servers' do.
+    /// `time` comes from a clock that keeps running during system sleep, as time does for the
+    /// servers.
     package mutating func takeOutbox(at time: ContinuousClock.Instant) -> ByteBuffer {
         takenThrough = sent.last?.sequence ?? takenThrough
         if departures.last.map({ $0.through < takenThrough }) ?? true {
@@ -170,8 +171,8 @@ extension ClientSession {
         return taken
     }
 
-    /// When a request was taken that is answered now; nil if it was not. For this client's own
-    /// requests it may be earlier.
+    /// The send time of the request being answered; nil if it was never sent. For internal requests
+    /// it may be too early.
     mutating func departure(of sequence: UInt64) -> ContinuousClock.Instant? {
         while let first = departures.first, first.through < sequence { departures.removeFirst() }
         return departures.first?.time
@@ -206,13 +207,13 @@ extension ClientSession {
         }
     }
 
-    /// Sends something of this client's own.
+    /// Sends an internal request.
     mutating func send(_ operation: Operation, purpose: Sent.Purpose, at now: NIODeadline) {
         xid = xid == .max ? 1 : xid + 1
         write(operation, xid: xid, at: now)
         sent.append(
             Sent(
-                // They stay in order, so that a request can be found.
+                // Reuse the last sequence number, which keeps `sent` sorted for binary search.
                 sequence: sent.last?.sequence ?? 0, xid: xid, opCode: operation.opCode,
                 purpose: purpose))
     }
@@ -227,7 +228,7 @@ extension ClientSession {
                 deadline: request?.deadline))
     }
 
-    /// - Returns: false if the request is too long; nothing has been written then.
+    /// - Returns: false if the request is too large, in which case nothing is written.
     @discardableResult
     mutating func write(_ operation: Operation, xid: Int32, at now: NIODeadline) -> Bool {
         let start = outbox.beginFrame()
@@ -265,7 +266,7 @@ extension ClientSession {
 }
 
 extension WatchRegistration {
-    /// What a server calls it.
+    /// The watcher type in the wire protocol.
     var kind: WatchKind {
         switch self {
         case .exists, .data: .data
@@ -275,7 +276,7 @@ extension WatchRegistration {
         }
     }
 
-    /// Where it is kept, given the reply's error.
+    /// The list that the watch belongs in, given the reply's error code.
     func list(_ error: Int32) -> WatchList {
         switch self {
         case .exists: error == 0 ? .data : .exist

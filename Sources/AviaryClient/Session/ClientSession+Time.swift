@@ -2,7 +2,7 @@ import DequeModule
 package import NIOCore
 
 extension ClientSession {
-    /// A server that says nothing for so long is given up.
+    /// The read timeout, after which the connection is abandoned.
     var readLimit: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 2) }
     var pingInterval: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3) }
 
@@ -18,29 +18,30 @@ extension ClientSession {
         urgent = urgent ?? (sequence, now)
     }
 
-    /// How long an attempt to connect may take, with the handshake.
+    /// The timeout of a connection attempt, including the handshake.
     var attemptLimit: TimeAmount { hosts.attemptLimit(negotiatedTimeout) }
 
-    /// When the session has surely ended at the ensemble as well, which counts in whole ticks; nil while there
-    /// is a connection. Deviation: Java counts from the last word of a server, which may have heard later ones
-    /// from here. Source: ClientCnxn.expirationTimeout, ZooKeeper 3.9.5.
+    /// When the session must have expired on the ensemble too, which counts in whole ticks; nil
+    /// while connected. Deviation: Java counts from the last packet it received, although the
+    /// server may have received later ones from the client. Source: ClientCnxn.expirationTimeout,
+    /// ZooKeeper 3.9.5.
     private var expiry: NIODeadline? {
         guard settings.configuration.expiresSessionLocally else { return nil }
         return cutOffSince.map { $0 + .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 4) }
     }
 
-    /// How long to wait for a first connection; nil: without a limit, or there has been one.
+    /// The timeout for the first connection; nil if unlimited or after the first connection.
     package var firstConnectionTimeout: Duration? {
         hasBeenConnected ? nil : settings.configuration.firstConnectionTimeout
     }
 
-    /// When requests fail that wait for the first connection.
+    /// When requests that wait for the first connection time out.
     private var firstConnectionDeadline: NIODeadline? {
         guard let limit = firstConnectionTimeout, let first = queued.first else { return nil }
         return first.queuedAt + TimeAmount(limit)
     }
 
-    /// When `timePassed` is to be called, unless something else happens first.
+    /// When `timePassed` must be called next.
     package var deadline: NIODeadline? {
         var earliest = requestDeadline
         func consider(_ other: NIODeadline?) {
@@ -64,13 +65,13 @@ extension ClientSession {
         return earliest
     }
 
-    /// Does what is due. Early calls do no harm.
+    /// Handles all deadlines that have passed. Calling it early is harmless.
     package mutating func timePassed(at now: NIODeadline) {
         timeOutRequests(at: now)
         if let expiry, now >= expiry {
             end(.sessionExpired)
         } else if let firstConnectionDeadline, now >= firstConnectionDeadline {
-            // All of them, so that none overtakes another.
+            // Fail them all, so that no later request overtakes a failed one.
             failQueued(.timedOut, detail: unreachability)
         }
         switch phase {

@@ -3,26 +3,26 @@ package import AviaryWire
 import DequeModule
 package import NIOCore
 
-/// A session's client, less the world: handshakes, requests and their replies, watches, pings, the
-/// search for servers. It is told the time and what happened, writes what is to be sent into
-/// `outbox` and what is to be done into `effects`.
+/// The client's state machine, without I/O: handshakes, requests and replies, watches, pings and
+/// server selection. It takes events and the current time as input, and writes bytes to `outbox`
+/// and actions to `effects`.
 ///
-/// `Ticket` is what the driver wants back with a reply, `Watcher` what it wants with an event.
+/// `Ticket` is the driver's context for a reply, and `Watcher` its context for an event.
 package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     package typealias Effect = ClientEffect<Ticket, Watcher>
 
     enum Phase: Hashable, Sendable {
-        /// Until it is started.
+        /// Not started yet.
         case idle
-        /// Until the next attempt to connect.
+        /// Backing off before the next connection attempt.
         case waiting(until: NIODeadline)
-        /// Until the driver has a connection, or has not.
+        /// Waiting for the driver to connect.
         case connecting(until: NIODeadline)
-        /// Until the server has answered the first frame.
+        /// Waiting for the connect response.
         case handshaking(until: NIODeadline)
-        /// Until the server believes who this is; nothing else is sent meanwhile.
+        /// Waiting for SASL to complete; nothing else is sent meanwhile.
         case authenticating(until: NIODeadline)
-        /// Until the connection breaks or the session ends.
+        /// Serving requests.
         case connected
         case ended(ClientError.Code)
     }
@@ -34,7 +34,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
 
     var phase = Phase.idle
     package internal(set) var state = SessionState.connecting
-    /// Which connection is the current one; the driver names it with what it reports.
+    /// Identifies the current connection attempt. The driver passes it back with each event.
     var attempt: UInt64 = 0
     var hasBeenConnected = false
 
@@ -42,30 +42,31 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var password = [UInt8](repeating: 0, count: 16)
     package internal(set) var negotiatedTimeout: TimeAmount
     package internal(set) var lastZxid = Zxid.zero
-    /// The newest that a watch told of. The next server must have it, but other watches may not have told
-    /// of it when the connection broke, so they are set again from ``lastZxid`` on.
+    /// The highest zxid in a watch event. The next server must have reached it, but other watches
+    /// may not have fired for it before the connection was lost, so watches are re-registered from
+    /// ``lastZxid``.
     var toldZxid = Zxid.zero
-    /// A session that only read-only servers know ends with the connection.
+    /// False for a session that only a read-only server knows, which ends with its connection.
     var isKnownToQuorum = false
     var isReadOnly = false
-    /// Whether the last handshake was about the session that was there before.
+    /// Whether the last handshake resumed the previous session.
     var wasSameSession = false
 
     var lastHeard: NIODeadline
     var lastSent: NIODeadline
-    /// Set while a session of the ensemble's is without a connection.
+    /// When a session known to the quorum lost its connection; nil while connected.
     var cutOffSince: NIODeadline?
     /// Set when the session is being closed.
     var closeDeadline: NIODeadline?
-    /// No request's deadline is before it.
+    /// A lower bound on the deadlines of all requests.
     var requestDeadline: NIODeadline?
     /// The oldest unanswered request on which a lock depends.
     var urgent: (sequence: UInt64, since: NIODeadline)?
 
     var nextSequence: UInt64 = 1
-    /// The last request that the driver has taken: what comes behind it was never sent.
+    /// The sequence number of the last request passed to the driver. Later ones were never sent.
     var takenThrough: UInt64 = 0
-    /// When the driver took what is not answered yet, and before that the last that was.
+    /// The send times of unanswered requests, preceded by that of the last answered one.
     var departures: Deque<Departure> = []
     var xid: Int32 = 0
     var queued: Deque<QueuedRequest<Ticket, Watcher>> = []
@@ -106,15 +107,15 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
         }
     }
 
-    /// What it takes to go on with the session elsewhere; nil before there is one.
+    /// The credentials for resuming the session; nil until it is established.
     package var sessionCredentials: SessionCredentials? {
         sessionID == .none ? nil : SessionCredentials(id: sessionID, password: password)
     }
 
-    /// The server that serves the session.
+    /// The server that the client is connected to.
     package var connectedHost: Host? { state.isConnected ? hosts.current : nil }
 
-    /// What waits for a reply, or to be sent.
+    /// The number of requests that are queued or awaiting a reply.
     package var outstanding: Int { queued.count + sent.count + sentCredentials.count }
 
     package mutating func start(at now: NIODeadline) {
@@ -122,7 +123,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
         beginAttempt(at: now)
     }
 
-    /// What has been asked for until now is still answered; then the session ends.
+    /// Closes the session. If connected, requests already submitted are answered first.
     package mutating func close(at now: NIODeadline) {
         if closeDeadline != nil { return }
         switch phase {
@@ -134,7 +135,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
         }
     }
 
-    /// Why there is no connection: what to correct, or each server with how it failed.
+    /// Explains why there is no connection: a usage error, or each server's last failure.
     package var unreachability: String {
         if kerberos == .awaitingTicket { return "\(hosts.current) \(silence)" }
         return phase == .idle
@@ -142,13 +143,14 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
             : "no server can be used: \(hosts.report)"
     }
 
-    /// Whether a first connection is not to be expected: no name has an address, or nobody listens.
+    /// Whether a first connection is unlikely to succeed, because every server keeps failing in a
+    /// way that retrying will not fix.
     package var isHopeless: Bool { !hasBeenConnected && hosts.isHopeless }
 
-    /// Whether each name was looked up in vain.
+    /// Whether every host name failed to resolve.
     package var knowsNoAddress: Bool { hosts.knowsNoAddress }
 
-    /// The reason why the session is over.
+    /// Why the session ended.
     package var ending: ClientError.Code? {
         if case .ended(let reason) = phase { reason } else { nil }
     }
@@ -159,7 +161,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
         effects.append(.enter(state))
     }
 
-    /// All that waits fails; no effect follows those of this.
+    /// Ends the session and fails everything outstanding. No further effects follow.
     mutating func end(_ reason: ClientError.Code, detail: String? = nil) {
         endingDetail = detail
         let wasConnecting = phase
@@ -182,23 +184,24 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     }
 }
 
-/// What the driver is to do, in order.
+/// An action for the driver. Effects are performed in order.
 package enum ClientEffect<Ticket: Sendable, Watcher: Sendable>: Sendable {
-    /// Look the host up and connect, and say what came of it.
+    /// Resolve the host, connect, and report the result.
     case connect(Host, attempt: UInt64, limit: TimeAmount)
     case disconnect(attempt: UInt64)
     case enter(SessionState)
-    /// The range is of the bytes that `receive` was given. The request was not sent before `sentAt`.
+    /// `body` is a range in the bytes passed to `receive`. The request was not sent before
+    /// `sentAt`.
     case reply(Ticket, ReplyHeader, body: Range<Int>, sentAt: ContinuousClock.Instant)
     case fail(Ticket, ClientError.Code, ClientError.Outcome, detail: String?)
     case event(Watcher, WatchEvent)
-    /// A nil code is an end without an error.
+    /// A nil code ends the watch normally.
     case endWatch(Watcher, ClientError.Code?)
-    /// Ask the host with the word "isro" whether it is read-only.
+    /// Send "isro" to find out whether the host is read-only.
     case probe(Host, number: UInt64)
-    /// Make the first token of a Kerberos login.
+    /// Generate the first token of a Kerberos login.
     case beginKerberos(service: String, attempt: UInt64)
-    /// Make the token that answers the server's.
+    /// Generate the response to the server's token.
     case continueKerberos([UInt8], attempt: UInt64)
 }
 

@@ -1,8 +1,8 @@
 package import AviaryWire
 
-/// A server, by the name or address that is looked up at each attempt.
+/// A server's host and port. The name is resolved on each connection attempt.
 package struct Host: Hashable, Sendable, CustomStringConvertible {
-    /// Or the path of a Unix socket.
+    /// A host name, an IP address or the path of a Unix socket.
     package var name: String
     package var port: Int
 
@@ -19,17 +19,17 @@ package struct Host: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// `host:port,[::1]:2181,other/chroot`, or `unix:/path/of/socket:/chroot`. The port is 2181 where none is
-/// given.
+/// `host:port,[::1]:2181,other/chroot`, or `unix:/path/of/socket:/chroot`. The default port is
+/// 2181.
 package struct ConnectString: Hashable, Sendable {
     package var hosts: [Host]
-    /// Put before every path; nil for none.
+    /// Prepended to every path; nil for none.
     package var chroot: Path?
 
     package static let defaultPort = 2181
 
     package init(_ given: String) throws(ClientError) {
-        // From a file, a line brings its end with it.
+        // A string read from a file may end with a newline.
         let text = given.last?.isNewline == true ? String(given.dropLast()) : given
         if text.hasPrefix(Self.socketPrefix) {
             let parts = text.dropFirst(Self.socketPrefix.count)
@@ -70,7 +70,7 @@ package struct ConnectString: Hashable, Sendable {
         if hosts.isEmpty { throw Self.refused("\"\(text)\" names no server: write host:port,...") }
     }
 
-    /// What was meant by `one:2181/app,two:2181/app`, or `one/app:2181`.
+    /// Suggests a correction for `one:2181/app,two:2181/app` or `one/app:2181`.
     private static func withPathAtEnd(_ text: String) -> String {
         var paths: [Substring] = []
         let hosts = text.split(separator: ",").map { part in
@@ -126,7 +126,7 @@ package struct ConnectString: Hashable, Sendable {
 }
 
 extension Substring {
-    /// Without blanks and ends of lines around it.
+    /// Without leading and trailing whitespace.
     fileprivate var trimmed: Substring {
         let start = drop(while: \.isWhitespace)
         guard let end = start.lastIndex(where: { !$0.isWhitespace }) else { return start }
@@ -135,13 +135,13 @@ extension Substring {
 }
 
 extension Path {
-    /// The path below the chroot, as the server knows it.
+    /// The server-side path, with the chroot prepended.
     package func prefixed(by chroot: Path?) -> Path {
         guard let chroot else { return self }
         return self == .root ? chroot : Path(chroot.bytes + bytes)
     }
 
-    /// The path as the client knows it. One that is not below the chroot stays as it is.
+    /// The client-side path, with the chroot removed. A path outside the chroot is unchanged.
     package func stripped(of chroot: Path?) -> Path {
         guard let chroot, bytes.starts(with: chroot.bytes) else { return self }
         if bytes.count == chroot.bytes.count { return .root }

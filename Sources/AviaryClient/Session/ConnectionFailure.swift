@@ -1,13 +1,13 @@
-/// Why an attempt to connect led to no session.
+/// Why a connection attempt failed.
 package enum ConnectionFailure: Error, Hashable {
     case unknownName
     case refused
-    /// The network's reason, in the system's words.
+    /// A network error, with the system's message.
     case unreachable(String)
     case silent
-    /// TLS has failed; why reads on from the server's name.
+    /// A TLS failure. The text continues a sentence that starts with the server's name.
     case insecure(String)
-    /// The server took the connection and closed it again.
+    /// The server accepted the connection and then closed it.
     case closed
     case unreadable
     /// The Kerberos library has failed.
@@ -15,7 +15,8 @@ package enum ConnectionFailure: Error, Hashable {
     /// The KDC has not answered in time.
     case noTicket(service: String)
 
-    /// Whether there is nothing to wait for but a server that is started, another name, or other credentials.
+    /// Whether retrying is futile until a server is started, or the host name or credentials are
+    /// corrected.
     var isFinal: Bool {
         switch self {
         case .unknownName, .refused, .insecure, .kerberos: true
@@ -25,7 +26,7 @@ package enum ConnectionFailure: Error, Hashable {
 }
 
 extension ConnectionFailure: CustomStringConvertible {
-    /// Follows the server's name.
+    /// Continues a sentence that starts with the server's name.
     package var description: String {
         switch self {
         case .unknownName: "has no address: the name is unknown"

@@ -1,11 +1,11 @@
 package import NIOCore
 
-/// The servers, in the order they are tried, what came of it, and how long to wait before the next attempt.
+/// The servers in connection order, with their last failures and the backoff between attempts.
 ///
-/// A name may stand for several servers. Then each attempt takes another of its addresses.
+/// A name may resolve to several addresses, which successive attempts rotate through.
 package struct HostList: Sendable {
     private struct Target: Sendable {
-        /// Nil before the name was looked up, and where nobody looks names up.
+        /// Nil if the name has not been resolved, or needs no resolving.
         var address: String?
         var isTried = false
         var failure: ConnectionFailure?
@@ -18,10 +18,10 @@ package struct HostList: Sendable {
         var chosen = 0
     }
 
-    /// How long an attempt may take in the first round, while there are others to try. With the first answer
-    /// to a lost packet after a second, the second one still counts.
+    /// The timeout of a first-round attempt while there are other servers to try. It leaves time
+    /// for one retransmission, which TCP sends after a second.
     private static let shortAttempt = TimeAmount.milliseconds(1500)
-    /// So many rounds outlast a server that is just being started.
+    /// Enough rounds to wait out a server that is just starting.
     private static let hopelessRounds = 3
 
     private var entries: [Entry]
@@ -29,9 +29,9 @@ package struct HostList: Sendable {
     private let maximum: TimeAmount
     private let isShuffled: Bool
     private var index = 0
-    /// Attempts in a row that led to no session.
+    /// The number of consecutive failed attempts.
     private var failures = 0
-    /// Where a server was found that is better than the current one.
+    /// The address to try next, where a probe found a read-write server.
     private var preferred: String?
 
     package init(
@@ -50,7 +50,7 @@ package struct HostList: Sendable {
 
     private var currentIndex: Int { (index + entries.count - 1) % entries.count }
     var targetCount: Int { entries.reduce(0) { $0 + $1.targets.count } }
-    /// How often all have been tried in vain.
+    /// The number of complete failed passes through all addresses.
     private var round: Int { min(failures / targetCount, 20) }
 
     package mutating func next() -> Host {
@@ -58,22 +58,22 @@ package struct HostList: Sendable {
         return entries[index].host
     }
 
-    /// The host that comes so many places after the current one.
+    /// The host `distance` positions after the current one.
     package func other(_ distance: Int) -> Host {
         entries[(currentIndex + distance) % entries.count].host
     }
 
     /// Makes the host the next to be tried.
     ///
-    /// - Parameter address: which of its addresses; nil: any.
+    /// - Parameter address: the address to use; nil for any.
     package mutating func prefer(_ host: Host, at address: String?) {
         index = entries.firstIndex { $0.host == host } ?? index
         preferred = address
     }
 
-    /// The current host's name was looked up.
+    /// Records the current host's resolved addresses and picks one.
     ///
-    /// - Returns: which of its addresses to take now: one that had no turn since all of them had.
+    /// - Returns: the index of an address that has not been tried in this rotation.
     mutating func choose(among addresses: [String], using random: inout SeededGenerator) -> Int {
         precondition(!addresses.isEmpty, "a name that was found has an address")
         var entry = entries[currentIndex]
@@ -112,10 +112,10 @@ package struct HostList: Sendable {
 
     // MARK: Time
 
-    /// How long the next attempt may take: not long while others are untried, and longer in each round, for
-    /// servers that are slow.
+    /// The timeout of the next attempt. It is short in the first round and doubles with each round,
+    /// to allow for slow servers.
     ///
-    /// - Parameter whole: how long a session lives without a server.
+    /// - Parameter whole: the session timeout.
     func attemptLimit(_ whole: TimeAmount) -> TimeAmount {
         let count = targetCount
         if count == 1 { return whole }
@@ -123,8 +123,9 @@ package struct HostList: Sendable {
         return min(whole, .nanoseconds(share << Int64(round)))
     }
 
-    /// None where a name has another address, as localhost has two; else up to the initial pause in the first
-    /// round, then from a half to all of what has doubled with every round.
+    /// The delay before the next attempt. It is zero if the connection was refused and the name has
+    /// an untried address, as with localhost's two. Otherwise it is up to `initial` in the first
+    /// round, and then 50% to 100% of a limit that doubles each round.
     package func pause(using random: inout SeededGenerator) -> TimeAmount {
         let round = round
         let tried = entries[currentIndex].targets
@@ -139,9 +140,9 @@ package struct HostList: Sendable {
         return .nanoseconds(.random(in: span / 2...span, using: &random))
     }
 
-    // MARK: What came of it
+    // MARK: Diagnostics
 
-    /// Whether no name has an address, or nothing listens there, and that several times in a row.
+    /// Whether several rounds have failed, and every address's last failure is final.
     var isHopeless: Bool {
         failures >= Self.hopelessRounds * targetCount
             && entries.allSatisfy { $0.targets.allSatisfy { $0.failure?.isFinal ?? false } }
@@ -151,7 +152,7 @@ package struct HostList: Sendable {
         entries.allSatisfy { $0.targets.allSatisfy { $0.failure == .unknownName } }
     }
 
-    /// Each server with why it does not serve the session, as far as that is known.
+    /// Lists each server with its last failure, if any.
     var report: String {
         entries.flatMap { entry in
             entry.targets.map { target in

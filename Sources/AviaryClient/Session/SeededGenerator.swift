@@ -1,4 +1,4 @@
-/// A generator whose numbers follow from its seed (SplitMix64), so that a run can be repeated.
+/// A seeded SplitMix64 generator, for reproducible runs.
 package struct SeededGenerator: RandomNumberGenerator, Sendable {
     private var state: UInt64
 

@@ -4,9 +4,10 @@ package import NIOCore
 package struct SessionSettings: Sendable {
     package var servers: ConnectString
     package var configuration: ClientConfiguration
-    /// What the paths of one setWatches may take. Source: ClientCnxn, ZooKeeper 3.9.5.
+    /// The maximum total size of the paths in one setWatches request. Source: ClientCnxn, ZooKeeper
+    /// 3.9.5.
     package var rearmingPieceBytes = 128 << 10
-    /// How long the end of the session may take once it is asked for.
+    /// How long to wait for the reply to closeSession.
     package var closingLimit: TimeAmount = .seconds(5)
 
     package init(_ servers: ConnectString, _ configuration: ClientConfiguration) {

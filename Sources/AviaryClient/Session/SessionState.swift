@@ -1,26 +1,27 @@
-/// Where a session stands.
+/// The state of a session.
 public enum SessionState: Hashable, Sendable {
-    /// No server has answered yet.
+    /// The session has not been established yet.
     case connecting
-    /// A server serves the session.
+    /// The client is connected to a server.
     case connected
-    /// The connection broke; another is being sought. The session may live on, or have expired:
-    /// whoever holds something by it (a lock, a lead) goes by its last ``HeldNode/confirm()``.
+    /// The connection was lost and the client is reconnecting. The session may or may not have
+    /// expired, so a lock holder or leader must rely on its last ``HeldNode/confirm()``.
     case suspended
     /// A server that has no quorum serves reads, because
     /// ``ClientConfiguration/allowsReadOnly`` is set.
     case readOnly
-    /// Connected again. The session is another one only if the last was of a read-only server.
+    /// The client has reconnected. `sameSession` is false only if the previous session was on a
+    /// read-only server.
     case reconnected(sameSession: Bool)
-    /// The session is over, with its ephemeral nodes and watches: a server said so, or there was no connection
-    /// for longer than the ensemble keeps it.
+    /// The session has expired, and its ephemeral nodes and watches are gone. Either a server
+    /// reported it, or the client was disconnected for longer than the session can survive.
     case expired
     /// ``ZooKeeper/close()`` was called, or the task of ``ZooKeeper/run()`` cancelled.
     case closed
-    /// The ensemble does not believe the credentials; the session is over for this client.
+    /// The ensemble rejected the credentials, which ends the session for this client.
     case authenticationFailed
 
-    /// Whether a server serves the session.
+    /// Whether the client is connected to a server.
     public var isConnected: Bool {
         switch self {
         case .connected, .reconnected, .readOnly: true

@@ -1,8 +1,8 @@
 import DequeModule
 
-/// The states of a session: first the one it is in, then each that follows. Ends after the last.
+/// A session's current state, followed by each state change. Ends after a final state.
 ///
-/// A reader that is slow may miss states between, never the newest.
+/// A slow consumer may miss intermediate states, but never the latest.
 public struct SessionStates: AsyncSequence, Sendable {
     public typealias Element = SessionState
     public typealias Failure = Never
@@ -13,7 +13,7 @@ public struct SessionStates: AsyncSequence, Sendable {
         self.driver = driver
     }
 
-    /// Each iterator has states of its own.
+    /// Each iterator receives the states independently.
     public func makeAsyncIterator() -> AsyncIterator {
         AsyncIterator(subscription: driver.subscribe())
     }

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// A watch's number, drawn by the driver.
+/// A watch's id, assigned by the driver.
 package struct WatchID: Hashable, Comparable, Sendable {
     package let rawValue: UInt64
 
@@ -23,7 +23,7 @@ package enum WatchList: Int, Hashable, CaseIterable, Sendable {
 
     package var isOneShot: Bool { self != .persistent && self != .recursive }
 
-    /// What a server calls it.
+    /// The watcher type in the wire protocol.
     package var kind: WatchKind {
         switch self {
         case .data, .exist: .data
@@ -34,9 +34,9 @@ package enum WatchList: Int, Hashable, CaseIterable, Sendable {
     }
 }
 
-/// What this client watches, by the paths that the server knows.
+/// This client's watches, keyed by server-side path.
 ///
-/// `Watcher` is whatever the driver wants back when something happened.
+/// `Watcher` is the driver's context for delivering an event.
 package struct ClientWatchTable<Watcher: Sendable>: Sendable {
     package typealias List = WatchList
 
@@ -57,7 +57,7 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
 
     private var lists: [[Path: [Entry]]] = List.allCases.map { _ in [:] }
     private var places: [WatchID: Place] = [:]
-    /// Watches on their way to the server: what it holds for them must not be removed.
+    /// Counts in-flight registrations, whose server-side watches must not be removed.
     private var underWay: [Interest: Int] = [:]
 
     package init() {}
@@ -80,12 +80,12 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
         underWay[interest] = count > 1 ? count - 1 : nil
     }
 
-    /// The connection is gone, and what was on its way with it.
+    /// Discards in-flight registrations after a connection loss.
     package mutating func forgetUnderWay() {
         underWay = [:]
     }
 
-    /// - Returns: what the server should be told to remove, if nobody here needs it any more.
+    /// - Returns: the request that removes the server-side watch, if no other watch needs it.
     package mutating func remove(_ id: WatchID) -> WatchRequest? {
         guard let place = places.removeValue(forKey: id) else { return nil }
         let path = place.path
@@ -111,7 +111,7 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
         return List.allCases.contains { $0.kind == kind && lists[$0.rawValue][path] != nil }
     }
 
-    /// Takes out all watches of a path that are of the kind.
+    /// Removes all watches of the given kind on a path.
     package mutating func removeAll(_ kind: WatchKind, at path: Path) -> [Entry] {
         var removed: [Entry] = []
         for list in List.allCases where kind == .any || list.kind == kind {
@@ -120,7 +120,7 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
         return removed
     }
 
-    /// Takes out all watches, in the order they were made.
+    /// Removes all watches, and returns them in creation order.
     package mutating func removeEverything() -> [Entry] {
         let all = lists.flatMap { $0.values.joined() }.sorted { $0.id < $1.id }
         self = ClientWatchTable()
@@ -133,7 +133,7 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
         return entries
     }
 
-    /// Whom an event is for. One-shot watches are used up.
+    /// Returns the watchers that an event triggers, and removes the one-shot ones.
     ///
     /// Source: ZKWatchManager.materialize, ZooKeeper 3.9.5.
     package mutating func watchers(of type: WatchEventType, at path: Path) -> [Entry] {
@@ -164,15 +164,16 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
     }
 }
 
-/// A request that sets watches anew on another connection.
+/// A request that re-registers watches after a reconnect.
 package struct RearmingPiece: Hashable, Sendable {
     package var request: SetWatchesRequest
-    /// The persistent ones, which may have missed something.
+    /// The persistent watches in the request, which may have missed events.
     package var persistent: [WatchID]
 }
 
 extension ClientWatchTable {
-    /// All watches, in requests whose paths take at most so many bytes, or hold one path.
+    /// Splits all watches into requests with at most `pieceBytes` of paths each. A longer path gets
+    /// a request of its own.
     package func rearming(after zxid: Zxid, pieceBytes: Int) -> [RearmingPiece] {
         var pieces: [RearmingPiece] = []
         var piece = RearmingPiece(after: zxid)
@@ -193,7 +194,7 @@ extension ClientWatchTable {
         return pieces
     }
 
-    /// The watcher of a persistent watch that is still there, with its path.
+    /// The watcher and path of a persistent watch, if it is still registered.
     package func persistent(_ id: WatchID) -> (watcher: Watcher, path: Path)? {
         guard let place = places[id], !place.list.isOneShot,
             let entry = lists[place.list.rawValue][place.path]?.first(where: { $0.id == id })

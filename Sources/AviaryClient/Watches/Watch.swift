@@ -3,12 +3,11 @@ import DequeModule
 
 /// Events of one watch, in the order in which they happened.
 ///
-/// A one-shot watch gives one event and ends. A persistent one goes on until the session ends, and
-/// over connections: after each new one it gives ``WatchEvent/Kind/resync``.
+/// A one-shot watch delivers one event and ends. A persistent watch lasts until the session ends,
+/// and delivers ``WatchEvent/Kind/resync`` after each reconnect.
 ///
-/// When the watch and its iterators are dropped, the server is told to remove it, unless another
-/// watch of this session needs it. Events that are not taken in time are merged: see
-/// ``ClientConfiguration/watchBuffer``.
+/// Dropping the watch and its iterators removes it from the server, unless another watch of this
+/// session needs it. Unconsumed events are coalesced; see ``ClientConfiguration/watchBuffer``.
 ///
 /// The sequence ends when the session is closed, and throws when it expires. Iterators of one watch
 /// share its events.
@@ -32,7 +31,7 @@ public struct Watch: AsyncSequence, Sendable {
         AsyncIterator(path: path, token: token)
     }
 
-    /// Whether there is an event that nobody has taken, or no more will come.
+    /// Whether an event is buffered or the watch has ended.
     package var hasEvent: Bool { token.queue.events.hasNext }
 
     /// Takes the events that have arrived, without waiting.
@@ -66,7 +65,7 @@ public struct Watch: AsyncSequence, Sendable {
     }
 }
 
-/// What keeps a watch alive: the driver is told when it is gone.
+/// Keeps a watch registered until this token is deallocated.
 final class WatchToken: Sendable {
     let queue: WatchQueue
     private let driver: Driver
@@ -86,7 +85,7 @@ final class WatchToken: Sendable {
     }
 }
 
-/// What the session holds of a watch.
+/// A watch's event queue, held by the session.
 package final class WatchQueue: Sendable {
     let id: WatchID
     let events: EventQueue<WatchEvent>
@@ -114,8 +113,8 @@ package final class WatchQueue: Sendable {
         if isOneShot { events.finish() }
     }
 
-    /// Two events of a node and kind, one right after the other, are one. When there is no room
-    /// left, all that waited becomes one order to read again.
+    /// Coalesces consecutive events with the same path and kind. When the buffer is full, its
+    /// contents are replaced with one resync.
     static func merge(
         _ event: WatchEvent, into buffer: inout Deque<WatchEvent>, limit: Int, path: Path
     ) {

@@ -1,23 +1,24 @@
 public import AviaryWire
 
-/// What a watch tells.
+/// A notification from a watch.
 public struct WatchEvent: Hashable, Sendable {
     public enum Kind: Hashable, Sendable {
         case created
         case deleted
         case dataChanged
-        /// A child was created or deleted. Recursive watches tell of the child itself instead.
+        /// A child was created or deleted. Recursive watches report the child itself instead.
         case childrenChanged
-        /// Only from persistent watches: events may be missing before this one, because the
-        /// connection broke or the reader was too slow. Read again what the watch is for.
+        /// Events before this one may have been missed, because the connection was lost or the
+        /// consumer was too slow. Read the watched data again. Only persistent watches deliver
+        /// this.
         case resync
     }
 
     public var kind: Kind
-    /// The node it happened to; for `resync`, the path of the watch.
+    /// The affected node; for `resync`, the watched path.
     public var path: Path
-    /// The change's transaction, where the server told it. Two events of one node and kind that
-    /// were not taken in time become one, with the later zxid.
+    /// The zxid of the change, if the server reports it. When consecutive events for the same node
+    /// and kind are coalesced, this is the later zxid.
     public var zxid: Zxid?
 
     public init(kind: Kind, path: Path, zxid: Zxid? = nil) {
@@ -38,7 +39,7 @@ extension WatchEvent.Kind {
     }
 }
 
-/// What a persistent watch tells of.
+/// Which events a persistent watch reports.
 public enum AddWatchMode: Int32, Hashable, Sendable {
     /// The node: created, deleted, data changed, children changed.
     case persistent = 0
@@ -46,7 +47,7 @@ public enum AddWatchMode: Int32, Hashable, Sendable {
     case persistentRecursive = 1
 }
 
-/// Which watches of a path are meant, in `removeWatches` and `checkWatches`.
+/// Selects watches in `removeWatches` and `checkWatches`.
 public enum WatchKind: Int32, Hashable, Sendable {
     case children = 1
     case data = 2
