@@ -2,10 +2,11 @@ public import AviaryClient
 
 /// The reason why a recipe failed, other than an error of the client.
 public enum RecipeError: Error, Hashable, Sendable {
-    /// The time limit was reached. The recipe's nodes are deleted, at the latest when a server answers again.
+    /// The operation timed out. The recipe's nodes are deleted, at the latest when a server is
+    /// reachable again.
     case timedOut
-    /// The lock, lead or lease was lost, or could not be confirmed in time. The body was cancelled,
-    /// and has ended.
+    /// The lock, leadership or lease was lost, or could not be confirmed in time. The body was
+    /// cancelled, and has ended.
     case lockLost(ClientError?)
     /// The parent's sequence numbers are used up. Leave it idle until the server removes it, or use
     /// another path.
@@ -14,7 +15,7 @@ public enum RecipeError: Error, Hashable, Sendable {
     case gone(Path)
     /// Another session has a node with this name.
     case nameTaken(Path)
-    /// The reply to a change was lost, and nothing shows whether it was applied.
+    /// The reply to a write was lost, and it is impossible to tell whether it was applied.
     case outcomeUnknown(ClientError)
     /// The data at this path belongs to another recipe, or cannot be read.
     case unreadable(Path, String)

@@ -18,7 +18,7 @@ public struct Barrier: Sendable {
         try await zk.make(path, .persistent)
     }
 
-    /// Opens the barrier, also in a cancelled task.
+    /// Opens the barrier, even in a cancelled task.
     public func open() async throws(ClientError) {
         try await zk.deleteOnce(path)
     }

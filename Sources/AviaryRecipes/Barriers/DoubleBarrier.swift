@@ -66,15 +66,16 @@ public struct DoubleBarrier: Sendable {
             isMember = true
             guard try await untilReady(mayBlock) else { throw RecipeError.timedOut }
         } catch {
-            // A member that gives up just as the others begin has entered too. Before it has its node,
-            // `ready` may be an old one, and the others would not wait for it to finish.
+            // A member that is cancelled just as the barrier opens has still entered. This requires
+            // its node to exist: otherwise `ready` may be stale, and the others would not wait for
+            // it.
             if isMember, Task.isCancelled, try await zk.currentStat(of: ready) != nil { return }
             try await zk.release(own, czxid: nil)
             throw error
         }
     }
 
-    /// A member that crashed as the last one has left `ready` behind.
+    /// Removes a stale `ready`, left behind if the last member of a round crashed.
     private func removeOldReady() async throws {
         guard let old = try await zk.readRetrying(.exists(ready)),
             try await zk.childPaths(of: [path], scope: .background) == [ready]
@@ -82,9 +83,10 @@ public struct DoubleBarrier: Sendable {
         try await zk.deleteOnce(ready, czxid: old.czxid)
     }
 
-    /// Counts after every event: none of them says by itself that there are enough.
+    /// Waits for `ready`, or creates it once enough members are present. Recounts after every
+    /// event, because no event proves that by itself.
     ///
-    /// - Returns: false if it would have to wait, and is not patient.
+    /// - Returns: false if it would have to wait and `mayBlock` is false.
     private func untilReady(_ mayBlock: Bool) async throws -> Bool {
         while true {
             let found = try await zk.readRetrying(.existsAndWatch(ready))
@@ -100,8 +102,8 @@ public struct DoubleBarrier: Sendable {
 
     // MARK: leaving
 
-    /// The member whose name is the lowest waits for the others, which wait for it: so each wakes up
-    /// once or twice. Who enters for another round meanwhile is no reason to wait.
+    /// The member with the lowest name waits for the others, and they wait for it, so each wakes up
+    /// once or twice. Members that enter for the next round are ignored.
     private func leave(_ own: Path) async throws {
         var round: Zxid?
         var newcomers: Set<Path> = []
@@ -123,7 +125,7 @@ public struct DoubleBarrier: Sendable {
             }
             try await found.watch.nextEvent()
         }
-        // By now another round may have begun, whose sign is another node.
+        // The next round may have created its own `ready` by now, so match the czxid.
         if let begun { try await zk.deleteOnce(ready, czxid: begun) }
     }
 }

@@ -10,7 +10,7 @@ public struct CachedNode: Hashable, Sendable {
     public var text: String { String(decoding: data, as: UTF8.self) }
 }
 
-/// The change of one node between two readings.
+/// The change to one node between two reads.
 public struct CacheChange: Hashable, Sendable {
     public enum Kind: Hashable, Sendable {
         case added

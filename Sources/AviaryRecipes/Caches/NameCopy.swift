@@ -1,6 +1,7 @@
 import AviaryClient
 
-/// The names of a node's children: a change costs its event and no request, however many children there are.
+/// A replica of the names of a node's children. Changes are applied from watch events without
+/// further requests, however many children there are.
 struct NameCopy: Sendable {
     enum Change: Hashable, Sendable {
         case added(String)
@@ -14,7 +15,7 @@ struct NameCopy: Sendable {
     private(set) var children: Set<Path> = []
     /// Whether the last changes came from a full listing.
     private(set) var hasReloaded = false
-    /// The parent at the last listing.
+    /// The parent's stat at the last listing.
     private(set) var listed: Stat?
 
     init(_ zk: ZooKeeper, _ path: Path) {
@@ -23,7 +24,8 @@ struct NameCopy: Sendable {
         events = TreeEvents(zk, path, .children)
     }
 
-    /// Waits for changes, and returns all that have arrived. At first and after a reload there may be none.
+    /// Waits for changes, and returns all that have arrived. The result may be empty on the first
+    /// call and after a reload.
     mutating func next(willReload: () -> Void = {}) async throws(ClientError) -> [Change] {
         while true {
             try await events.wait()

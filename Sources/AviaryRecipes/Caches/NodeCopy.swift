@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// A copy of one node, and the one-shot watch that tells when it is old.
+/// A cached node, and the one-shot watch that invalidates it.
 struct NodeCopy {
     let path: Path
     private let zk: ZooKeeper
@@ -14,7 +14,7 @@ struct NodeCopy {
         self.path = path
     }
 
-    /// Returns when the copy is another: at first when it is read, then after each change.
+    /// Returns after the initial read, and then after each change.
     ///
     /// - Returns: false at the end of the session, or when the task is cancelled.
     mutating func next() async throws(ClientError) -> Bool {
@@ -24,7 +24,7 @@ struct NodeCopy {
         }
     }
 
-    /// Returns when there may be something new. Ask once, and then refresh.
+    /// Waits for the watch to fire. Call it once per `refresh`.
     ///
     /// - Returns: false at the end of the session, or when the task is cancelled.
     func isOutdated() async throws(ClientError) -> Bool {
@@ -34,7 +34,7 @@ struct NodeCopy {
 
     /// Reads the node, and sets the next watch.
     ///
-    /// - Returns: whether it is another than before.
+    /// - Returns: whether the node changed.
     mutating func refresh() async throws(ClientError) -> Bool {
         let old = node
         while try await !read() {}
@@ -42,7 +42,7 @@ struct NodeCopy {
         return !isRead || old?.stat.mzxid != node?.stat.mzxid
     }
 
-    /// - Returns: false if the node was made while it was being looked for.
+    /// - Returns: false if the node was created between the two reads.
     private mutating func read() async throws(ClientError) -> Bool {
         if let found = try await zk.readIfExists(.getDataAndWatch(path)) {
             watch = found.watch

@@ -1,7 +1,7 @@
 import AviaryClient
 
-/// A dictionary that a background task keeps up to date, and whose readers each learn what has changed. A change
-/// costs the same however large the dictionary is.
+/// A dictionary that a background task keeps up to date, with per-reader change tracking. The cost
+/// of a change is independent of the dictionary's size.
 final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Sendable {
     struct State: Sendable {
         fileprivate(set) var entries: [Key: Value] = [:]
@@ -41,7 +41,8 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
         }
     }
 
-    /// Runs `body` beside `follow`. If that fails, the replica stays stale and its readers get the error.
+    /// Runs `body` concurrently with `follow`. If `follow` fails, the replica stays stale and its
+    /// readers get the error.
     func run<Result>(
         at path: Path, _ body: () async throws -> Result,
         follow: @escaping @Sendable () async throws(ClientError) -> Void
@@ -59,7 +60,8 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
                 }
             }
             group.addTask { [self] in
-                // Checked again under the lock, since the reload that clears the mark may be over already.
+                // Recheck under the lock: the reload that clears `isStale` may have finished
+                // already.
                 for await session in zk.states where !session.isConnected {
                     markStale { !zk.state.isConnected }
                 }

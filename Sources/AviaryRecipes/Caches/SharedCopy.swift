@@ -1,17 +1,18 @@
 import AviaryClient
 import Synchronization
 
-/// A copy of a node for all who follow it: one watch, and one read after each change.
+/// A cached node shared by all its readers, with one watch and one read per change.
 ///
-/// Nothing runs for it. Of those who wait, one waits for the server, and the others for that one.
+/// There is no background task. One waiting reader waits for the server, and the others wait for
+/// that reader.
 final class SharedCopy: Sendable {
     private struct State: Sendable {
         var copy: NodeCopy
-        /// The newest change that any copy had; nil before the first is there.
+        /// The highest mzxid read so far; nil before the first read.
         var newest: Zxid?
-        /// Nobody has read the node since its watch has fired.
+        /// Whether the node has not been read since its watch fired.
         var isDue = true
-        /// Somebody waits for the server, or reads.
+        /// Whether a reader is waiting for the server or reading.
         var isTaken = false
         var refreshCount = 0
     }
@@ -26,8 +27,9 @@ final class SharedCopy: Sendable {
         state = Latest(State(copy: NodeCopy(zk, path)))
     }
 
-    /// - Parameter refreshCount: when the caller last looked. It must not wait for the server with an unread value.
-    /// - Returns: whether it is the caller's turn.
+    /// - Parameter refreshCount: the count that the caller last saw. Keeps it from waiting for the
+    ///   server while it has an unread value.
+    /// - Returns: whether the caller acquired the right to refresh.
     private func take(ifAt refreshCount: Int? = nil) -> Bool {
         var isFree = false
         state.update { state in
@@ -38,7 +40,7 @@ final class SharedCopy: Sendable {
         return isFree
     }
 
-    /// Waits until the node may be another, and reads it. Only after `take`.
+    /// Waits for the watch to fire, then reads the node. Call only after a successful `take`.
     ///
     /// - Returns: false at the end of the session, or when the task is cancelled.
     private func refresh(atOnce: Bool = false) async throws(ClientError) -> Bool {
@@ -62,7 +64,7 @@ final class SharedCopy: Sendable {
         return true
     }
 
-    /// One of those who follow the node.
+    /// One reader of the shared node.
     final class Reader {
         private let shared: SharedCopy
         private let copies: SharedCopies
@@ -99,7 +101,7 @@ final class SharedCopy: Sendable {
             }
         }
 
-        /// Reads the node in any case: the others may not have noticed yet what this one knows.
+        /// Always reads the node, because the shared copy may lag behind what the caller has seen.
         private func begin() async throws(ClientError) -> Bool {
             if shared.take() {
                 guard try await shared.refresh(atOnce: true) else { return false }
@@ -110,7 +112,7 @@ final class SharedCopy: Sendable {
             return true
         }
 
-        /// - Returns: whether there was something newer than what this one has.
+        /// - Returns: whether the shared copy was newer than this reader's.
         private func takeNews() async throws(ClientError) -> Bool {
             let (found, newest) = shared.state.read { ($0.copy.node, $0.newest) }
             guard let newest else { return false }
@@ -121,7 +123,7 @@ final class SharedCopy: Sendable {
             if let found {
                 if found.stat.mzxid <= node.stat.mzxid { return false }
             } else if newest < node.stat.mzxid {
-                // The others may have looked for it before it was made.
+                // The shared copy may predate the node's creation.
                 guard try await shared.readAlone() == nil else { return false }
             }
             self.node = found
@@ -134,7 +136,7 @@ final class SharedCopy: Sendable {
     }
 }
 
-/// The copies that somebody reads, by path.
+/// The shared copies that have readers, by path.
 final class SharedCopies: Sendable {
     private struct Entry {
         var copy: SharedCopy

@@ -1,16 +1,17 @@
 public import AviaryClient
 import Synchronization
 
-/// A copy of a part of the tree, kept up to date in memory while a closure runs.
+/// An in-memory copy of a subtree, kept up to date while a closure runs.
 ///
-/// Layout: none; the cache never creates its root. Reads: one for each node at first and after each
-/// broken connection, then one for each change. Notifications: one for each change, through one
+/// Layout: none; the cache never creates its root. Reads: one for each node initially and after
+/// each reconnect, then one for each change. Notifications: one for each change, through one
 /// persistent recursive watch, which needs ZooKeeper 3.6.
 public final class TreeCache: Sendable {
-    /// The contents of the cache at one moment. While you keep one, the next change copies the cache's index.
+    /// The contents of the cache at one moment. While you hold one, the next change copies the
+    /// cache's index.
     public struct Snapshot: Sendable {
         public internal(set) var nodes: [Path: CachedNode] = [:]
-        /// Whether changes may be missing, because the connection is broken or has just been
+        /// Whether changes may be missing, because the connection is down or has just been
         /// restored.
         public internal(set) var isStale = false
     }
@@ -18,7 +19,8 @@ public final class TreeCache: Sendable {
     /// The changes since a reader's previous update.
     public struct Update: Sendable {
         public let snapshot: Snapshot
-        /// The changes since the previous snapshot, by path. At first, all nodes are added.
+        /// The changes since the previous snapshot, by path. The first update reports all nodes as
+        /// added.
         public let changes: [CacheChange]
     }
 
@@ -61,11 +63,11 @@ public final class TreeCache: Sendable {
     /// Whether changes may be missing.
     public var isStale: Bool { replica.state.read(\.isStale) }
 
-    /// The node as it was last read. Its counts of children date from then too, because a new child
-    /// does not change its parent.
+    /// The node as it was last read. Its child counts date from that read too, because creating a
+    /// child does not refresh its parent.
     public subscript(path: Path) -> CachedNode? { replica.state.read { $0.entries[path] } }
 
-    /// The direct children of a node, by name.
+    /// The direct children of a node, sorted by name.
     public func children(of path: Path) -> [CachedNode] {
         childPaths.withLock { ($0[path] ?? []).compactMap { self[$0] } }.sorted {
             $0.path < $1.path

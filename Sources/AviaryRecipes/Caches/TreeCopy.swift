@@ -8,10 +8,10 @@ public enum CacheExtent: Sendable {
     case tree
 }
 
-/// A copy of a part of the tree, which advances from one state of the server to a later one.
+/// A replica of a subtree, which advances from one server state to a later one.
 ///
-/// An event says only which node to read. A read may show a later transaction, whose other nodes must then be read
-/// too, so reading continues in rounds until no transaction is included in part.
+/// An event only names a node to read. The read may reflect a later transaction, whose other nodes
+/// must then be read too, so reading continues in rounds until no transaction is partially applied.
 struct TreeCopy {
     /// Under a steady stream of writes, a copy that need not be atomic stops after this many rounds.
     private static let maximumRounds = 4
@@ -22,7 +22,7 @@ struct TreeCopy {
     private let isAtomic: Bool
     private var events: TreeEvents
     private(set) var nodes: [Path: CachedNode] = [:]
-    /// The newest transaction that the nodes include.
+    /// The highest zxid reflected in `nodes`.
     private var horizon = Zxid.zero
 
     init(_ zk: ZooKeeper, _ root: Path, _ extent: CacheExtent, isAtomic: Bool = false) {
@@ -33,7 +33,8 @@ struct TreeCopy {
         events = TreeEvents(zk, root, extent)
     }
 
-    /// Waits for changes, and applies all that have arrived. At first and after a reload there may be none.
+    /// Waits for changes, and applies all that have arrived. The result may be empty on the first
+    /// call and after a reload.
     ///
     /// - Returns: the changed nodes; nil for deleted ones.
     @discardableResult
@@ -80,10 +81,10 @@ struct TreeCopy {
         }
     }
 
-    /// Keeps the new events that the reads did not include.
+    /// Keeps the new events that the reads did not already reflect.
     ///
-    /// - Returns: whether all of them come after the copy. Servers before 3.9 do not say so, and neither does a
-    ///   read that found nothing.
+    /// - Returns: whether all of them are known to be newer than the copy. That cannot be shown if
+    ///   the server sends no zxids (before 3.9) or the read found no node.
     private mutating func settle(wasRead: (Path) -> Bool) -> Bool {
         (events.pending, events.needsReload) = ([], false)
         events.collect()

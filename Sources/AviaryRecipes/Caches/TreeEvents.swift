@@ -6,9 +6,9 @@ struct TreeEvents: Sendable {
     private let root: Path
     private let extent: CacheExtent
     private var watch: Watch?
-    /// In the order of their transactions.
+    /// In zxid order.
     var pending: [WatchEvent] = []
-    /// Events may be missing, so the copy has to read everything.
+    /// Whether events may have been missed, which requires a full reload.
     var needsReload = true
 
     init(_ zk: ZooKeeper, _ root: Path, _ extent: CacheExtent) {
@@ -17,7 +17,8 @@ struct TreeEvents: Sendable {
         self.extent = extent
     }
 
-    /// Returns when the copy has work to do. The watch is set before the first read, so no change falls in between.
+    /// Returns when the copy has work to do. The watch is set before the first read, so no change
+    /// is missed.
     mutating func wait() async throws(ClientError) {
         if watch == nil {
             var request = Request.addWatch(root, mode: .persistentRecursive)
@@ -31,7 +32,7 @@ struct TreeEvents: Sendable {
         }
     }
 
-    /// Takes the events that have arrived. After a reply, they include every change that the reply shows.
+    /// Drains the buffered events. After a reply, they include every change that it reflects.
     mutating func collect() { for event in watch?.drain() ?? [] { add(event) } }
 
     private mutating func add(_ event: WatchEvent) {

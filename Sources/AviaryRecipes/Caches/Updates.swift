@@ -12,7 +12,7 @@ public struct Updates<Element: Sendable>: AsyncSequence, Sendable {
 
     private let begin: @Sendable () -> () async throws -> Element?
 
-    /// - Parameter begin: makes what finds the next value for one reader; nil ends the sequence.
+    /// - Parameter begin: creates one reader's `next` function, which returns nil to end.
     init(_ begin: @escaping @Sendable () -> () async throws -> Element?) {
         self.begin = begin
     }

@@ -1,10 +1,10 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// How many nodes are asked for at once.
+    /// The maximum number of pipelined reads.
     private static let readsAtOnce = 256
 
-    /// The nodes that exist.
+    /// Reads the nodes, skipping those that do not exist.
     func readNodes(_ paths: [Path], scope: Retry.Scope = .request) async throws(ClientError)
         -> [CachedNode]
     {
@@ -21,12 +21,12 @@ extension ZooKeeper {
         return zip(paths, names).flatMap { path, names in (names ?? []).map { path / $0 } }
     }
 
-    /// Nil for nodes that are not there.
+    /// Nil for nodes that do not exist.
     func stats(of paths: [Path]) async throws(ClientError) -> [Stat?] {
         try await read(paths, .request) { .exists($0) }.map { $0 ?? nil }
     }
 
-    /// Nil for nodes that are gone.
+    /// Nil for nodes that do not exist.
     private func read<Reply>(
         _ paths: [Path], _ scope: Retry.Scope, _ request: (Path) -> Request<Reply>
     ) async throws(ClientError) -> [Reply?] {

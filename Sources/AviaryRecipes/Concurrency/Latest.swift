@@ -1,13 +1,13 @@
 import AviaryClient
 import Synchronization
 
-/// A value that one task changes, and any number wait for in its newest form.
+/// An observable value with one writer and any number of readers, which see only the latest.
 final class Latest<Value: Sendable>: Sendable {
     private struct State {
         var value: Value
-        /// How often the value was changed.
+        /// The revision, incremented on each change.
         var number: UInt64 = 1
-        /// Set when no change follows.
+        /// Set once there will be no more changes.
         var ending: Result<Void, ClientError>?
         var waiters: [UInt64: CheckedContinuation<Void, Never>] = [:]
         var lastWaiter: UInt64 = 0
@@ -28,7 +28,7 @@ final class Latest<Value: Sendable>: Sendable {
         state.withLock { body($0.value) }
     }
 
-    /// Calls `body` if the value is another than that of the number.
+    /// Calls `body` if the revision differs from `seen`.
     func readIfNewer(than seen: inout UInt64, _ body: (Value) -> Void) {
         state.withLock { state in
             if state.number == seen { return }
@@ -37,7 +37,7 @@ final class Latest<Value: Sendable>: Sendable {
         }
     }
 
-    /// - Parameter change: returns whether there is something to tell.
+    /// - Parameter change: returns whether to notify the readers.
     func update(_ change: (inout Value) -> Bool) {
         let waiters = state.withLock { state -> [CheckedContinuation<Void, Never>] in
             guard change(&state.value) else { return [] }
@@ -55,8 +55,8 @@ final class Latest<Value: Sendable>: Sendable {
         for waiter in waiters { waiter.resume() }
     }
 
-    /// Takes from the newest value, once it is another than that of the number; nil at the end, and when the task
-    /// is cancelled.
+    /// Waits for a revision after `seen`, then applies `take` to the value. Returns nil when
+    /// finished or cancelled.
     func next<Part: Sendable>(after seen: inout UInt64, _ take: (inout Value) -> Part)
         async throws(ClientError) -> Part?
     {

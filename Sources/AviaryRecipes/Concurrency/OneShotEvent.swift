@@ -31,7 +31,7 @@ final class OneShotEvent: Sendable {
         }
     }
 
-    /// Returns when it is signaled, also if the task is cancelled.
+    /// Returns when it is signaled, even if the task is cancelled.
     func waitIgnoringCancellation() async {
         let number = lastWaiter.wrappingAdd(1, ordering: .relaxed).newValue
         await withCheckedContinuation { wait($0, number, ignoresCancellation: true) }

@@ -1,9 +1,9 @@
 import AviaryClient
 
-/// Runs `body` and, beside it, what it stands on. When that fails, `body` is cancelled, and what
-/// failed is thrown once it has ended.
+/// Runs `body` concurrently with a supervisor. If the supervisor throws, `body` is cancelled, and
+/// the error is rethrown once `body` has ended.
 ///
-/// - Parameter ground: returns only when it is cancelled.
+/// - Parameter ground: the supervisor, which returns only when it is cancelled.
 func supervised<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result,
     by ground: @escaping @Sendable () async throws -> Void
@@ -22,7 +22,7 @@ func supervised<Result: Sendable>(
     }
 }
 
-/// Does what must be done also in a task that is cancelled.
+/// Runs `body` shielded from the current task's cancellation.
 func shielded<Value: Sendable, Failure>(
     _ body: @escaping @Sendable () async throws(Failure) -> Value
 ) async throws(Failure) -> Value {
@@ -38,7 +38,7 @@ func shielded<Value: Sendable, Failure>(
 extension ZooKeeper {
     /// Returns when the task is cancelled.
     ///
-    /// - Throws: why the session is over, once it is.
+    /// - Throws: the reason, when the session ends.
     func untilSessionEnds() async throws(ClientError) {
         for await state in states where state.isFinal {
             throw ClientError(state == .expired ? .sessionExpired : .closed)

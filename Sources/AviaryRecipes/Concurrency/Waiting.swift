@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// Until the end, or until the task is cancelled, which is for the caller to see.
+/// Sleeps until `end` or cancellation. The caller must check for cancellation.
 func sleep(until end: ContinuousClock.Instant) async {
     do {
         try await Task.sleep(until: end, clock: .continuous)
@@ -9,7 +9,7 @@ func sleep(until end: ContinuousClock.Instant) async {
     }
 }
 
-/// For what has to be done before an error goes on its way.
+/// Captures an error, so that cleanup can run before it is rethrown.
 func outcome<Value>(of work: () async throws -> Value) async -> Result<Value, any Error> {
     do {
         return .success(try await work())
@@ -35,17 +35,18 @@ func race<Value: Sendable>(
 }
 
 extension ZooKeeper {
-    /// How long a call waits for a server after its time is up.
+    /// How long a call still waits for a server after its timeout.
     private static let timeoutGrace = Duration.milliseconds(500)
-    /// Longer ones mean no limit, and could overflow the clock.
+    /// Longer timeouts could overflow the clock, and are treated as unlimited.
     private static let longestTimeout = Duration.seconds(Int32.max)
 
-    /// Does `work` in the time given, and cancels it then. If no server answers, it cleans up in the background.
+    /// Runs `work`, and cancels it when the timeout elapses. If no server responds, the cleanup
+    /// continues in the background.
     ///
     /// - Parameters:
-    ///   - timeout: nil for no limit. With zero, `work` is told not to wait for others, and the time is up when the
-    ///     connection is lost.
-    ///   - work: leaves nothing behind when it throws.
+    ///   - timeout: nil for no limit. With zero, `work` gets `mayBlock: false`, and times out only
+    ///     if the connection is lost.
+    ///   - work: must clean up after itself when it throws.
     ///   - discard: undoes `work` if it succeeds too late.
     /// - Throws: ``RecipeError/timedOut``, a `CancellationError`, or what `work` throws.
     func within<Value: Sendable>(
@@ -96,7 +97,7 @@ extension ZooKeeper {
             await sleep(until: .now + Self.timeoutGrace)
             if state == .suspended { return }
         }
-        // The session is over, and the work is about to report why.
+        // The session has ended; give `work` time to report why.
         await sleep(until: .now + Self.timeoutGrace)
     }
 

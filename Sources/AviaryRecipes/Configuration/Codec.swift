@@ -45,7 +45,7 @@ extension Codec where Value == String {
 }
 
 extension Codec where Value: Codable {
-    /// JSON, as `JSONEncoder` and `JSONDecoder` have it by default.
+    /// JSON, with the default settings of `JSONEncoder` and `JSONDecoder`.
     public static var json: Codec {
         Codec(
             encode: { try JSON(encoding: $0).text },

@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// A value in one node that many processes follow.
+/// A value in one node that many processes watch.
 ///
 /// Layout: the node's data, as written by the codec. Writes: one for each change. Notifications:
 /// one for each value that a reader takes.

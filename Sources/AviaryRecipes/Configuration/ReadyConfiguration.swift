@@ -1,7 +1,7 @@
 public import AviaryClient
 
-/// A configuration of many nodes that is never read in part: its node `ready` is missing while the
-/// configuration changes.
+/// A multi-node configuration that is always read consistently: its `ready` node is absent during
+/// an update.
 ///
 /// Layout: `<root>/<name>` for each entry and `<root>/ready`, all persistent. Writes: as few
 /// transactions as the entries fit into. Notifications: two for each configuration and each reader
@@ -37,7 +37,7 @@ public struct ReadyConfiguration: Sendable {
         while let before = try await zk.readRetrying(.exists(ready), scope: scope) {
             let paths = try await zk.childPaths(of: [root], scope: scope).filter { $0 != ready }
             let nodes = try await zk.readNodes(paths, scope: scope)
-            // Whoever changes anything deletes this node first.
+            // Every writer deletes `ready` first, so an unchanged czxid means a consistent read.
             if try await zk.readRetrying(.exists(ready), scope: scope)?.czxid == before.czxid {
                 return Snapshot(entries: nodes.dataByName, zxid: before.czxid)
             }
@@ -72,8 +72,7 @@ public struct ReadyConfiguration: Sendable {
     ///
     /// - Parameters:
     ///   - entries: the data by name. A name with a slash, or that of `ready`, is an `.invalidArgument`.
-    ///   - holding: the node that shows the caller's leadership. Nothing more is written once it is
-    ///     gone.
+    ///   - holding: the node that proves the caller's leadership. Writing stops once it is gone.
     /// - Throws: `.refused(.noNode)` with that node's path, or the client's error.
     public func publish(
         _ entries: [String: [UInt8]], holding: Path? = nil
@@ -134,8 +133,9 @@ public struct ReadyConfiguration: Sendable {
         return steps + [.create(ready, [])]
     }
 
-    /// The first transaction raises the root's version, and by that stops all who began before. Once it
-    /// is done the others follow in one burst, and the one that makes `ready` when these are done.
+    /// The first transaction increments the root's version, which fences off earlier publishers.
+    /// The middle ones are then pipelined, and the last one, which creates `ready`, is sent after
+    /// they have succeeded.
     private func write(
         _ steps: [Step], _ rootNode: NodeData, _ holding: Path?
     ) async throws(ClientError) {
@@ -147,7 +147,7 @@ public struct ReadyConfiguration: Sendable {
                 multi.check(root, version: version &+ 1)
             }
         }
-        // The first part removes the current configuration, so no later one may be refused for its size.
+        // Validate sizes first: the first transaction invalidates the current configuration.
         for part in parts { try zk.validate(part) }
         let last = parts.removeLast()
         if !parts.isEmpty { try await zk.multi(parts.removeFirst()) }
@@ -156,7 +156,7 @@ public struct ReadyConfiguration: Sendable {
         try await zk.multi(last)
     }
 
-    /// As few transactions as servers take by default.
+    /// Packs the steps into transactions that fit the servers' default size limit.
     private func parts(
         of steps: [Step], _ holding: Path?, begin: (inout Multi, _ isFirst: Bool) -> Void
     ) -> [Multi] {

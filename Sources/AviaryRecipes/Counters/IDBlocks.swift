@@ -1,8 +1,8 @@
 import AviaryClient
 import Synchronization
 
-/// Unique numbers for the whole ensemble, mostly without a request: each process takes a block of a
-/// ``SharedCounter`` at a time.
+/// Generates ensemble-wide unique numbers, usually without a request: each process reserves a block
+/// from a ``SharedCounter``.
 ///
 /// The rest of a block is lost when its process ends.
 public final class IDBlocks: Sendable {
@@ -10,7 +10,7 @@ public final class IDBlocks: Sendable {
     private let size: Int64
     private let block = Mutex<Range<Int64>>(0..<0)
 
-    /// - Parameter size: the count of numbers in a block.
+    /// - Parameter size: how many numbers a block holds.
     public init(_ counter: SharedCounter, size: Int64 = 1000) {
         precondition(size > 0, "a block without numbers is no block")
         self.counter = counter
@@ -23,7 +23,8 @@ public final class IDBlocks: Sendable {
     ///   a block.
     public func next() async throws -> Int64 {
         if let number = take() { return number }
-        // One task fetches a block for all that wait. The counter locks its own path.
+        // One task fetches a block for all waiters. Lock a child path, because the counter locks
+        // its own.
         return try await counter.zk.exclusively(on: counter.path / "block") {
             while true {
                 if let number = take() { return number }

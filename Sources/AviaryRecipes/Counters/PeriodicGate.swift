@@ -20,14 +20,14 @@ public struct PeriodicGate: Sendable {
     public enum Passage: Hashable, Sendable {
         /// This process may do the work. No other passes for one period.
         case passed
-        /// Another process has passed; the time until the next may pass.
+        /// Another process has passed. The value is the time until the gate opens again.
         case closed(Duration)
     }
 
     /// Passes if a period has elapsed since the last passage, by the leader's clock.
     ///
-    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection broke meanwhile. In that case
-    ///   perhaps no process does the work in this period.
+    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection was lost during the write. In
+    ///   that case it is possible that no process does the work in this period.
     public func pass() async throws -> Passage {
         var retry = Retry(zk)
         while true {

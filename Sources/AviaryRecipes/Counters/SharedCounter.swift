@@ -3,11 +3,10 @@ public import AviaryClient
 /// A number to which many processes add.
 ///
 /// Layout: the node's data, in one of the forms of ``Encoding``. Writes: one for each change, more
-/// when other clients are faster. Notifications: one for each value that a reader of ``updates``
-/// takes.
+/// under contention. Notifications: one for each value that a reader of ``updates`` takes.
 public struct SharedCounter: Sendable {
-    /// The form of the number in the node. All processes must use the same one: four digits of text
-    /// are also a valid ``int32``.
+    /// The encoding of the number in the node. All processes must use the same one: four digits of
+    /// text are also a valid ``int32``.
     public enum Encoding: Sendable {
         /// Eight bytes, as Curator's `DistributedAtomicLong`.
         case int64
@@ -39,9 +38,9 @@ public struct SharedCounter: Sendable {
     /// Adds a number, which may be negative.
     ///
     /// - Returns: the sum, which no other addition returns.
-    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection broke meanwhile, because the
-    ///   value does not show whether the number was added. ``RecipeError/numbersExhausted(_:)`` if
-    ///   the sum does not fit the encoding.
+    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection was lost during the write,
+    ///   because the value does not show whether the number was added.
+    ///   ``RecipeError/numbersExhausted(_:)`` if the sum does not fit the encoding.
     @discardableResult
     public func add(_ amount: Int64) async throws -> Int64 {
         try await change { value in
@@ -50,7 +49,7 @@ public struct SharedCounter: Sendable {
         }
     }
 
-    /// Replaces a number, if the counter still has it.
+    /// Sets the counter to `value` if it equals `expected`.
     ///
     /// - Returns: whether it was replaced.
     public func replace(_ expected: Int64, with value: Int64) async throws -> Bool {
@@ -98,7 +97,7 @@ public struct SharedCounter: Sendable {
         try await zk.readIfExists(.getData(path), scope: .request)
     }
 
-    /// An empty node is what kazoo makes to read a counter.
+    /// Empty data counts as zero: kazoo creates an empty node when it reads a new counter.
     private func read(_ data: [UInt8]) throws(RecipeError) -> Int64 {
         if data.isEmpty { return 0 }
         switch encoding {

@@ -117,14 +117,14 @@ extension ServiceInstance {
             JSON.Member("serviceType", .string(kind.rawValue)),
             JSON.Member("uriSpec", uriSpec?.json ?? .null),
         ]
-        // Clients of old Curator stop at a member that they do not know.
+        // Omitted by default, because old Curator clients fail on unknown members.
         if !isEnabled { members.append(JSON.Member("enabled", false)) }
         return .object(members)
     }
 
     /// Only name and id are required. Unknown members are ignored.
     ///
-    /// - Throws: the reason why it cannot be read.
+    /// - Throws: `Unreadable`, if a member is missing or invalid.
     public init(_ json: JSON) throws(Unreadable) {
         guard let name = json["name"]?.string else { throw Unreadable("name") }
         guard let id = json["id"]?.string else { throw Unreadable("id") }

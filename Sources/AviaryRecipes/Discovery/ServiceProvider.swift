@@ -4,14 +4,14 @@ import Synchronization
 /// Returns instances of one service without a request. Create it with
 /// ``ServiceRegistry/withProvider(of:_:)``.
 ///
-/// While the connection is broken it continues with the last known instances. Curator's clients
-/// delete their instances and create them again with each new connection, so wait a moment before
-/// you act on an absence.
+/// While disconnected, it continues with the last known instances. Curator's clients delete their
+/// instances and create them again with each new connection, so wait a moment before you act on a
+/// missing instance.
 public final class ServiceProvider: Sendable {
     public let name: String
     private let cache: TreeCache
     private let turn = Atomic<UInt64>(0)
-    /// What the nodes said when the cache was last another.
+    /// The parsed instances, and the cache revision they came from.
     private let read = Mutex<(revision: UInt64, instances: ServiceInstances)>((0, .init([])))
 
     init(name: String, cache: TreeCache) {
@@ -31,7 +31,7 @@ public final class ServiceProvider: Sendable {
     /// Whether changes may be missing.
     public var isStale: Bool { cache.isStale }
 
-    /// The next of the enabled instances that match, in turn; nil if there are none.
+    /// The next enabled instance that matches, round-robin; nil if there is none.
     public func next(where fits: (ServiceInstance) -> Bool = { _ in true }) -> ServiceInstance? {
         let candidates = instances.enabled.filter(fits)
         if candidates.isEmpty { return nil }

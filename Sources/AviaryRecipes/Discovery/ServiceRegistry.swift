@@ -21,11 +21,11 @@ public struct ServiceRegistry: Sendable {
         self.base = base
     }
 
-    // MARK: being found
+    // MARK: registration
 
-    /// Lists an instance for as long as `body` runs, and its session lives.
+    /// Registers an instance while `body` runs and the session is alive.
     ///
-    /// - Parameter body: is cancelled when the session is over; begin again with another.
+    /// - Parameter body: is cancelled when the session ends; start again with a new session.
     /// - Throws: ``RecipeError/nameTaken(_:)``; `.invalidArgument` for an instance that is not
     ///   ``ServiceInstance/Kind/dynamic``; the client's error, or what `body` throws.
     public func withInstance<Result: Sendable>(
@@ -80,7 +80,7 @@ public struct ServiceRegistry: Sendable {
 
     private func path(of instance: ServiceInstance) -> Path { base / instance.name / instance.id }
 
-    /// With the time of its registration, by the leader's clock.
+    /// Adds the registration time, from the leader's clock.
     private func stamp(_ instance: ServiceInstance) async throws -> ServiceInstance {
         _ = try (base / instance.name).child(validating: instance.id)
         guard instance.registrationTime == 0 else { return instance }
@@ -93,7 +93,7 @@ public struct ServiceRegistry: Sendable {
         return instance
     }
 
-    // MARK: finding
+    // MARK: lookup
 
     /// The names of all services, including those without an instance at the moment.
     public func services() async throws(ClientError) -> [String] {
@@ -105,7 +105,7 @@ public struct ServiceRegistry: Sendable {
         ServiceInstances(try await zk.readNodes(try await zk.childPaths(of: [base / name])))
     }
 
-    /// Follows a service while `body` runs, and returns its instances from memory.
+    /// Watches a service while `body` runs, and returns its instances from memory.
     ///
     /// - Parameter body: continues with the last known instances if the session ends.
     public func withProvider<Result>(

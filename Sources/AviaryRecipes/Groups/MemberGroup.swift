@@ -18,7 +18,7 @@ public struct MemberGroup: Sendable {
         public let data: [UInt8]
         public let node: Path
         public let session: SessionID
-        /// The transaction with which it joined.
+        /// The zxid at which it joined.
         public let joined: Zxid
 
         /// The data as UTF-8, with U+FFFD for invalid bytes.
@@ -39,7 +39,7 @@ public struct MemberGroup: Sendable {
         self.parents = parents
     }
 
-    /// Joins, runs `body`, and leaves, also in a cancelled task.
+    /// Joins, runs `body`, and leaves, even in a cancelled task.
     ///
     /// The membership belongs to one session. When that ends, `body` is cancelled; start again with
     /// another session. Within a session the node is created again if somebody deletes it.

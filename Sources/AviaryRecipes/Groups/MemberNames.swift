@@ -21,7 +21,7 @@ public enum MemberNames: Sendable {
         }
     }
 
-    /// Nil if the node is no member.
+    /// Nil if the node is not a member.
     func id(of node: CachedNode) -> String? {
         let name = node.path.lastComponent
         return switch self {
@@ -36,7 +36,7 @@ public enum MemberNames: Sendable {
 }
 
 extension String {
-    /// Without the `_c_<id>-` by which a node is found again whose create had no reply.
+    /// Without the `_c_<id>-` prefix of a protected create.
     var withoutProtection: String {
         let length = 3 + 36 + 1
         guard hasPrefix("_c_"), utf8.count > length, utf8.dropFirst(length - 1).first == 0x2d else {

@@ -26,7 +26,7 @@ public final class PersistentNode: Sendable {
     private let acl: [ACL]
     private let state: Mutex<State>
 
-    /// Creates the node, runs `body`, and deletes the node, also in a cancelled task.
+    /// Creates the node, runs `body`, and deletes the node, even in a cancelled task.
     ///
     /// - Parameters:
     ///   - isSequential: the server appends a number to the path, which the node keeps when it is
@@ -65,7 +65,8 @@ public final class PersistentNode: Sendable {
     /// The path, with its number if the node is sequential.
     public var path: Path { state.withLock { $0.node.path } }
 
-    /// Changes the node's data, also for when it is created again. Never writes to another owner's node.
+    /// Sets the node's data, which is also used if the node is recreated. Never writes to another
+    /// owner's node.
     public func setData(_ data: [UInt8]) async throws(ClientError) {
         try await setData(data, .request)
     }
@@ -79,7 +80,8 @@ public final class PersistentNode: Sendable {
         try await setData(Array(text.utf8))
     }
 
-    /// Writes the newest data. If the node is gone, `keep` creates it with that data, or ends the body.
+    /// Writes the newest data. If the node is gone, `keep` creates it with that data, or cancels
+    /// the body.
     private func write(_ scope: Retry.Scope) async throws(ClientError) {
         try await zk.serialized(on: path) { () throws(ClientError) in
             try await zk.retrying(scope, conflicts: [.noNode, .badVersion]) {

@@ -47,7 +47,7 @@ private struct ValueDecoder: Decoder, SingleValueDecodingContainer {
 }
 
 extension JSON {
-    /// Erased, for a type that is known only when it runs.
+    /// Type-erased, for an integer type known only at run time.
     fileprivate func integer(as type: any FixedWidthInteger.Type) -> Any? {
         func read<Integer: FixedWidthInteger>(_ type: Integer.Type) -> Any? {
             let value: Integer? = integer(as: type)

@@ -1,7 +1,8 @@
 extension JSON {
     /// Encodes a value.
     ///
-    /// - Throws: `EncodingError` for a number that JSON does not have, or the error of the value.
+    /// - Throws: `EncodingError` for a number that JSON cannot represent, or the error of the
+    ///   value.
     public init(encoding value: some Encodable) throws {
         let target = EncodedValue()
         try ValueEncoder(target: target).encode(value)
@@ -138,7 +139,7 @@ private struct ElementEncoder: UnkeyedEncodingContainer {
     func superEncoder() -> any Encoder { encoder() }
 }
 
-/// The place of a value in a path of keys, where no type has a key for it.
+/// A coding key for array indices and `super`, which have no key type of their own.
 struct ElementKey: CodingKey {
     let stringValue: String
     let intValue: Int?

@@ -3,7 +3,7 @@ struct JSONParser {
     private let text: [UInt8]
     private var offset = 0
     private var depth = 0
-    /// Deeper texts are refused, before they use up the stack.
+    /// The maximum nesting depth, which prevents a stack overflow.
     private static let deepest = 256
 
     init(_ text: [UInt8]) {
@@ -25,7 +25,7 @@ struct JSONParser {
         while let byte = next, [0x20, 0x0a, 0x0d, 0x09].contains(byte) { offset += 1 }
     }
 
-    /// Steps over the character, if it is the next one after spaces.
+    /// Skips whitespace, and consumes the character if it comes next.
     private mutating func take(_ character: Unicode.Scalar) -> Bool {
         skipSpace()
         guard next == UInt8(ascii: character) else { return false }
@@ -119,7 +119,7 @@ struct JSONParser {
         return count
     }
 
-    /// Begins at the quotation mark.
+    /// Expects `offset` at the opening quote.
     private mutating func parseString() throws(JSONError) -> String {
         let start = offset
         offset += 1
@@ -157,7 +157,7 @@ struct JSONParser {
         }
     }
 
-    /// One code of UTF-16, or two that belong together.
+    /// Parses a UTF-16 code unit or a surrogate pair.
     private mutating func parseCode() throws(JSONError) -> Character {
         var code = try parseHexadecimal()
         if (0xd800..<0xdc00).contains(code), text[offset...].starts(with: #"\u"#.utf8) {
@@ -170,7 +170,7 @@ struct JSONParser {
                 offset = start
             }
         }
-        // Half a character stands for nothing.
+        // A lone surrogate becomes U+FFFD.
         return Character(Unicode.Scalar(code) ?? "\u{fffd}")
     }
 

@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// One of several processes leads, and the next in line takes over when it ends or fails.
+/// Leader election: one process leads, and the next in line takes over when it resigns or fails.
 ///
 /// ```swift
 /// let latch = LeaderLatch(zk, at: "/scheduler/leader", id: "host-7:8080")
@@ -39,15 +39,15 @@ public struct LeaderLatch: Sendable {
             options)
     }
 
-    /// Waits for the lead, runs `body` while it leads, and resigns. A further call starts at the
-    /// end of the line.
+    /// Waits for leadership, runs `body` while this process leads, and resigns. Another call joins
+    /// the end of the queue.
     ///
-    /// `body` is cancelled if the lead is lost, or cannot be confirmed in time, before another
+    /// `body` is cancelled if leadership is lost, or cannot be confirmed in time, before another
     /// process leads.
     ///
     /// - Parameters:
     ///   - timeout: the limit for the wait, not for `body`.
-    ///   - body: receives the grant. Its ``Grant/token`` is the term, which grows from leader to
+    ///   - body: receives the grant. Its ``Grant/token`` is the term, which increases with each
     ///     leader.
     /// - Throws: the errors of ``Lock/withLock(timeout:_:)``.
     @discardableResult
@@ -75,11 +75,11 @@ public struct LeaderLatch: Sendable {
     }
 }
 
-/// Finds the first in line again and again.
+/// Tracks the first contender in the queue.
 private struct LeaderSearch {
     let zk: ZooKeeper
     let path: Path
-    /// What was told last, and what fires when it may be another.
+    /// The last reported leader, and the watch that fires when it may have changed.
     private var last: (leader: Contender?, watch: Watch)?
 
     init(zk: ZooKeeper, path: Path) {

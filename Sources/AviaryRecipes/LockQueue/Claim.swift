@@ -1,16 +1,16 @@
 import AviaryClient
 
-/// What somebody in line wants, and so what the node is called.
+/// What a contender requests, which determines its node's name.
 enum Claim: Sendable {
     case mutex
     case write
     case read
     /// As Curator's `LeaderLatch`.
     case latch
-    /// One of a semaphore's.
+    /// A semaphore lease.
     case lease
 
-    /// Who claims this waits for writers only, and only writers wait for it.
+    /// Whether the claim conflicts only with writers.
     var isShared: Bool { self == .read }
 
     /// The names of the nodes, to which the server appends numbers.
@@ -18,7 +18,7 @@ enum Claim: Sendable {
         switch layout {
         case .curator: ["_c_\(id)-\(curatorMark)"]
         case .kazoo: ["\(id.hexadecimal)\(kazooMark)"]
-        // With its hyphens, since ZooKeeper's lock in C looks for one in every name.
+        // Use the hyphenated id, because ZooKeeper's C lock expects a hyphen in every name.
         case .both: ["_c_\(id)-\(curatorMark)", "\(id)\(kazooMark)"]
         }
     }
@@ -36,11 +36,11 @@ enum Claim: Sendable {
     private var kazooMark: String { isShared ? "__rlock__" : "__lock__" }
 }
 
-/// The name of a node by which somebody holds or waits, whoever wrote it.
+/// The parsed name of a holder's or waiter's node, from any supported client.
 struct ContenderName: Hashable, Sendable {
     private enum Kind {
         case mutex
-        /// It may leave a reader in its place.
+        /// May downgrade, leaving a reader's node with the same number.
         case writer
         case reader
     }
@@ -50,10 +50,10 @@ struct ContenderName: Hashable, Sendable {
     private let kind: Kind
 
     var isShared: Bool { kind == .reader }
-    /// Whether there is nobody in this place when the node is gone.
+    /// Whether deleting the node always vacates its position in the queue.
     var leavesNobody: Bool { kind != .writer }
 
-    // A mutex of kazoo's has the name of its writers.
+    // kazoo uses the same name for mutexes and writers.
     private static let marks: [(String, Kind)] = [
         ("-lock-", .mutex), ("-latch-", .mutex), ("-lease-", .mutex), ("__lock__", .writer),
         ("__WRIT__", .writer), ("__rlock__", .reader), ("__READ__", .reader),
@@ -67,7 +67,7 @@ struct ContenderName: Hashable, Sendable {
         var rest = name[..<start]
         var sign: Int64 = 1
         if Self.kind(rest) == nil, rest.hasSuffix("-") {
-            // Past the end of its numbers a server writes them with a sign.
+            // Sequence numbers turn negative when the server's counter overflows.
             rest = rest.dropLast()
             sign = -1
         }
@@ -87,8 +87,8 @@ struct ContenderName: Hashable, Sendable {
 }
 
 extension ContenderName: Comparable {
-    /// The order in line. Two have one number only where somebody chose a name by hand; then all that
-    /// matters is that everybody sees the same order.
+    /// Queue order. Numbers tie only for names that the server did not number; the name breaks the
+    /// tie so that all clients agree.
     static func < (left: Self, right: Self) -> Bool {
         (left.number, left.name) < (right.number, right.name)
     }

@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// A client that holds a lock or a lead, or waits for it.
+/// A client that holds or waits for a lock or leadership.
 public struct Contender: Hashable, Identifiable, Sendable {
     /// The client's node. Deleting it takes away its lock or its place in line.
     public let node: Path
@@ -26,9 +26,9 @@ public struct Contender: Hashable, Identifiable, Sendable {
 }
 
 extension ZooKeeper {
-    /// Those in line below a path, in their order; none if there is no such path.
+    /// The contenders under a path, in queue order; empty if the path does not exist.
     ///
-    /// - Parameter capacity: how many hold at a time.
+    /// - Parameter capacity: the number of simultaneous holders.
     func contenders(at path: Path, capacity: Int = 1) async throws(ClientError) -> [Contender] {
         let queue = try await childPaths(of: [path]).compactMap { ContenderName($0.lastComponent) }
             .sorted()

@@ -1,19 +1,19 @@
 public import AviaryClient
 
-/// The proof that a lock, a lead or a lease is held.
+/// Proof that a lock, leadership or a lease is held.
 ///
 /// It is confirmed through the ensemble's leader every sixth of the session timeout. Half a timeout
-/// after the last confirmation the body is cancelled, which leaves at least a quarter to stop
-/// before another client can hold the lock.
+/// after the last confirmation the body is cancelled, which leaves it at least a quarter of the
+/// timeout to stop before another client can hold the lock.
 ///
-/// A process that was paused continues before any timer fires. Where two writes must never overlap,
-/// the resource itself has to reject the late one: see ``token`` and ``fence(_:)``.
+/// A paused process can resume work before any timer fires. If two writes must never overlap, the
+/// resource itself has to reject the stale one: see ``token`` and ``fence(_:)``.
 public struct Grant: Sendable {
     let hold: Hold
 
-    /// A number that grows from each holder to the next, over restarts and new parents: the `czxid`
-    /// of the lock's node. The protected resource can reject a lower one than the highest it has
-    /// seen. After a downgrade it is still the writer's.
+    /// The fencing token: the `czxid` of the lock's node. It increases from each holder to the
+    /// next, even across restarts and recreated parents. The protected resource can reject a token
+    /// lower than the highest it has seen. After a downgrade it is still the writer's token.
     public var token: Int64 { hold.token.rawValue }
 
     /// The node that represents the lock. Operators delete it to break the lock.
@@ -22,7 +22,7 @@ public struct Grant: Sendable {
     /// Whether it is still held, judged by the time since the last confirmation. Sends no request.
     public var isValid: Bool { hold.isValid && !hold.zk.isClosing }
 
-    /// Call this before each effect. Sends no request.
+    /// Call this before each side effect. Sends no request.
     ///
     /// - Throws: ``RecipeError/lockLost(_:)`` if it is no longer held.
     public func check() throws(RecipeError) {

@@ -1,11 +1,11 @@
 import AviaryClient
 import Synchronization
 
-/// Something that this session holds by nodes, and for how long that is sure.
+/// A lock that this session holds, and how long it is guaranteed to remain valid.
 final class Hold: Sendable {
-    /// How often a hold is confirmed in the time that the ensemble keeps a silent session.
+    /// The number of confirmations per session timeout.
     static let confirmationsInTimeout = 6
-    /// What an operator or a client of Curator's writes to have the lock back.
+    /// The data that an operator or a Curator client writes to request the lock's release.
     private static let revocation = "__REVOKE__"
 
     @TaskLocal static var ofTask: [Hold] = []
@@ -13,14 +13,15 @@ final class Hold: Sendable {
     private struct State {
         var confirmed: ContinuousClock.Instant
         var isLost = false
-        /// Nil also where it was not confirmed in time.
+        /// Why the hold was lost; nil also if it was not confirmed in time.
         var loss: ClientError?
         var isRevoked = false
         var revocations: [AsyncStream<Void>.Continuation] = []
-        /// Bodies that run under this hold: its first, and those that took the lock again within it.
+        /// The number of running bodies, including reentrant ones.
         var users = 0
         var isOver = false
-        /// The newest of each node. Kept until the nodes are gone, since dropping one costs a request.
+        /// The latest watch on each node. Kept until the nodes are deleted, because dropping a
+        /// watch costs a request.
         var watches: [Watched<NodeData>]
 
         var isUsed: Bool { !isOver || users > 0 }
@@ -82,9 +83,9 @@ final class Hold: Sendable {
 // MARK: Bodies
 
 extension Hold {
-    /// Counts another body.
+    /// Registers another body.
     ///
-    /// - Returns: false if the hold is over.
+    /// - Returns: false if the hold has ended.
     func enter() -> Bool {
         state.withLock { state in
             if state.isOver { return false }
@@ -93,12 +94,12 @@ extension Hold {
         }
     }
 
-    /// Runs the first body, or the next.
+    /// Runs a non-reentrant body under a newly acquired hold.
     func begin<Result: Sendable>(
         _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         try Task.checkCancellation()
-        // The reply that granted it may have been delayed for longer than the session lived.
+        // The granting reply may have been delayed past the session's expiry.
         if !isValid { throw RecipeError.lockLost(loss) }
         let isCounted = enter()
         precondition(isCounted, "a hold is over only when its work is")
@@ -113,7 +114,8 @@ extension Hold {
         if isLast { unused.signal() }
     }
 
-    /// Takes no more bodies, and waits for those that run: tasks may have outlived the one they are of.
+    /// Refuses new bodies and waits for running ones, because reentrant tasks may outlive the outer
+    /// body.
     private func end() async {
         let isUsed = state.withLock { state in
             state.isOver = true
@@ -127,9 +129,10 @@ extension Hold {
         for continuation in revocations { continuation.finish() }
     }
 
-    /// Runs a body that was counted, and cancels it when the hold is lost.
+    /// Runs a body registered with `enter`, and cancels it if the hold is lost.
     ///
-    /// `isWatched`: somebody else looks at the time. A task that takes the lock again may outlive them.
+    /// `isWatched`: whether `keep` already enforces the confirmation deadline. A reentrant body may
+    /// outlive it, and so needs its own timer.
     ///
     /// - Throws: ``RecipeError/lockLost(_:)`` once the body has ended, or what the body throws.
     func run<Result: Sendable>(
@@ -164,7 +167,7 @@ extension Hold {
         }
     }
 
-    /// Returns when the last confirmation is too old, or the task is cancelled.
+    /// Marks the hold as lost when the last confirmation is too old. Returns early if cancelled.
     private func waitUntilUnsure() async {
         while !Task.isCancelled {
             let end = state.withLock { $0.confirmed } + timeout / 2
@@ -174,11 +177,11 @@ extension Hold {
     }
 }
 
-// MARK: Keeping it
+// MARK: Monitoring
 
 extension Hold {
-    /// Does `work`, which runs the first body, and meanwhile sees to it that the hold is known to stand,
-    /// or known to be lost. Then gives it up, before anything else: others wait.
+    /// Runs `work`, which runs the first body, while confirming and watching the hold. Then
+    /// releases the hold before any other cleanup, because other clients are waiting.
     func keep<Result: Sendable>(
         _ suspension: LockOptions.Suspension, _ work: () async throws -> Result,
         finally leave: () async throws -> Void
@@ -192,14 +195,15 @@ extension Hold {
             let result = await outcome(of: work)
             await end()
             let departure = await outcome(of: leave)
-            // Why the body failed says more than why the node is still there.
+            // The body's error takes precedence over the release's.
             let value = try result.get()
             try departure.get()
             return value
         }
     }
 
-    /// Who holds several things confirms them with one question: each takes the newest answer there is.
+    /// Confirms the nodes periodically. A session's holds share one check, by reusing the latest
+    /// result.
     private func confirmAgainAndAgain() async {
         let held = nodes.map(zk.hold)
         while !Task.isCancelled {
@@ -222,7 +226,7 @@ extension Hold {
         }
     }
 
-    /// Learns when somebody deletes a node, or asks for it.
+    /// Watches a node for deletion and for revocation requests.
     private func watchNode(_ index: Int) async {
         while !Task.isCancelled {
             let watched = state.withLock { $0.watches[index] }

@@ -2,9 +2,9 @@ public import AviaryClient
 
 /// Options of locks, semaphores and leaders.
 public struct LockOptions: Sendable {
-    /// What happens to a body when its session's connection breaks.
+    /// What happens to a body when its session's connection is lost.
     public enum Suspension: Sendable {
-        /// It continues while the lock can be confirmed in time, over connections and servers.
+        /// It continues as long as the lock can be confirmed in time, across reconnects.
         case goOn
         /// It is cancelled, as with Curator's latch: the lock is lost whenever a server restarts.
         case cancel
@@ -29,11 +29,11 @@ public struct LockOptions: Sendable {
     }
 }
 
-/// The clients with which a lock is shared, by the names of its nodes.
+/// The node naming scheme, which determines the clients that a lock is compatible with.
 ///
 /// Every layout waits for nodes with any of the known names.
 public enum LockLayout: Sendable {
-    /// Curator, go-zookeeper, ZooKeeper's own lock in C, and kazoo with a subclass of one line.
+    /// Curator, go-zookeeper, ZooKeeper's own lock in C, and kazoo with a one-line subclass.
     case curator
     /// kazoo and go-zookeeper.
     case kazoo

@@ -1,8 +1,7 @@
 import AviaryClient
 
 extension LockQueue {
-    /// Waits for the turn and runs `body` while it lasts. Within a body that holds the same, there is
-    /// nothing to wait for.
+    /// Acquires the lock and runs `body` while it is held. A reentrant call does not wait.
     func hold<Result: Sendable>(
         _ timeout: Duration?, _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
@@ -19,7 +18,7 @@ extension LockQueue {
         }
     }
 
-    /// Does `work` while the place is kept, and gives it up.
+    /// Runs `work` while monitoring the ticket's nodes, then deletes them.
     func hold<Result: Sendable>(
         _ ticket: Ticket, _ work: (Hold) async throws -> Result
     ) async throws -> Result {
@@ -30,13 +29,14 @@ extension LockQueue {
             if case .failure(RecipeError.timedOut) = result { hasTimedOut = true }
             return try result.get()
         } finally: {
-            // The timeout of an inner lock must not be held up by the release of this one.
+            // If an inner lock timed out, releasing this one must not delay that error.
             try await zk.within(hasTimedOut ? .nanoseconds(1) : nil) { _ in try await leave(ticket)
             }
         }
     }
 
-    /// What this task, or the one that it is a child of, holds here already. It counts one body more.
+    /// The hold that this task or an ancestor already has on this path, with one more body
+    /// registered.
     func heldByTask() throws(ClientError) -> Hold? {
         let held = Hold.ofTask.last { $0.zk === zk && $0.queue == path && !$0.isOver }
         guard let hold = held else { return nil }

@@ -1,15 +1,16 @@
 import AviaryClient
 import Synchronization
 
-/// Waits until there may be room.
+/// Waits until the lock may be available.
 ///
-/// - Returns: whether there surely is, if this one's nodes are still there.
+/// - Returns: true if it certainly is, provided that the caller's nodes still exist.
 typealias Obstacle = @Sendable () async throws -> Bool
 
-/// Those who hold and wait below a path, in the order of their nodes' numbers.
+/// The holders and waiters under a path, ordered by sequence number.
 ///
-/// Who waits watches one node, the nearest that excludes it, and looks again when that is gone: whoever
-/// had it may have given up its place. Only who was next to the first need not look.
+/// Each waiter watches its nearest conflicting predecessor, and lists the children again when that
+/// node is deleted, because its owner may only have stopped waiting. A waiter whose only
+/// predecessor was the holder can skip the listing.
 struct LockQueue: Sendable {
     let zk: ZooKeeper
     let path: Path
@@ -28,11 +29,11 @@ struct LockQueue: Sendable {
         self.options = options
     }
 
-    /// Lines up, and returns when it is this one's turn. Whenever it throws, no node is left.
+    /// Joins the queue and waits to acquire. Leaves no node behind if it throws.
     ///
     /// - Parameters:
-    ///   - mayBlock: false throws ``RecipeError/timedOut`` where there is something to wait for.
-    ///   - obstacle: what that is, from the names of all nodes and of the own ones; nil: nothing.
+    ///   - mayBlock: if false, throws ``RecipeError/timedOut`` instead of waiting.
+    ///   - obstacle: given all node names and the caller's own, returns what to wait for, or nil.
     func take(
         mayBlock: Bool, obstacle: (_ names: [String], _ own: [String]) async throws -> Obstacle?
     ) async throws -> Ticket {
@@ -45,12 +46,12 @@ struct LockQueue: Sendable {
                 try await leave(ticket)
                 throw error
             }
-            // Somebody removed the node, or one of two. Begin again at the end of the line.
+            // One of our nodes was deleted. Rejoin at the end of the queue.
             try await leave(ticket)
         }
     }
 
-    /// The same for a lock, where one waits for whoever came before and excludes this one.
+    /// Acquires a lock by waiting for all conflicting predecessors.
     func take(mayBlock: Bool) async throws -> Ticket {
         try await take(mayBlock: mayBlock, obstacle: predecessor)
     }
@@ -60,13 +61,13 @@ struct LockQueue: Sendable {
         return { try await isDeleted(path / nearest.name) && isLast }
     }
 
-    /// Deletes the nodes, and returns when they are surely gone.
+    /// Deletes the ticket's nodes, and returns once that is confirmed.
     func leave(_ ticket: Ticket) async throws(ClientError) {
         if ticket.nodes.count > 1, try await deleteTogether(ticket.nodes) { return }
         for node in ticket.nodes { try await zk.release(node.path, czxid: nil) }
     }
 
-    /// - Returns: false if it has to be done one by one.
+    /// - Returns: false if the nodes must be deleted individually.
     private func deleteTogether(_ nodes: [CreatedNode]) async throws(ClientError) -> Bool {
         var multi = Multi()
         for node in nodes { multi.delete(node.path) }
@@ -79,13 +80,14 @@ struct LockQueue: Sendable {
     }
 }
 
-// MARK: Lining up
+// MARK: Joining the queue
 
 extension LockQueue {
     private static let firstWorry = Int32(1 << 30)
 
-    /// At the end of a parent's numbers a server gives the last one to all who come, and each of them
-    /// would hold: seen with ZooKeeper 3.9.5. So the last million is not used.
+    /// When a parent's sequence counter is exhausted, the server gives every new node the same
+    /// number, so every contender would hold the lock (observed with ZooKeeper 3.9.5). The last
+    /// million numbers are therefore not used.
     static func isUsable(_ number: Int32?) -> Bool {
         number.map { (0...Int32.max - (1 << 20)).contains($0) } ?? false
     }
@@ -107,9 +109,9 @@ extension LockQueue {
         return ticket
     }
 
-    /// All of the nodes or none, also over lost replies. The id is in each name.
+    /// Creates the nodes atomically, and recovers from a lost reply by the id in each name.
     ///
-    /// `others`: nodes without which none is created.
+    /// `others`: nodes that must exist for the creation to succeed.
     func create(
         _ names: [String], _ id: ProtectionID, _ mode: CreateMode, with others: [CreatedNode] = []
     ) async throws(ClientError) -> [CreatedNode] {
@@ -143,13 +145,13 @@ extension LockQueue {
 // MARK: Waiting
 
 extension LockQueue {
-    /// - Returns: false if an own node is gone.
+    /// - Returns: false if one of the ticket's nodes was deleted.
     private func waitForTurn(
         _ ticket: inout Ticket, _ mayBlock: Bool,
         _ obstacle: (_ names: [String], _ own: [String]) async throws -> Obstacle?
     ) async throws -> Bool {
         let own = ticket.nodes.map(\.path.lastComponent)
-        // Together with the first look, so that it takes no time, and later none from whoever takes over.
+        // Pipelined with the first listing, so that the watches add no latency now or at handover.
         let watches = submitWatches(ticket.nodes)
         var names = try await children(&ticket)
         guard try await keep(watches, in: &ticket) else { return false }
@@ -166,12 +168,12 @@ extension LockQueue {
         return false
     }
 
-    /// Whether the session has proven that it lives so lately that it need not do it again to hold.
+    /// Whether the session was confirmed recently enough to hold the lock without another sync.
     private func isFresh(_ ticket: Ticket) -> Bool {
         .now < ticket.confirmed + zk.negotiatedTimeout / Hold.confirmationsInTimeout
     }
 
-    /// As new as the session's proof of life, without which nobody holds.
+    /// Lists the children, after a sync if the session has not been confirmed recently.
     private func children(_ ticket: inout Ticket) async throws -> [String] {
         try Task.checkCancellation()
         let request = Request.getChildren(path)
@@ -189,7 +191,7 @@ extension LockQueue {
         }
     }
 
-    /// - Returns: the nearest that excludes this one, and whether none is left without it.
+    /// - Returns: the nearest conflicting predecessor, and whether its deletion leaves none.
     private func nearest(
         among names: [String], before own: [String]
     ) -> (ContenderName, isLast: Bool)? {
@@ -211,7 +213,7 @@ extension LockQueue {
         return nearest.map { ($0, isLast: count == 1 && $0.leavesNobody) }
     }
 
-    /// Who holds has to learn when its node is deleted.
+    /// Watches the ticket's own nodes, so that a holder notices their deletion.
     func submitWatches(_ nodes: [CreatedNode]) -> [Pending<Watched<NodeData>>] {
         nodes.map { zk.submit(.getDataAndWatch($0.path), timeout: .unlimited) }
     }
@@ -232,10 +234,10 @@ extension LockQueue {
         return true
     }
 
-    /// Returns when something happened to a node.
+    /// Waits for an event on another contender's node.
     ///
-    /// - Returns: whether it was deleted just now. Of what happened while the connection was broken, a
-    ///   server tells without a zxid and in no order, so that an own node may be gone too.
+    /// - Returns: whether it was a live deletion event. Events missed while disconnected arrive
+    ///   without a zxid and out of order, so our own node may be gone too.
     private func isDeleted(_ other: Path) async throws -> Bool {
         let watched: Watched<NodeData>
         do throws(ClientError) {
@@ -250,7 +252,7 @@ extension LockQueue {
     }
 }
 
-/// What the log has been told of, once for each lock.
+/// Limits each log notice to once per lock.
 private final class Told: Sendable {
     struct Once: ~Copyable, Sendable {
         private let isOver = Atomic(false)

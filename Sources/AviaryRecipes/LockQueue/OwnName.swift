@@ -6,7 +6,7 @@
     import Darwin
 #endif
 
-/// This process, for people who look at a lock: `host:pid`.
+/// Identifies this process in a lock's node: `host:pid`.
 let ownName: String = {
     var name = [CChar](repeating: 0, count: 256)
     let isKnown = unsafe gethostname(&name, name.count - 1) == 0

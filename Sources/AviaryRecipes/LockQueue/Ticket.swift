@@ -1,14 +1,14 @@
 import AviaryClient
 
-/// A position in a `LockQueue`: the node or nodes by which this session waits and then holds.
+/// A position in a `LockQueue`: the node or nodes with which this session waits and then holds.
 struct Ticket: Sendable {
-    /// One, or two with neighbouring numbers.
+    /// One node, or two with consecutive numbers.
     let nodes: [CreatedNode]
-    /// What tells this holder's late work from the next one's.
+    /// The fencing token.
     let token: Zxid
-    /// When the session was surely alive last, and the nodes were there.
+    /// The last time at which the session was known to be alive and the nodes to exist.
     var confirmed: ContinuousClock.Instant
-    /// One for each node, from before the wait on.
+    /// One watch per node, set before waiting.
     var watches: [Watched<NodeData>] = []
     /// Whether the next holder's node has the same path.
     var isNameReused = false
@@ -20,10 +20,10 @@ struct Ticket: Sendable {
         confirmed = nodes.map(\.sentAt).min() ?? .now
     }
 
-    /// Whether nothing was told of its nodes since they were looked at.
+    /// Whether none of the watches has fired.
     var isUntouched: Bool { !watches.contains { $0.watch.hasEvent } }
 
-    /// The first of its nodes' numbers; nil if the server gave one that cannot be read.
+    /// The lowest sequence number of its nodes; nil if none can be parsed.
     var number: Int32? {
         nodes.compactMap { ContenderName($0.path.lastComponent)?.number }.min()
     }

@@ -24,7 +24,7 @@ extension ZooKeeper {
                 try await retry.wait(after: error)
                 continue
             }
-            // A task that is cancelled gets its node all the same.
+            // `createProtected` can return a node even if the task was cancelled.
             if Task.isCancelled {
                 try await release(node)
                 throw CancellationError()
@@ -35,7 +35,7 @@ extension ZooKeeper {
 
     /// Waits until a node is deleted, even if another takes its place at once.
     ///
-    /// - Parameter czxid: the node's; nil for the one that exists now.
+    /// - Parameter czxid: identifies the node; nil for the one that exists now.
     func untilGone(_ path: Path, czxid: Zxid? = nil) async throws(ClientError) {
         var czxid = czxid
         while true {
@@ -46,11 +46,12 @@ extension ZooKeeper {
         }
     }
 
-    /// Deletes one node, and no successor with its name. Continues over broken connections and in a cancelled task.
+    /// Deletes a node, but not a successor with the same name. Retries after connection loss, and
+    /// ignores cancellation.
     ///
     /// Servers cannot compare a czxid, so a node that replaces it between the check and the delete is at risk.
     ///
-    /// - Parameter czxid: the node's; nil for the one that exists now.
+    /// - Parameter czxid: identifies the node; nil for the one that exists now.
     func deleteOnce(_ path: Path, czxid: Zxid? = nil) async throws(ClientError) {
         try await shielded { [self] () throws(ClientError) in
             var czxid = czxid
@@ -69,7 +70,7 @@ extension ZooKeeper {
         }
     }
 
-    /// As the leader knows it. Continues over broken connections and in a cancelled task.
+    /// The node's stat after a sync. Retries after connection loss, and ignores cancellation.
     func currentStat(of path: Path) async throws(ClientError) -> Stat? {
         try await readSurely([.exists(path)]).replies[0]
     }
@@ -78,9 +79,9 @@ extension ZooKeeper {
         try await release(node.path, czxid: node.stat.czxid)
     }
 
-    /// Deletes an ephemeral node of this session. If the session is over, so is the node.
+    /// Deletes an ephemeral node of this session. Succeeds if the session has ended.
     ///
-    /// - Parameter czxid: the node's; nil if no other node ever has its name.
+    /// - Parameter czxid: identifies the node; nil if its name is unique.
     func release(_ path: Path, czxid: Zxid?) async throws(ClientError) {
         do throws(ClientError) {
             if czxid == nil {
@@ -93,7 +94,7 @@ extension ZooKeeper {
         }
     }
 
-    /// Runs `body` while this session surely has the node, and then `release`.
+    /// Runs `body` while this session verifiably owns the node, then calls `release`.
     ///
     /// - Throws: ``RecipeError/lockLost(_:)``, or the error of `body`.
     func whileHolding<Result: Sendable>(

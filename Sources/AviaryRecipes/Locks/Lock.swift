@@ -26,8 +26,8 @@ public struct Lock: Sendable {
     /// Waits for the lock, runs `body` while it is held, and releases it.
     ///
     /// `body` is cancelled if the lock is lost, or cannot be confirmed in time. The method returns
-    /// or throws after `body` has ended and the lock's node is deleted or its session over, also in
-    /// a cancelled task. Only a timeout does not wait for an unreachable server.
+    /// or throws after `body` has ended and the lock's node is deleted or its session has ended,
+    /// even in a cancelled task. Only a timeout does not wait for an unreachable server.
     ///
     /// - Parameters:
     ///   - timeout: the limit for the wait, not for `body`. With zero it takes the lock only if it

@@ -22,8 +22,8 @@ public struct ReadWriteLock: Sendable {
     /// Runs `body` together with other readers. Timeouts, cancellation and errors are those of
     /// ``Lock/withLock(timeout:_:)``.
     ///
-    /// Readers' tokens have no order among each other. Compare them with the highest writer's
-    /// token, and do not store them.
+    /// Readers' tokens are unordered among themselves. Compare them with the highest writer token,
+    /// and do not store them.
     public func withReadLock<Result: Sendable>(
         timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
@@ -31,7 +31,7 @@ public struct ReadWriteLock: Sendable {
         try await readers.hold(timeout, body)
     }
 
-    /// Runs `body` alone. Timeouts, cancellation and errors are those of
+    /// Runs `body` exclusively. Timeouts, cancellation and errors are those of
     /// ``Lock/withLock(timeout:_:)``.
     ///
     /// - Throws: also the client's `.invalidArgument`, at once, within the body of a reader.
@@ -42,9 +42,10 @@ public struct ReadWriteLock: Sendable {
         try await writers.hold(timeout, body)
     }
 
-    /// Runs `write` alone, then `read` together with other readers. No writer comes in between.
+    /// Runs `write` exclusively, then downgrades and runs `read` alongside other readers. No writer
+    /// can intervene.
     ///
-    /// The grant of `read` has another node, but the writer's token.
+    /// The grant of `read` has a different node, but the writer's token.
     ///
     /// - Parameters:
     ///   - timeout: the limit for the wait before `write`; there is no other wait.
@@ -85,10 +86,12 @@ public struct ReadWriteLock: Sendable {
 }
 
 extension LockQueue {
-    /// A reader's place where a writer has its own: with the writer's numbers, so that the next writer
-    /// stays behind it, and with the writer's token, since its own is younger than the next writer's.
+    /// Downgrades: creates reader nodes with the writer's sequence numbers, so that the next writer
+    /// stays behind them. The ticket keeps the writer's token, because its own czxid is higher than
+    /// the next writer's.
     ///
-    /// It is made only while the writer's nodes are there: else the next writer may have begun.
+    /// The creation requires the writer's nodes to exist; otherwise the next writer may have
+    /// started.
     fileprivate func follow(_ writer: Ticket) async throws -> Ticket {
         let id = ProtectionID()
         let names = zip(claim.names(layout, id), writer.nodes).map { name, node in

@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// Admits a limited number of holders at a time, over all processes: Curator's
+/// Admits a limited number of holders at a time, across all processes: Curator's
 /// `InterProcessSemaphoreV2`.
 ///
 /// <doc:Locks> describes its nodes and its writes.
@@ -29,10 +29,10 @@ public struct Semaphore: Sendable {
         leases = LockQueue(zk, path / "leases", .lease, .curator, options)
     }
 
-    /// Waits for a lease, runs `body` while it is held, and returns it. Timeouts, cancellation and
+    /// Waits for a lease, runs `body` while it is held, and releases it. Timeouts, cancellation and
     /// errors are those of ``Lock/withLock(timeout:_:)``.
     ///
-    /// Tokens have no order among holders at the same time.
+    /// Tokens are unordered among concurrent holders.
     ///
     /// - Throws: also ``RecipeError/unreadable(_:_:)``, if the path belongs to another recipe, or a
     ///   shared limit is not a number.
@@ -42,7 +42,7 @@ public struct Semaphore: Sendable {
     ) async throws -> Result {
         let ticket = try await zk.within(timeout) { mayBlock in
             try await refuseOtherRecipes()
-            // Whoever waits here waits in order, and only the first looks at the leases.
+            // The inner lock keeps waiters in order, so that only the first one watches the leases.
             let turn = try await takeTurn(mayBlock: mayBlock)
             let lease = await outcome {
                 try await leases.take(mayBlock: mayBlock) { names, _ in
@@ -67,7 +67,8 @@ public struct Semaphore: Sendable {
     /// The current holders.
     public func holders() async throws(ClientError) -> [Contender] {
         var all = try await zk.contenders(at: leases.path, capacity: .max)
-        // The first waiter has a lease's node already, and keeps its turn until there is room.
+        // The first waiter already has a lease node, and holds the inner lock until a lease is
+        // free.
         guard let last = all.last, let turn = try await zk.contenders(at: turns.path).first else {
             return all
         }
@@ -75,7 +76,8 @@ public struct Semaphore: Sendable {
         return all
     }
 
-    /// Without patience it still waits for the others, which are quick as long as there are free leases.
+    /// Takes the inner lock. Even a non-blocking call waits for it while leases are free, because
+    /// its holders then release it quickly.
     private func takeTurn(mayBlock: Bool) async throws -> Ticket {
         try await turns.take(mayBlock: true) { names, own in
             guard let wait = turns.predecessor(among: names, of: own) else { return nil }
@@ -94,8 +96,8 @@ public struct Semaphore: Sendable {
         }
     }
 
-    /// kazoo's semaphore has its leases where ours has its two directories, and neither would count the
-    /// other's.
+    /// kazoo's semaphore keeps its leases directly under the path, so neither implementation would
+    /// count the other's.
     private func refuseOtherRecipes() async throws {
         let names = try await zk.readIfExists(.getChildren(path)) ?? []
         if let stranger = names.first(where: { $0 != "locks" && $0 != "leases" }) {
@@ -108,7 +110,7 @@ public struct Semaphore: Sendable {
 // MARK: The limit
 
 extension Semaphore {
-    /// - Parameter count: of all leases, with the one that is asked for.
+    /// - Parameter count: the number of leases, including the requested one.
     private func obstacle(_ count: Int) async throws -> Obstacle? {
         switch limit {
         case .fixed(let limit):
@@ -132,7 +134,7 @@ extension Semaphore {
         }
     }
 
-    /// Returns when the leases have changed, or are no more than the limit.
+    /// Returns when the leases change, or immediately if they are within the limit.
     private func waitForLeases(_ limit: Int) async throws {
         let leases = try await zk.readRetrying(.getChildrenAndWatch(leases.path))
         if leases.value.names.count <= limit { return }

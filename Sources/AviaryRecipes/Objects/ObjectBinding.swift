@@ -1,4 +1,4 @@
-/// Two members that refer to each other, such as a network's ports and a port's network. An
+/// Two properties that refer to each other, such as a network's ports and a port's network. An
 /// ``ObjectStore`` updates one when the other changes.
 public struct ObjectBinding: Sendable {
     /// What happens to the objects that a deleted one refers to.
@@ -31,11 +31,11 @@ public struct ObjectBinding: Sendable {
         ]
     }
 
-    /// One of the members, for a type that is known only when it runs.
+    /// One of the two properties, type-erased.
     struct End: Sendable {
         let type: any StoredObject.Type
         let ids: @Sendable (any StoredObject) -> [String]
-        /// Nil if there is no room for the id.
+        /// Returns nil if the property cannot accept the id.
         let adding: @Sendable (any StoredObject, String) -> (any StoredObject)?
         let removing: @Sendable (any StoredObject, String) -> any StoredObject
 

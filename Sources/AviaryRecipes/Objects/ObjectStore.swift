@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// Typed objects that refer to each other, changed in transactions, and followed by many clients.
+/// Typed objects that refer to each other, changed in transactions, and watched by many clients.
 ///
 /// ```swift
 /// let store = ObjectStore(zk, at: "/models", bindings: [
@@ -13,8 +13,8 @@ public import AviaryClient
 /// ```
 ///
 /// Layout: `<root>/<type>/<id>` with the object in JSON. Writes: one for each transaction.
-/// Notifications: one notification and one read for each change of a followed object, however many
-/// tasks follow it through this store.
+/// Notifications: one notification and one read for each change of a watched object, however many
+/// tasks watch it through this store.
 public struct ObjectStore: Sendable {
     public let root: Path
     let zk: ZooKeeper
@@ -39,7 +39,7 @@ public struct ObjectStore: Sendable {
         return try nodes.first.map(Codec<Object>.json.read)
     }
 
-    /// All objects of a type, by id, at one moment.
+    /// A consistent snapshot of all objects of a type, sorted by id.
     public func all<Object: StoredObject>(_ type: Object.Type = Object.self) async throws
         -> [Object]
     {
@@ -68,8 +68,8 @@ public struct ObjectStore: Sendable {
         }
     }
 
-    /// All objects of a type, then the newest state after each change, and never a part of a transaction.
-    /// Objects that cannot be decoded are logged and left out.
+    /// All objects of a type, then the newest state after each change, and never a partial
+    /// transaction. Objects that cannot be decoded are logged and left out.
     public func updates<Object: StoredObject>(
         ofAll type: Object.Type = Object.self
     ) -> Updates<[Object]> {
@@ -96,8 +96,8 @@ public struct ObjectStore: Sendable {
     /// meanwhile changed an object that it read or wrote, `body` runs again after a backoff.
     ///
     /// - Parameter body: must make its changes only through the transaction that it receives.
-    /// - Throws: ``ObjectStoreError``; ``RecipeError/outcomeUnknown(_:)`` if the connection broke
-    ///   at the end; the client's error, or the error of `body`.
+    /// - Throws: ``ObjectStoreError``; ``RecipeError/outcomeUnknown(_:)`` if the connection was
+    ///   lost during the commit; the client's error, or the error of `body`.
     public func transaction<Result>(
         attempts: Int = 30, _ body: (ObjectTransaction) async throws -> Result
     ) async throws -> Result {
@@ -107,7 +107,7 @@ public struct ObjectStore: Sendable {
             let transaction = ObjectTransaction(self)
             switch await outcome(of: { try await body(transaction) }) {
             case .success(let result): if try await transaction.commit() { return result }
-            // The body may have failed because it read parts of two states.
+            // The body may have failed because it read an inconsistent state.
             case .failure(let error):
                 guard !(error is ClientError), await transaction.isOutdated() else { throw error }
             }

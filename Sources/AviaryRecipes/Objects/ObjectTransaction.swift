@@ -7,9 +7,9 @@ public final class ObjectTransaction {
     private struct Entry {
         var type: any StoredObject.Type
         var id: String
-        /// Of the node; nil if there was none.
+        /// The node's version; nil if it did not exist.
         var version: Int32?
-        /// Nil if there is none, or none any more.
+        /// Nil if the object does not exist or was deleted.
         var object: (any StoredObject)?
         var isChanged = false
     }
@@ -63,7 +63,7 @@ public final class ObjectTransaction {
         try await remove(type, id.description)
     }
 
-    // MARK: objects and those they refer to
+    // MARK: objects and references
 
     private func find(_ type: any StoredObject.Type, _ id: String) async throws -> (
         any StoredObject
@@ -134,7 +134,7 @@ public final class ObjectTransaction {
         }
     }
 
-    // MARK: the end
+    // MARK: committing
 
     /// Whether the objects that were read are known to have changed since.
     func isOutdated() async -> Bool {
@@ -146,7 +146,7 @@ public final class ObjectTransaction {
         return stats.map { $0?.version } != entries.values.map(\.version)
     }
 
-    /// - Returns: false if something was changed by others.
+    /// - Returns: false if the transaction must be retried.
     func commit() async throws -> Bool {
         var multi = Multi()
         for (path, entry) in entries.sorted(by: { $0.key < $1.key }) {
@@ -165,7 +165,7 @@ public final class ObjectTransaction {
         }
         if multi.isEmpty { return true }
         if try await send(multi) { return true }
-        // Perhaps the first object of its type has no parent yet; else it fails again.
+        // The parent node of a new object's type may be missing. If so, create it and try again.
         let created = entries.values.filter { $0.version == nil && $0.object != nil }
         let types = Set(created.map { $0.type.typeName })
         let missing = try await store.zk.stats(of: types.map { store.root / $0 }).contains(nil)

@@ -1,7 +1,8 @@
 /// An object that an ``ObjectStore`` can hold. Do not reuse the id of a deleted object.
 public protocol StoredObject: Codable, Identifiable, Sendable
 where ID: LosslessStringConvertible & Sendable {
-    /// The name of the node above all objects of the type. Others read them by it: do not change it.
+    /// The name of the parent node of all objects of this type. Other clients depend on it, so do
+    /// not change it.
     static var typeName: String { get }
 }
 
@@ -22,11 +23,12 @@ public enum ObjectStoreError: Error, Hashable {
     case conflict
 }
 
-/// A member that refers to other objects: an optional id, or a list of ids.
+/// A property that refers to other objects: an optional id, or a list of ids.
 public protocol References {
     /// The ids, as text.
     var referenced: [String] { get }
-    /// Returns false if there is no room, or the text is no id.
+    /// Adds an id. Returns false if the property already refers to another object and can hold only
+    /// one, or if the id is invalid.
     mutating func add(_ id: String) -> Bool
     mutating func remove(_ id: String)
 }

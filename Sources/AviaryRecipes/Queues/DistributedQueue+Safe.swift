@@ -14,8 +14,8 @@ extension DistributedQueue {
     /// - Parameters:
     ///   - locks: the parent of a node for each item in progress; the same for all consumers of the
     ///     queue. It is Curator's `lockPath` and kazoo's `taken`.
-    ///   - body: is cancelled before another process can have the item, if the hold on it cannot be
-    ///     confirmed.
+    ///   - body: is cancelled if the item's lock cannot be confirmed, before another process can
+    ///     take the item.
     /// - Throws: ``RecipeError/lockLost(_:)`` if another process may have the item by now.
     ///   ``RecipeError/outcomeUnknown(_:)`` if the session ended after `body` was done, so that the
     ///   item may be processed again. The error of `body`, or the client's error.

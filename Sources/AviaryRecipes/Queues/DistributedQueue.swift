@@ -3,9 +3,9 @@ import Synchronization
 
 /// A queue to which many processes add items. One process takes each of them, the oldest first.
 ///
-/// An item may appear twice if the connection broke while it was added. Where that matters, include
-/// an id. ZooKeeper keeps all items in memory, and each new one wakes all waiting clients, so use
-/// it for some thousand items, not for a stream of messages.
+/// An item may appear twice if the connection was lost while it was being added. Where that
+/// matters, include an id. ZooKeeper keeps all items in memory, and each new one wakes all waiting
+/// clients, so use it for a few thousand items, not for a stream of messages.
 ///
 /// Layout: ``QueueLayout``. Writes: one to add an item, one to take it; with
 /// ``withNext(takenAt:_:)`` two to take it. Notifications: one for each item and each waiting
@@ -47,8 +47,8 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
     /// Takes the first item, or waits for one. It is removed at once: if this process fails before
     /// it has finished, no other gets the item. See ``withNext(takenAt:_:)``.
     ///
-    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection broke in such a way that the
-    ///   item may be lost.
+    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection was lost and the item may
+    ///   have been removed.
     public func take() async throws -> Item {
         if let item = try await first(attempt: take) { return item }
         while true {
@@ -76,11 +76,11 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
 
     func isItem(_ path: Path) -> Bool { path.lastComponent.hasPrefix(layout.prefix) }
 
-    /// An item, and what is left in its node without it.
+    /// An item, and the remaining contents of its node.
     struct Found {
         var item: Item
         var node: CachedNode
-        /// Nil if it was the only one.
+        /// Nil if it was the node's only item.
         var rest: [UInt8]?
     }
 
@@ -95,7 +95,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
 
     /// Offers the items in order, until `attempt` returns a result.
     ///
-    /// - Parameter listing: the queue's children; nil for the last listing, as long as that is of use.
+    /// - Parameter listing: the queue's children; nil to use the cached listing while it is valid.
     func first<Result>(
         of listing: NodeChildren? = nil, skipping taken: Set<String> = [],
         attempt: (Found) async throws -> Result?
@@ -137,7 +137,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
     private func take(_ first: Found) async throws -> Item? {
         var next: Found? = first
         while let found = next {
-            // Once it is asked for, it is known who has it, also in a task that is cancelled.
+            // Shielded, so that cancellation cannot leave the outcome unknown.
             if try await shielded({ try await remove(found) }) {
                 if found.rest == nil { cache.backlog.withLock { $0.remove(found.node.path) } }
                 return found.item
@@ -147,7 +147,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
         return nil
     }
 
-    /// - Returns: whether it was there.
+    /// - Returns: false if another consumer took the item first.
     private func remove(_ found: Found) async throws -> Bool {
         let path = found.node.path
         let version = found.node.stat.version
@@ -162,7 +162,8 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
                 return true
             } catch {
                 if error.refusal == .noNode || error.refusal == .badVersion { return false }
-                // What still is as it was has not been taken, and will not be by the lost request.
+                // If the node is unchanged after a sync, the lost request did not and will not
+                // remove it.
                 if error.outcome == .unknown {
                     guard error.code == .connectionLost,
                         case .success(found.node.stat) = await outcome(of: {

@@ -7,7 +7,7 @@ struct QueueBacklog: Sendable {
     private static let namesPerRead = 100
 
     private(set) var items: Deque<Path> = []
-    /// The queue's node at the listing.
+    /// The parent's stat at the listing.
     private(set) var listed: Stat?
     /// Whether a newer item can come before these.
     private(set) var hasPriorities = false
@@ -15,7 +15,7 @@ struct QueueBacklog: Sendable {
     /// How many items may turn out to be gone before a new listing is cheaper.
     var missLimit: Int { 2 + items.count / Self.namesPerRead }
 
-    /// Keeps a later listing, which another task may have loaded.
+    /// Loads a listing, unless another task has already loaded a later one.
     mutating func load(_ children: NodeChildren, of path: Path, layout: QueueLayout) {
         if let listed, listed.pzxid > children.stat.pzxid { return }
         let names = children.names.filter { $0.hasPrefix(layout.prefix) }

@@ -14,7 +14,7 @@ public enum QueueLayout: Sendable {
         }
     }
 
-    /// The name without its number. Names sort as the priorities do: the lowest goes first.
+    /// The node name without its sequence number. Names sort by priority, lowest first.
     func name(priority: Int32?) -> String {
         guard let priority else { return prefix }
         let digits = String(UInt32(bitPattern: priority), radix: 16, uppercase: true)
@@ -37,8 +37,7 @@ public enum QueueLayout: Sendable {
         }
     }
 
-    /// The items of a node, which are several if Curator put them there together; nil if it cannot be
-    /// read.
+    /// The items in a node, of which Curator may batch several; nil if the data is malformed.
     func items(in data: [UInt8]) -> [[UInt8]]? {
         guard self == .curator else { return [data] }
         guard data.starts(with: [0, 1, 0, 1]) else { return nil }

@@ -3,7 +3,7 @@ public import AviaryClient
 /// Numbered blocks of a scarce resource, such as ranges of ports, each leased by one session.
 ///
 /// Unused blocks are leased first, in no particular order, then the one that has been free for the
-/// longest time, so that what remains of its previous use can end.
+/// longest time, so that leftovers of its previous use have time to expire.
 ///
 /// A lease ends with the session, without a notification. A process that must stop in time takes
 /// blocks within an ``ExclusiveClaim`` of the same session: while its ``Grant`` is valid, the
@@ -51,7 +51,7 @@ public struct BlockLeases: Sendable {
         }
     }
 
-    /// Returns a block, also in a cancelled task, and over broken connections. A second call does nothing.
+    /// Releases a block, retrying after connection loss and ignoring cancellation. Idempotent.
     public func giveBack(_ lease: Lease) async throws(ClientError) {
         try await zk.release(lease.node, czxid: lease.czxid)
     }

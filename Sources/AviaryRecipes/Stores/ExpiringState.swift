@@ -48,7 +48,7 @@ public struct ExpiringState: Sendable {
         let paths = try await zk.childPaths(of: [root / group])
         if paths.isEmpty { return [:] }
         let now = try await zk.leaderTime(in: root)
-        // The server looks for what has expired only now and then.
+        // The server removes expired nodes only periodically.
         let nodes = try await zk.readNodes(paths).filter { node in
             .milliseconds(now - node.stat.mtime) < ttl
         }

@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// An entry of a ``ReplicatedMap``, as the name of its node says it.
+/// An entry of a ``ReplicatedMap``, parsed from its node's name.
 struct MapEntry<Key: MapText, Value: MapText>: Hashable, Sendable {
     let name: String
     let key: Key
@@ -8,10 +8,10 @@ struct MapEntry<Key: MapText, Value: MapText>: Hashable, Sendable {
     let number: Int32
 
     static var persistentNumber: String { "\(Int32.max)" }
-    /// Behind it the numbers of learned entries would come near that of the persistent ones.
+    /// The highest number for a learned entry, leaving a margin below that of persistent entries.
     private static var lastNumber: Int32 { .max - (1 << 20) }
 
-    /// Nil for a name that is no entry.
+    /// Nil if the name is not a valid entry.
     init?(_ name: String) {
         let parts = name.unicodeScalars.split(separator: ",", omittingEmptySubsequences: false).map(
             String.init)
@@ -45,7 +45,7 @@ struct MapRows<Key: MapText, Value: MapText>: Sendable {
     /// All learned entries with lower numbers have been applied.
     var nextNumber = 0
 
-    /// - Returns: the keys for which there may be another value.
+    /// - Returns: the keys whose value may have changed.
     mutating func apply(_ changes: [NameCopy.Change]) -> Set<Key> {
         var keys: Set<Key> = []
         for change in changes {
@@ -71,12 +71,12 @@ struct MapRows<Key: MapText, Value: MapText>: Sendable {
         rows[key]?.lazy.filter(\.isLearned).max { $0.number < $1.number }
     }
 
-    /// What was learned last; else the persistent entry. Concurrent writers can leave several of those, and all
-    /// copies must choose the same.
+    /// The newest learned value, or else the persistent one. Concurrent writers can leave several
+    /// persistent entries, so the choice must be deterministic.
     func value(of key: Key) -> Value? {
         (newest(of: key) ?? rows[key]?.max { $0.name < $1.name })?.value
     }
 
-    /// Of the learned entries.
+    /// The sequence number of the key's newest learned entry.
     func newestNumber(of key: Key) -> Int32? { newest(of: key)?.number }
 }

@@ -23,7 +23,7 @@ extension OwnedState {
     }
 }
 
-/// A copy of the node that another node names.
+/// A cached node whose path is determined by another node, the binding.
 private struct FollowedCopy {
     private enum Part { case binding, target }
 
@@ -39,7 +39,7 @@ private struct FollowedCopy {
         self.binding = NodeCopy(zk, binding)
     }
 
-    /// Nil if there is none, or none is named.
+    /// Nil if the target does not exist or the binding names none.
     var node: CachedNode? { target?.node }
 
     /// As ``NodeCopy/next()``.
@@ -60,7 +60,7 @@ private struct FollowedCopy {
         }
     }
 
-    /// - Returns: whether another node is named.
+    /// - Returns: whether the binding now names a different target.
     private mutating func follow() async throws(ClientError) -> Bool {
         let path = binding.node.flatMap(find)
         if path == target?.path { return false }
@@ -69,13 +69,13 @@ private struct FollowedCopy {
         return true
     }
 
-    /// Waits until one is; none at the end.
+    /// Waits until a watch fires. Returns an empty set on cancellation or at the session's end.
     private func outdatedParts() async throws -> Set<Part> {
         try await withThrowingTaskGroup(of: Part?.self) { [binding, target] group in
             group.addTask { try await binding.isOutdated() ? .binding : nil }
             if let target { group.addTask { try await target.isOutdated() ? .target : nil } }
             var parts: Set<Part> = []
-            // The event that another has had by then counts as well: it comes only once.
+            // Also collect the other task's event if it has one, since it is delivered only once.
             while let part = try await group.next() {
                 if let part { parts.insert(part) }
                 group.cancelAll()

@@ -60,7 +60,7 @@ public struct OwnedState: Sendable {
         return failFast
     }
 
-    // MARK: saying
+    // MARK: writing
 
     /// Sets or changes the state of an object.
     ///
@@ -87,7 +87,7 @@ public struct OwnedState: Sendable {
         }
     }
 
-    /// - Returns: false if another has the key, and keeps it.
+    /// - Returns: false if another session owns the key and the policy forbids replacing it.
     private func write(
         _ data: [UInt8], to path: Path, _ key: StateKey, _ object: Path?
     ) async throws(ClientError) -> Bool {
@@ -129,7 +129,7 @@ public struct OwnedState: Sendable {
         try await session.release(path, czxid: stat.czxid)
     }
 
-    // MARK: hearing
+    // MARK: reading
 
     /// The state of an object, in this namespace or another.
     public func value(

@@ -7,13 +7,13 @@ public typealias MapText = Hashable & LosslessStringConvertible & Sendable
 /// A map that many processes keep in memory, and to which each adds what it learns: where a MAC
 /// address was seen, for example.
 ///
-/// The newest of several values for a key counts. Learned entries end with the session of the
-/// process that added them. Persistent entries remain, and count where there is no learned one.
+/// If a key has several values, the newest wins. Learned entries are deleted with the session that
+/// added them. Persistent entries remain, and apply only if the key has no learned entry.
 ///
 /// Layout, as in MidoNet: a child for each entry, without data. Learned: `<key>,<value>,<number>`,
 /// ephemeral, numbered by the server. Persistent: `<key>,<value>,2147483647`. Writes: one for each
-/// entry, and one when it is replaced. Notifications: one for each change and each copy. Reads:
-/// only the names of all entries, at first and after a broken connection.
+/// entry, and one when it is replaced. Notifications: one for each change and each replica. Reads:
+/// only the names of all entries, initially and after each reconnect.
 public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     /// The change of a key since a reader's previous update.
     public struct Change: Hashable, Sendable {
@@ -64,7 +64,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
                 }
             }
         }
-        // All at once: there may be many.
+        // Delete concurrently, since there may be many.
         try await withThrowingTaskGroup(of: Void.self) { group in
             for entry in map.own.withLock({ Array($0.values.joined()) }) {
                 group.addTask { try await zk.release(path / entry.name, czxid: nil) }
@@ -107,7 +107,8 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
 
     // MARK: writing
 
-    /// Adds a learned entry. Nothing is written if the ensemble confirms that this process has added the same one last.
+    /// Adds a learned entry. Skips the write if the ensemble confirms that this process's identical
+    /// entry is still the key's newest.
     ///
     /// - Throws: `.connectionLost` without a connection, because the order of entries learned
     ///   meanwhile would be undefined. `.invalidArgument` for text with a comma or slash.
@@ -120,14 +121,15 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
             {
                 return
             }
-            // Once it is asked for, it is known what has to be removed, also in a task that is cancelled.
+            // Shielded, so that the entry is recorded for cleanup even if the task is cancelled.
             try await shielded { [self] in try await create(prefix) }
         }
-        // Another may have been faster, and be known already.
+        // A newer entry from another process may already have arrived.
         removeOutdated([key])
     }
 
-    /// The copy may lag, so it counts only if it has seen every entry that the leader has numbered.
+    /// Whether the entry is its key's newest. The replica may lag, so it is trusted only if it has
+    /// seen every sequence number that the leader has assigned.
     private func isNewest(_ entry: MapEntry<Key, Value>) async throws(ClientError) -> Bool {
         try await zk.sync(path)
         let stats = try await zk.stats(of: [path, path / entry.name])
@@ -157,7 +159,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         own.withLock { $0[entry.key, default: []].append(entry) }
     }
 
-    /// The entry of this session that begins so and is not known yet, after a lost reply.
+    /// After a lost reply, finds this session's unrecorded entry with the prefix.
     private func findOwn(_ prefix: String) async throws(ClientError) -> String? {
         let names = try await zk.retrying(.background) { () throws(ClientError) in
             try await zk.sync(path)
@@ -183,8 +185,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         return entries.max { $0.number < $1.number }?.value
     }
 
-    /// Adds an entry that remains until it is removed, whichever processes end, and replaces
-    /// earlier ones.
+    /// Adds an entry that outlives all sessions, and replaces the key's earlier persistent entries.
     public func putPersistent(_ key: Key, _ value: Value) async throws {
         let name = try MapEntry.prefix(key, value) + MapEntry<Key, Value>.persistentNumber
         try await zk.make(path, .persistent)
@@ -221,7 +222,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         }
     }
 
-    // MARK: following
+    // MARK: replication
 
     private func store(_ changes: [NameCopy.Change], of names: NameCopy) {
         for case .removed(let name) in changes {
@@ -242,7 +243,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         let outdated = own.withLock { own in
             newest.flatMap { key, number in (own[key] ?? []).filter { $0.number < number } }
         }
-        // Should the connection break, the list of names after it brings them up again.
+        // If the connection is lost, the reload after reconnecting retries these deletes.
         for entry in outdated { _ = zk.submit(.delete(path / entry.name)) }
     }
 

@@ -1,7 +1,7 @@
 public import AviaryClient
 
-/// Ends work that must not continue without the ensemble, such as an agent whose state others may
-/// have removed by now.
+/// Cancels work that must not continue without the ensemble, such as an agent whose state other
+/// processes may have removed by now.
 public struct SessionGuard: Sendable {
     /// The reason why the work was ended.
     public enum Loss: Error, Hashable {
@@ -33,7 +33,7 @@ public struct SessionGuard: Sendable {
             do {
                 return try await body()
             } catch let error as ClientError where error.code == .sessionExpired {
-                // It was faster than the guard.
+                // The body noticed the expiry before the guard did.
                 throw Loss.sessionOver(error)
             }
         } by: {
@@ -45,7 +45,7 @@ public struct SessionGuard: Sendable {
         var session = zk.sessionID
         for await state in zk.states {
             if state.isConnected {
-                // Another one has nothing of what the first had.
+                // A different session has none of the first one's nodes.
                 let isOther = session != .none && zk.sessionID != session
                 if isOther { throw Loss.sessionOver(ClientError(.sessionExpired)) }
                 session = zk.sessionID

@@ -1,4 +1,4 @@
-/// Chooses places by weight, for example where to run a container.
+/// Chooses a place at random by weight, for example where to run a container.
 ///
 /// The process that decides, such as a leader, asks again when a place is added or removed. Work
 /// stays where it is for as long as possible.

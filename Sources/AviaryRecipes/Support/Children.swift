@@ -31,6 +31,6 @@ extension Stat {
 }
 
 extension ClientError {
-    /// Why a watch has ended that did not throw: the task was cancelled, or the session closed.
+    /// The error for a watch that ended normally: the task was cancelled or the session closed.
     static var ofEnd: ClientError { ClientError(Task.isCancelled ? .cancelled : .closed) }
 }

@@ -2,7 +2,7 @@ import AviaryClient
 
 /// How a recipe creates missing parents.
 public enum Parents: Sendable {
-    /// As containers, which the server removes some time after their last child.
+    /// As containers, which the server removes some time after their last child is deleted.
     case container
     /// As persistent nodes, for paths that kazoo uses too, since it does not create missing parents
     /// again.
@@ -17,8 +17,8 @@ public enum Parents: Sendable {
 }
 
 extension ZooKeeper {
-    /// Does what needs the parents of `path`, and makes those that are missing: each time, since the
-    /// server may remove them again.
+    /// Runs `body`, creating the missing parents of `path` whenever it fails with `noNode`. Loops,
+    /// because the server may remove containers again.
     func withParents<Result: Sendable>(
         of path: Path, _ parents: Parents, acl: [ACL] = ACL.clientDefault,
         _ body: () async throws(ClientError) -> Result
@@ -35,7 +35,7 @@ extension ZooKeeper {
         }
     }
 
-    /// Makes a node without data, and those above it, unless it is there.
+    /// Creates an empty node and its parents, unless it exists.
     func make(_ path: Path, _ parents: Parents, acl: [ACL] = ACL.clientDefault)
         async throws(ClientError)
     {
@@ -52,8 +52,8 @@ extension ZooKeeper {
 }
 
 extension [ACL] {
-    /// A node's ACL protects it only if its parent has it too. One that lets nobody create and delete children
-    /// would make the parent useless.
+    /// The ACL for parents. A node is protected only if its parent has the same ACL, but one that
+    /// lets nobody read, create and delete would make the parent unusable.
     fileprivate var forParents: [ACL] {
         contains { $0.permissions.contains([.read, .create, .delete]) } ? self : ACL.clientDefault
     }

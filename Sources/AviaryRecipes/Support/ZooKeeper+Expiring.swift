@@ -1,9 +1,9 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// Makes a node with a time to live, or writes it, which renews it as well.
+    /// Creates a TTL node, or sets its data, which also renews it.
     ///
-    /// - Parameter parents: nil if they have to be there.
+    /// - Parameter parents: nil if the parents must already exist.
     func putExpiring(
         _ path: Path, _ data: [UInt8], ttl: Duration, parents: Parents? = .container
     ) async throws(ClientError) {

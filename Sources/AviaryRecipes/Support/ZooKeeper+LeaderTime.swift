@@ -1,8 +1,8 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// The leader's clock, in milliseconds since 1970: by it all of an ensemble's clients can agree.
-    /// Takes a transaction that leaves nothing behind.
+    /// The leader's clock in milliseconds since 1970, which all clients of an ensemble can agree
+    /// on. Costs one transaction, which leaves no node behind.
     ///
     /// - Parameter parent: a node in which this client may create and delete.
     func leaderTime(in parent: Path) async throws(ClientError) -> Int64 {

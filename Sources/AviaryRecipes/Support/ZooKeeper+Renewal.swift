@@ -60,7 +60,8 @@ extension ZooKeeper {
         }
     }
 
-    /// After an outage, the ensemble keeps an earlier session and its nodes for one more timeout. This waits for that.
+    /// Whether a new session can fix the error. If a node still belongs to an earlier session,
+    /// which an outage can extend by one timeout, this waits for its deletion.
     private func isCuredByRenewal(_ error: any Error, predecessors: [SessionID]) async -> Bool {
         switch error {
         case RecipeError.lockLost, is SessionGuard.Loss:

@@ -3,7 +3,7 @@ import AviaryClient
 extension ZooKeeper {
     /// Reads, and retries after transient errors. In the background the request timeout does not apply.
     ///
-    /// - Parameter first: the request, where it has been submitted already.
+    /// - Parameter first: the first attempt, if it has already been submitted.
     func readRetrying<Reply>(
         _ request: Request<Reply>, _ first: Pending<Reply>? = nil, scope: Retry.Scope = .background
     ) async throws(ClientError) -> Reply {
@@ -36,12 +36,12 @@ extension ZooKeeper {
 }
 
 extension ClientError {
-    /// Whether the session's ephemeral nodes are gone, or will go without this client's help.
+    /// Whether the session's ephemeral nodes are gone, or will be removed by the ensemble.
     var endsSession: Bool { code == .sessionExpired || code == .closed }
 }
 
 extension Path {
-    /// The child with a name that the user chose.
+    /// The child path for a user-supplied name, which is validated.
     func child(validating name: String) throws(ClientError) -> Path {
         guard !name.isEmpty, !name.utf8.contains(UInt8(ascii: "/")) else {
             throw ClientError(
