@@ -1,2 +1,2 @@
-// Session numbers, and what goes with them.
+// SessionID and related types.
 @_exported public import AviaryWire

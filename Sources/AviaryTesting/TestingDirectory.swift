@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// A directory of its own among the system's temporary ones.
+/// A unique temporary directory.
 struct TestingDirectory: Sendable {
     let path: String
 

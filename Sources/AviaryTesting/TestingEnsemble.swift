@@ -2,7 +2,7 @@ import AviarySystem
 public import AviaryWire
 public import Logging
 
-/// An ensemble of real servers in the process of a test, on free ports of the loopback interface.
+/// An in-process ensemble of real servers for tests, on free loopback ports.
 ///
 ///     try await TestingEnsemble.withEnsemble { ensemble in
 ///         try await ZooKeeper.withSession(ensemble.connectString) { zk in
@@ -16,18 +16,18 @@ public import Logging
 ///         }
 ///     }
 public final class TestingEnsemble: Sendable {
-    /// In the order of their numbers, from 1 on. Each can be stopped, killed and restarted.
+    /// The members, ordered by server id from 1. Each can be stopped, killed and restarted.
     public let members: [TestingServer]
     private let directory: TestingDirectory
 
-    /// Runs `body` with an ensemble whose members all serve, and removes them and their data after it,
-    /// also when it throws.
+    /// Runs `body` once all members are serving, then removes the ensemble and its data, even if
+    /// `body` throws.
     ///
     /// - Parameters:
-    ///   - count: how many members it has. With 3 one may be down, with 5 two.
-    ///   - settings: as of ``TestingServer/withServer(settings:logger:_:)``.
-    ///   - logger: takes what the members log; nil: nobody does.
-    ///   - body: is given the ensemble.
+    ///   - count: the number of members. Three tolerate one failure, and five tolerate two.
+    ///   - settings: as for ``TestingServer/withServer(settings:logger:_:)``.
+    ///   - logger: receives the members' logs; nil discards them.
+    ///   - body: receives the ensemble.
     /// - Throws: what `body` throws, or ``TestingError``.
     public static func withEnsemble<Result>(
         of count: Int = 3, settings: [String: String] = [:], logger: Logger? = nil,
@@ -44,7 +44,8 @@ public final class TestingEnsemble: Sendable {
         }
     }
 
-    /// For tests that cannot use ``withEnsemble(of:settings:logger:_:)``: end it with ``close()``.
+    /// Starts an ensemble, for tests that cannot use ``withEnsemble(of:settings:logger:_:)``. Call
+    /// ``close()`` when done.
     ///
     /// - Precondition: `count` is 1 or more.
     /// - Throws: ``TestingError``.
@@ -99,7 +100,7 @@ public final class TestingEnsemble: Sendable {
         return members
     }
 
-    /// What clients are given: all members, also those that are down.
+    /// The connect string, which lists all members, including stopped ones.
     public var connectString: String {
         members.map(\.connectString).joined(separator: ",")
     }
@@ -109,7 +110,7 @@ public final class TestingEnsemble: Sendable {
         members.first { $0.isLeader && $0.isServing }
     }
 
-    /// - Throws: ``TestingError`` when the time is over.
+    /// - Throws: ``TestingError`` on timeout.
     @discardableResult
     public func waitForLeader(timeout: Duration = .seconds(30)) async throws -> TestingServer {
         var leader: TestingServer?
@@ -121,9 +122,9 @@ public final class TestingEnsemble: Sendable {
         return leader
     }
 
-    /// Waits until all members that run serve clients, and one of them leads.
+    /// Waits until all running members are serving and one of them is the leader.
     ///
-    /// - Throws: ``TestingError`` when the time is over, or more members are down than may be.
+    /// - Throws: ``TestingError`` on timeout, or if no majority is running.
     public func waitUntilServing(timeout: Duration = .seconds(30)) async throws {
         let running = members.count { $0.isRunning }
         guard 2 * running > members.count else {
@@ -135,8 +136,8 @@ public final class TestingEnsemble: Sendable {
         }
     }
 
-    /// Ends a session as if its time were up: its ephemeral nodes and watches go, and its client
-    /// learns it when it connects again. Returns when all members that serve have done it.
+    /// Expires a session, which removes its ephemeral nodes and watches. Its client finds out when
+    /// it reconnects. Returns once all serving members have applied the expiry.
     ///
     /// - Throws: ``TestingError``, if there is no such session, or no leader.
     public func expireSession(_ session: SessionID) async throws {
@@ -148,19 +149,19 @@ public final class TestingEnsemble: Sendable {
         }
     }
 
-    /// Breaks a session's connection, wherever it is. The session lives on, and its client may
-    /// connect again at once.
+    /// Closes a session's connection, on whichever member has it. The session stays alive, and its
+    /// client may reconnect immediately.
     ///
-    /// - Throws: ``TestingError``, if the session is connected nowhere.
+    /// - Throws: ``TestingError`` if the session is not connected to any member.
     public func cutOff(_ session: SessionID) throws {
-        // After a move two members may still have a connection of the session.
+        // After the session has moved, two members may each have a connection for it.
         let broken = members.count { $0.breakConnection(of: session) }
         guard broken == 0 else { return }
         throw TestingError("session \(session) is connected to no member")
     }
 
-    /// Breaks a session's connection, and lets its client in again, at any member, only when `body`
-    /// has ended. The session can expire meanwhile.
+    /// Disconnects a session, and keeps it from reconnecting to any member until `body` ends. The
+    /// session can expire meanwhile.
     public func withSessionCutOff<Result>(
         _ session: SessionID, _ body: () async throws -> Result
     ) async throws -> Result {

@@ -1,4 +1,4 @@
-/// Why a testing server did not do what a test asked of it.
+/// An error from a testing server or ensemble.
 public struct TestingError: Error, Hashable, Sendable, CustomStringConvertible {
     /// What happened and what to do about it, in one line.
     public let message: String
@@ -10,9 +10,9 @@ public struct TestingError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Looks again and again until it is so.
+/// Polls until the condition is true.
 ///
-/// - Parameter claim: what is waited for, as in "did not become true: `claim`".
+/// - Parameter claim: describes the condition, for the timeout message.
 func wait(
     _ limit: Duration, until claim: String, _ condition: () throws -> Bool
 ) async throws {

@@ -6,8 +6,8 @@ public import AviaryWire
 public import Logging
 import Synchronization
 
-/// A real server in the process of a test, on a free port of the loopback interface, with its data in
-/// a temporary directory.
+/// A real in-process server for tests, on a free loopback port, with its data in a temporary
+/// directory.
 ///
 ///     try await TestingServer.withServer { server in
 ///         try await ZooKeeper.withSession(server.connectString) { zk in
@@ -16,34 +16,34 @@ import Synchronization
 ///         }
 ///     }
 ///
-/// Clients of any make can connect. What happens to a session here is what would happen in
-/// production: an expired one ends with a transaction, and its ephemeral nodes and watches with it.
+/// Any ZooKeeper client can connect. Sessions behave as in production: expiry is a transaction,
+/// which removes the session's ephemeral nodes and watches.
 ///
-/// Starting, stopping and restarting one server are for one task at a time.
+/// Do not start, stop or restart one server from several tasks concurrently.
 public final class TestingServer: Sendable {
     private struct State {
         var server: Server?
         var barred: [SessionID] = []
     }
 
-    /// Its number in its ensemble (`myid`); 1 if it is alone.
+    /// The server id (`myid`); 1 for a standalone server.
     public let number: Int
-    /// Where clients connect; it stays the same over restarts.
+    /// The client port, which stays the same across restarts.
     public let port: Int
     private let configuration: ServerConfiguration
-    /// Nil if the directory is the ensemble's.
+    /// Nil if the ensemble owns the directory.
     private let directory: TestingDirectory?
     private let ports: [ReservedPort]
     private let logger: Logger
     private let state = Mutex(State())
 
-    /// Runs `body` with a server, and removes the server and its data after it, also when it throws.
+    /// Runs `body` with a server, then removes the server and its data, even if `body` throws.
     ///
     /// - Parameters:
-    ///   - settings: under the names of `zoo.cfg`, as in `["tickTime": "500"]`. Without them a tick
-    ///     takes 100 ms, and sessions may have timeouts from 200 ms on.
-    ///   - logger: takes what the server logs; nil: nobody does.
-    ///   - body: is given the server.
+    ///   - settings: `zoo.cfg` settings, such as `["tickTime": "500"]`. By default a tick is 100 ms
+    ///     and the minimum session timeout is 200 ms.
+    ///   - logger: receives the server's log; nil discards it.
+    ///   - body: receives the server.
     /// - Throws: what `body` throws, or ``TestingError``.
     public static func withServer<Result>(
         settings: [String: String] = [:], logger: Logger? = nil,
@@ -60,7 +60,8 @@ public final class TestingServer: Sendable {
         }
     }
 
-    /// For tests that cannot use ``withServer(settings:logger:_:)``: end it with ``close()``.
+    /// Starts a server, for tests that cannot use ``withServer(settings:logger:_:)``. Call
+    /// ``close()`` when done.
     ///
     /// - Throws: ``TestingError``.
     public static func start(
@@ -95,27 +96,27 @@ public final class TestingServer: Sendable {
         port = configuration.clientPort
     }
 
-    /// What clients are given to connect here: `127.0.0.1:port`.
+    /// The connect string: `127.0.0.1:port`.
     public var connectString: String { "127.0.0.1:\(port)" }
 
     /// The server's `dataDir`, until ``close()``.
     public var dataDirectory: String { configuration.dataDir }
 
-    // MARK: Coming and going
+    // MARK: Lifecycle
 
-    /// Stops the server; its clients lose their connections, and their sessions live on in the data.
-    /// Does nothing if it does not run.
+    /// Stops the server. Clients lose their connections, but their sessions are preserved on disk.
+    /// Does nothing if the server is not running.
     public func stop() async {
         if let server = take() { await server.stop() }
     }
 
-    /// Stops the server as abruptly as a process can that goes on itself: connections are reset, what
-    /// was not sent is lost, and so is what was not on its way to the disk.
+    /// Simulates a crash as closely as is possible in-process: connections are reset, and unsent
+    /// output is lost, as are transactions whose write to disk has not started.
     public func kill() async {
         if let server = take() { await server.kill() }
     }
 
-    /// Starts the server on its data and its port, after stopping it if it runs.
+    /// Starts the server with its existing data and port, stopping it first if it is running.
     ///
     /// - Throws: ``TestingError``, if it cannot start.
     public func restart() async throws {
@@ -133,7 +134,7 @@ public final class TestingServer: Sendable {
         state.withLock { state in
             state.server = server
             server.bar(Set(state.barred))
-            // The port was open before.
+            // A barred session may have connected before the bar was applied.
             for session in state.barred { _ = server.cutOff(session) }
         }
     }
@@ -147,25 +148,27 @@ public final class TestingServer: Sendable {
     /// Whether the server was started and not stopped.
     public var isRunning: Bool { running != nil }
 
-    /// Whether clients are served: the server runs, and in an ensemble has a leader or is it.
+    /// Whether the server is serving clients: it is running and, in an ensemble, leading or
+    /// following a leader.
     public var isServing: Bool { running?.isServing ?? false }
 
-    /// Whether the server leads; one that is alone does.
+    /// Whether the server is the leader; true for a running standalone server.
     public var isLeader: Bool { running?.isLeading ?? false }
 
-    /// - Throws: ``TestingError`` when the time is over.
+    /// - Throws: ``TestingError`` on timeout.
     public func waitUntilServing(timeout: Duration = .seconds(30)) async throws {
         try await wait(timeout, until: "server \(number) serves clients") { isServing }
     }
 
     // MARK: Sessions
 
-    /// Ends a session as if its time were up: its ephemeral nodes and watches go, and its client
-    /// learns it when it connects again. Returns when it is done.
+    /// Expires a session, which removes its ephemeral nodes and watches. Its client finds out when
+    /// it reconnects. Returns once the expiry is applied.
     ///
-    /// In an ensemble only the leader can: use ``TestingEnsemble/expireSession(_:)``.
+    /// In an ensemble only the leader can expire a session: use
+    /// ``TestingEnsemble/expireSession(_:)``.
     ///
-    /// - Throws: ``TestingError``, if there is no such session or the server cannot end it.
+    /// - Throws: ``TestingError``, if there is no such session or the server cannot expire it.
     public func expireSession(_ session: SessionID) async throws {
         guard let server = running else { throw notRunning }
         guard server.expire(session) else {
@@ -179,7 +182,8 @@ public final class TestingServer: Sendable {
         }
     }
 
-    /// Breaks a session's connection. The session lives on, and its client may connect again at once.
+    /// Closes a session's connection. The session stays alive, and its client may reconnect
+    /// immediately.
     ///
     /// - Throws: ``TestingError``, if the session is not connected here.
     public func cutOff(_ session: SessionID) throws {
@@ -189,8 +193,8 @@ public final class TestingServer: Sendable {
         }
     }
 
-    /// Breaks a session's connection, and lets its client in again only when `body` has ended. The
-    /// session can expire meanwhile.
+    /// Disconnects a session, and keeps it from reconnecting until `body` ends. The session can
+    /// expire meanwhile.
     public func withSessionCutOff<Result>(
         _ session: SessionID, _ body: () async throws -> Result
     ) async throws -> Result {

@@ -1,10 +1,10 @@
 import AviaryConfiguration
 import AviaryServer
 
-/// Makes the configuration of a testing server, from the text of a `zoo.cfg`.
+/// Builds a testing server's configuration by generating and parsing a `zoo.cfg`.
 enum TestingSettings {
-    /// What suits tests: short ticks, so that sessions may be short too, small files, and no limit
-    /// that a test would run into without looking for it.
+    /// Defaults for tests: short ticks to allow short sessions, small files, and no limits that a
+    /// test could hit by accident.
     private static let defaults = [
         "tickTime": "100", "minSessionTimeout": "200", "maxSessionTimeout": "600000",
         "initLimit": "100", "syncLimit": "50", "maxClientCnxns": "0", "preAllocSize": "64",
@@ -14,14 +14,14 @@ enum TestingSettings {
     ]
 
     /// - Parameters:
-    ///   - settings: of the test; they replace the defaults.
-    ///   - members: lines of `server.N`; none: the server is standalone.
+    ///   - settings: the test's overrides of the defaults.
+    ///   - members: the `server.N` lines; empty for a standalone server.
     static func configuration(
         directory: String, port: Int, number: Int, members: [String],
         _ settings: [String: String]
     ) throws(TestingError) -> ServerConfiguration {
         var all = defaults.merging(settings) { _, given in given }
-        // An ensemble of one is an ensemble.
+        // Run a single member in quorum mode too.
         if !members.isEmpty { all["standaloneEnabled"] = "false" }
         all["dataDir"] = directory
         all["clientPort"] = "\(port)"
