@@ -1,4 +1,4 @@
-/// The text of a quota's nodes: `count=1,bytes=2`, and hard limits after an odd `=`.
+/// The text of a quota's nodes: `count=1,bytes=2`, and hard limits after a stray `=`.
 ///
 /// Source: StatsTrack, ZooKeeper 3.9.5.
 package struct QuotaText: Hashable, Sendable {
@@ -12,7 +12,7 @@ package struct QuotaText: Hashable, Sendable {
         self.bytes = bytes
     }
 
-    /// Nil if the text cannot be understood.
+    /// Nil if the text is malformed.
     package init?(_ text: [UInt8]) {
         let separators: Set<UInt8> = [UInt8(ascii: ","), UInt8(ascii: ";")]
         for item in text.split(whereSeparator: separators.contains) {
@@ -32,10 +32,10 @@ package struct QuotaText: Hashable, Sendable {
         }
     }
 
-    /// What a statistics node holds.
+    /// The data of a `zookeeper_stats` node.
     package var usage: [UInt8] { [UInt8]("count=\(count),bytes=\(bytes)".utf8) }
 
-    /// What a limits node holds; -1 is no limit.
+    /// The data of a `zookeeper_limits` node; -1 means no limit.
     package var limits: String {
         "count=\(count),bytes=\(bytes)=;byteHardLimit=\(byteHardLimit);countHardLimit=\(countHardLimit)"
     }

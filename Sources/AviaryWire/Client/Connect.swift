@@ -8,8 +8,8 @@ package struct ConnectRequest: WireRecord, Hashable {
     /// `.none` asks for a new session.
     package var session: SessionID
     package var password: [UInt8]?
-    /// Whether a read-only server will do; nil from clients that do not know of it (3.3 and older),
-    /// which send and expect one byte less.
+    /// Whether the client accepts a read-only server. Nil for clients that predate the field (3.3
+    /// and older), which send and expect one byte less.
     package var readOnly: Bool?
 
     package init(
@@ -45,7 +45,7 @@ package struct ConnectRequest: WireRecord, Hashable {
 
 package struct ConnectResponse: WireRecord, Hashable {
     package var protocolVersion: Int32 = 0
-    /// The negotiated timeout; 0 with a zero session says that the session is gone.
+    /// The negotiated timeout. A zero timeout and session id mean that the session has expired.
     package var timeoutMilliseconds: Int32
     package var session: SessionID
     package var password: [UInt8]
@@ -61,7 +61,7 @@ package struct ConnectResponse: WireRecord, Hashable {
         self.readOnly = readOnly
     }
 
-    /// The answer to a session that is unknown, expired, closed, or whose password is wrong.
+    /// The response for a session that is unknown, expired, closed, or whose password is wrong.
     package static func refused(readOnly: Bool?) -> ConnectResponse {
         ConnectResponse(
             timeoutMilliseconds: 0, session: .none, password: [UInt8](repeating: 0, count: 16),

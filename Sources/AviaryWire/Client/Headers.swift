@@ -2,7 +2,7 @@ package import NIOCore
 
 package struct RequestHeader: WireRecord, Hashable {
     package var xid: Int32
-    /// As it came; it need not be a known `OpCode`.
+    /// The raw op code, which need not be a known `OpCode`.
     package var type: Int32
 
     package init(xid: Int32, type: Int32) {
@@ -55,12 +55,12 @@ package struct ReplyHeader: WireRecord, Hashable {
 }
 
 extension ByteBuffer {
-    /// What an outbox has room for at first: several replies, and `malloc` is quick to give it.
+    /// The initial capacity of an output buffer: enough for several replies, and cheap to allocate.
     private static let firstRoom = 1024
 
-    /// Begins the frame of a reply, to be ended by `endFrame`.
+    /// Starts a reply frame; finish it with `endFrame`.
     ///
-    /// - Returns: where it begins.
+    /// - Returns: the frame's start offset.
     package mutating func beginReply(_ header: ReplyHeader) -> Int {
         makeFirstRoom()
         let start = writerIndex
@@ -71,9 +71,9 @@ extension ByteBuffer {
         return start
     }
 
-    /// A reply of which it is known how long it is, written at once.
+    /// Writes a complete reply whose length is known in advance.
     ///
-    /// - Parameter byteCount: what `body` writes.
+    /// - Parameter byteCount: the number of bytes that `body` writes.
     @inline(__always)
     package mutating func writeReply(
         _ header: ReplyHeader, byteCount: Int = 0, body: (inout JuteFields) -> Void = { _ in }
@@ -92,7 +92,7 @@ extension ByteBuffer {
     }
 }
 
-/// The xids that do not number requests.
+/// Reserved xids.
 package enum SpecialXid {
     package static let notification: Int32 = -1
     package static let ping: Int32 = -2

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Stands before each operation of a multi and each of its results, and ends both lists.
+/// Precedes each operation and each result of a multi, and terminates both lists.
 package struct MultiHeader: WireRecord, Hashable {
     package var type: Int32
     package var done: Bool
@@ -33,7 +33,7 @@ package struct MultiHeader: WireRecord, Hashable {
     }
 }
 
-/// The operations of a multi, all decoded before any is looked at.
+/// The fully decoded operations of a multi.
 package struct MultiRequest: WireRecord, Hashable {
     package enum Operation: Hashable, Sendable {
         /// The op code is create, create2, createContainer or createTTL.
@@ -41,7 +41,7 @@ package struct MultiRequest: WireRecord, Hashable {
         case delete(VersionRequest)
         case setData(SetDataRequest)
         case check(VersionRequest)
-        /// Only in a multiRead, as is `getChildren`; no watch is set there, whatever is asked.
+        /// Valid only in a multiRead, as is `getChildren`. The watch flag is ignored.
         case getData(Path, watch: Bool)
         case getChildren(Path, watch: Bool)
 
@@ -70,7 +70,7 @@ package struct MultiRequest: WireRecord, Hashable {
         self.operations = operations
     }
 
-    /// - Throws: also for a list that mixes reads and writes, and for one with no end.
+    /// - Throws: also for a list that mixes reads and writes, and for an unterminated one.
     package init(from reader: inout JuteReader) throws(WireError) {
         operations = []
         while true {

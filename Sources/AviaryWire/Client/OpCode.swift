@@ -1,4 +1,4 @@
-/// What a request asks for, or what kind a transaction is.
+/// The type of a request or transaction.
 ///
 /// Source: org.apache.zookeeper.ZooDefs.OpCode, 3.9.5.
 package enum OpCode: Int32, Sendable, CaseIterable {
@@ -38,17 +38,17 @@ package enum OpCode: Int32, Sendable, CaseIterable {
 }
 
 extension OpCode {
-    /// Who may ask for it, and what becomes of it.
+    /// Who may send the operation, and how it is processed.
     package enum Kind: Sendable {
-        /// A client's, which takes its place among the transactions.
+        /// A client request that is ordered with the transactions.
         case write
-        /// A client's, answered from the tree as it is.
+        /// A client request that is answered from the local tree.
         case read
-        /// A client says who it is.
+        /// A client's authentication request.
         case authentication
-        /// What servers ask their leader for.
+        /// A request that only servers send to the leader.
         case ofServers
-        /// Nobody asks for it: a part of a request, of a transaction, or of what a server says.
+        /// Never a request by itself: part of a multi, a transaction or a server message.
         case part
     }
 
@@ -67,7 +67,7 @@ extension OpCode {
         }
     }
 
-    /// Whether it may have changed something, if its reply was lost.
+    /// Whether the request may have changed state if its reply was lost.
     package var changesData: Bool {
         switch kind {
         case .write: self != .sync

@@ -1,4 +1,4 @@
-// What a client reads of replies that a server writes in place, without a record value.
+// Client-side decoders for replies that the server writes directly, without a record type.
 
 /// The reply of getData, and of reconfig.
 package struct DataReply: Hashable, Sendable {
@@ -23,7 +23,7 @@ package struct CreateReply: Hashable, Sendable {
 }
 
 extension JuteReader {
-    /// A vector of strings, as getChildren and getEphemerals answer; a null one is empty.
+    /// A vector of strings, as in getChildren and getEphemerals replies. Null reads as empty.
     package mutating func readStrings() throws(WireError) -> [ByteString] {
         let count = try readCount(elementSize: 4) ?? 0
         var strings: [ByteString] = []
@@ -56,7 +56,7 @@ package enum MultiReply: Hashable, Sendable {
     case dataSet(Stat)
     case data(DataReply)
     case children([ByteString])
-    /// A `ZooKeeperError`'s raw value; 0 for what stands before the operation that failed.
+    /// A `ZooKeeperError`'s raw value; 0 for the operations before the one that failed.
     case error(Int32)
 
     /// All results of a reply.

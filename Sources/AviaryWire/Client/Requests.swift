@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// exists, getData, getChildren, getChildren2: the path stays in the frame it came in.
+/// exists, getData, getChildren and getChildren2. The path is borrowed from the frame.
 package struct ReadRequest: ~Escapable {
     /// Empty for a null path, which names the root like an empty one.
     package let path: RawSpan
@@ -148,7 +148,7 @@ package struct SetACLRequest: WireRecord, Hashable {
 }
 
 package struct AuthPacket: WireRecord, Hashable {
-    /// Always 0, never looked at.
+    /// Always 0, and ignored.
     package var type: Int32
     package var scheme: ByteString?
     package var auth: [UInt8]?
@@ -172,12 +172,12 @@ package struct AuthPacket: WireRecord, Hashable {
     }
 }
 
-/// A change of the ensemble's members, by difference or as a whole.
+/// An incremental or bulk change of the ensemble's membership.
 package struct ReconfigRequest: WireRecord, Hashable {
     package var joiningServers: ByteString?
     package var leavingServers: ByteString?
     package var newMembers: ByteString?
-    /// -1, or the version of the configuration that the change is meant for.
+    /// The expected configuration version; -1 matches any.
     package var currentConfigID: Int64
 
     package init(

@@ -103,7 +103,7 @@ package struct WatcherEvent: WireRecord, Hashable {
     }
 }
 
-/// What happened to a watched node.
+/// The type of a watch event.
 package enum WatchEventType: Int32, Sendable {
     case nodeCreated = 1
     case nodeDeleted = 2

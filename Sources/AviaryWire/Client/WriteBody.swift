@@ -1,11 +1,11 @@
-/// The body of a create, create2, createContainer or createTTL, where it stands in its frame.
+/// The body of a create, create2, createContainer or createTTL, borrowed from its frame.
 package struct CreateBody: ~Escapable {
     package let path: RawSpan
-    /// Nil is null.
+    /// Nil for null data.
     package let data: RawSpan?
     package let acl: [ACL]?
     package let flags: Int32
-    /// Of a createTTL.
+    /// Set only for createTTL.
     package let ttlMilliseconds: Int64?
 
     @_lifetime(copy reader)
@@ -23,9 +23,9 @@ package struct CreateBody: ~Escapable {
     }
 }
 
-/// The operations of a multi, one after the other, where they stand in its frame.
+/// Iterates over the operations of a multi without copying them from the frame.
 package struct MultiBody: ~Escapable {
-    /// Stands before the body of the operation that was given last.
+    /// Positioned at the body of the operation that `next` last returned.
     package var reader: JuteReader
 
     @_lifetime(copy reader)
@@ -33,7 +33,7 @@ package struct MultiBody: ~Escapable {
         self.reader = reader
     }
 
-    /// Nil after the last. Each body is to be read before the next is asked for.
+    /// Returns nil after the last operation. Read each body before calling this again.
     package mutating func next() throws(WireError) -> OpCode? {
         let header = try MultiHeader(from: &reader)
         if header.done { return nil }
@@ -41,7 +41,7 @@ package struct MultiBody: ~Escapable {
         return code
     }
 
-    /// The next of those that a `WriteBody` counted.
+    /// The next operation of a multi that `WriteBody` has already validated and counted.
     package mutating func nextOfRead() -> OpCode {
         guard let code = try? next() else {
             preconditionFailure("an operation that was read over is there")
@@ -50,17 +50,18 @@ package struct MultiBody: ~Escapable {
     }
 }
 
-/// The body of a write, which was read over and has nothing wrong with it.
+/// The body of a write request, validated as well-formed.
 ///
-/// A path that is not UTF-8 stays as it is: with U+FFFD in its place, as Java's decoder has it, it would
-/// be no path that a node can have, and so it is none as well.
+/// A path that is not valid UTF-8 is left as is. Java's decoder would substitute U+FFFD, which is
+/// illegal in a path, so the path is invalid either way.
 package struct WriteBody: ~Escapable {
     package let code: OpCode
     package let reader: JuteReader
-    /// How many operations a multi has.
+    /// The number of operations in a multi.
     package let operationCount: Int
-    /// Which of them are a create2: their transaction does not tell them from a create, and their
-    /// client is answered in another form. Nil if none is, which is cheaper to pass on than an empty set.
+    /// The indices of the create2 operations. The transaction records them as plain creates, but
+    /// their replies have a different form. Nil if there are none, which is cheaper to pass around
+    /// than an empty set.
     package let create2s: Set<Int>?
 
     @_lifetime(copy reader)
@@ -94,7 +95,7 @@ package struct WriteBody: ~Escapable {
         self.create2s = create2s
     }
 
-    /// An operation of a multi.
+    /// Validates and skips one operation of a multi.
     private static func readOver(
         _ code: OpCode, _ reader: inout JuteReader
     ) throws(WireError) {
@@ -111,7 +112,7 @@ package struct WriteBody: ~Escapable {
         }
     }
 
-    /// The flags must be known, and those with a time to live need an operation that carries one.
+    /// The flags must be a known mode, and a TTL mode requires createTTL.
     static func check(_ flags: Int32, _ code: OpCode) throws(WireError) {
         guard let mode = CreateMode(rawValue: flags), !mode.isTTL || code == .createTTL else {
             throw .unknownType(flags)

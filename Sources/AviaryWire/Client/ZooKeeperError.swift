@@ -1,4 +1,4 @@
-/// A request's failure, as the code that goes into the reply.
+/// The error code in a reply.
 ///
 /// Source: org.apache.zookeeper.KeeperException.Code, 3.9.5.
 public enum ZooKeeperError: Int32, Error, Sendable {

@@ -1,6 +1,6 @@
-/// Finds the frames in what a socket read brought: each is an int length and so many bytes.
+/// Splits received bytes into frames, each a 4-byte length followed by the payload.
 package struct FrameDecoder: Sendable {
-    /// The longest frame that is accepted, in bytes without the length itself (`jute.maxbuffer`).
+    /// The maximum frame size in bytes, excluding the length prefix (`jute.maxbuffer`).
     package let maximumLength: Int
 
     package init(maximumLength: Int) {
@@ -9,8 +9,8 @@ package struct FrameDecoder: Sendable {
 
     /// The range of the next frame's payload, or nil if it has not all arrived.
     ///
-    /// - Throws: `lengthOutOfBounds` as soon as a length that cannot be accepted is seen, before
-    ///   the frame itself is there.
+    /// - Throws: `lengthOutOfBounds` as soon as an invalid length is seen, without waiting for the
+    ///   payload.
     @inline(__always)
     package func nextFrame(in bytes: RawSpan, from offset: Int) throws(WireError) -> Range<Int>? {
         let available = bytes.byteCount - offset

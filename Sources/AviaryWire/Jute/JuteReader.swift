@@ -1,6 +1,6 @@
 /// Reads ZooKeeper's serialization ("jute") from borrowed bytes: big-endian, no padding, no tags.
 ///
-/// Every length is checked against the bytes that are there before anything is allocated for it.
+/// Every length is checked against the remaining bytes before anything is allocated for it.
 @usableFromInline package struct JuteReader: ~Escapable {
     @usableFromInline let bytes: RawSpan
     /// The offset of the next byte to read.
@@ -53,7 +53,7 @@
         return start..<position
     }
 
-    /// The same where null is not allowed.
+    /// Like `readRange`, but null is an error.
     @inlinable @inline(__always)
     package mutating func readPresentRange() throws(WireError) -> Range<Int> {
         guard let range = try readRange() else { throw .unexpectedNull }
@@ -79,8 +79,8 @@
 
     /// A vector's count: nil for null, and any other negative count reads as empty.
     ///
-    /// - Parameter elementSize: the least number of bytes an element takes, at least 1.
-    /// - Throws: `lengthOutOfBounds` if so many elements cannot be in the bytes that are left.
+    /// - Parameter elementSize: the minimum encoded size of an element, at least 1.
+    /// - Throws: `lengthOutOfBounds` if that many elements cannot fit in the remaining bytes.
     package mutating func readCount(elementSize: Int) throws(WireError) -> Int? {
         let count = try readInt()
         if count == -1 { return nil }
@@ -89,19 +89,18 @@
         return Int(count)
     }
 
-    /// Moves over bytes that are of no interest.
     package mutating func skip(_ count: Int) throws(WireError) {
         try need(count)
         position += count
     }
 
-    /// The bytes of a range that `readRange` gave.
+    /// The bytes of a range that `readRange` returned.
     @_lifetime(copy self)
     @inlinable package func span(_ range: Range<Int>) -> RawSpan {
         bytes.extracting(range)
     }
 
-    /// Nil for nil.
+    /// Returns nil for a nil range.
     @_lifetime(copy self)
     @inlinable package func span(_ range: Range<Int>?) -> RawSpan? {
         if let range { span(range) } else { nil }
@@ -121,7 +120,7 @@ extension [UInt8] {
     @inlinable package var raw: RawSpan {
         @_lifetime(borrow self) get {
             #if canImport(Darwin)
-                // An array's own span asks for macOS 26, a slice's does not.
+                // `Array.span` requires macOS 26, but `ArraySlice.span` does not.
                 return unsafe _overrideLifetime(self[...].span.bytes, borrowing: self)
             #else
                 return unsafe span.bytes
@@ -133,7 +132,7 @@ extension [UInt8] {
         self = unsafe bytes.withUnsafeBytes { unsafe [UInt8]($0) }
     }
 
-    /// Nil for nil, as null is read.
+    /// Returns nil for nil, which represents null.
     package init?(copying bytes: RawSpan?) {
         guard let bytes else { return nil }
         self.init(copying: bytes)

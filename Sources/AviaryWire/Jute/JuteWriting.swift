@@ -35,7 +35,7 @@ extension ByteBuffer {
         for element in elements { writeElement(&self, element) }
     }
 
-    /// Leaves room for a frame's length, to be filled in by `endFrame`.
+    /// Writes a placeholder for the frame's length, which `endFrame` fills in.
     package mutating func beginFrame() -> Int {
         let start = writerIndex
         writeInteger(0, as: Int32.self)
@@ -47,13 +47,13 @@ extension ByteBuffer {
     }
 }
 
-/// The length in front of a frame.
+/// The size of a frame's length prefix.
 let frameLengthByteCount = 4
 
-/// A place for a record whose length is known, filled field by field.
+/// A preallocated region for a record of known size, written field by field.
 ///
-/// Each write to a `ByteBuffer` makes sure of its room and of who else holds it, which costs more
-/// than the write does; here that is done once for the record.
+/// Every `ByteBuffer` write checks capacity and uniqueness, which costs more than the write itself.
+/// Here those checks run once per record.
 @safe @usableFromInline package struct JuteFields: ~Copyable {
     @usableFromInline let bytes: UnsafeMutableRawBufferPointer
     @usableFromInline var count = 0
@@ -72,10 +72,10 @@ let frameLengthByteCount = 4
         count = end
     }
 
-    /// What a buffer or string takes.
+    /// The encoded size of a buffer or string.
     @inlinable package static func byteCount(of source: RawSpan) -> Int { 4 + source.byteCount }
 
-    /// What an array takes, or null.
+    /// The encoded size of a nullable buffer.
     package static func byteCount(of source: [UInt8]?) -> Int { 4 + (source?.count ?? 0) }
 
     @inlinable package func hasRoom(for source: RawSpan) -> Bool {
@@ -90,7 +90,7 @@ let frameLengthByteCount = 4
         writeBytes(source)
     }
 
-    /// As they are, without a length.
+    /// Writes raw bytes, without a length prefix.
     @inlinable @inline(__always) package mutating func writeBytes(_ source: RawSpan) {
         let end = count + source.byteCount
         unsafe precondition(end <= bytes.count, "the record is no longer than it was said to be")
@@ -102,7 +102,7 @@ let frameLengthByteCount = 4
         count = end
     }
 
-    /// The same; nil is written as null.
+    /// A buffer or string; nil is written as null.
     @inlinable @inline(__always) package mutating func write(_ source: RawSpan?) {
         if let source { write(source) } else { write(Int32(-1)) }
     }
@@ -113,10 +113,10 @@ let frameLengthByteCount = 4
 }
 
 extension ByteBuffer {
-    /// - Precondition: `write` fills exactly so many bytes.
+    /// - Precondition: `write` writes exactly `byteCount` bytes.
     @inlinable @inline(__always)
     package mutating func writeFields(byteCount: Int, _ write: (inout JuteFields) -> Void) {
-        // The steps of `writeWithUnsafeMutableBytes`, of which NIO inlines none.
+        // Open-codes `writeWithUnsafeMutableBytes`, which NIO does not inline.
         if writableBytes < byteCount { reserveCapacity(minimumWritableBytes: byteCount) }
         let start = writerIndex
         unsafe withVeryUnsafeMutableBytes { all in
@@ -129,7 +129,7 @@ extension ByteBuffer {
         moveWriterIndex(to: start + byteCount)
     }
 
-    /// For what ends when there is no more room: `write` fills some of so many bytes or more.
+    /// Gives `write` a region of at least `byteCount` bytes, which it need not fill.
     package mutating func writeFields(atLeast byteCount: Int, _ write: (inout JuteFields) -> Void) {
         _ = unsafe writeWithUnsafeMutableBytes(minimumWritableBytes: byteCount) { room in
             var fields = unsafe JuteFields(room)

@@ -1,4 +1,4 @@
-/// Why bytes could not be read as the record they should hold.
+/// An error in decoding a record.
 @usableFromInline package enum WireError: Error, Hashable, Sendable {
     /// The bytes end before the record does.
     case truncated

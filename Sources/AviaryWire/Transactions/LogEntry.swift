@@ -1,12 +1,12 @@
 package import NIOCore
 
-/// A transaction as it stands in the log and travels in a proposal: header, record, digest.
+/// A transaction in its log and proposal format: header, record and digest.
 package struct LogEntry: WireRecord, Hashable {
     package var header: TxnHeader
     package var txn: Txn
     package var digest: TxnDigest?
 
-    /// What an entry takes besides its record, at most.
+    /// The maximum size of an entry, excluding its record.
     package static let frameByteCount = TxnHeader.byteCount + TxnDigest.byteCount
 
     package init(header: TxnHeader, txn: Txn, digest: TxnDigest?) {
@@ -19,7 +19,7 @@ package struct LogEntry: WireRecord, Hashable {
         try self.init(TxnHeader(from: &reader), restFrom: &reader)
     }
 
-    /// What follows a header.
+    /// Decodes the rest of an entry whose header has been read.
     package init(
         _ header: TxnHeader, restFrom reader: inout JuteReader
     ) throws(WireError) {
@@ -32,7 +32,7 @@ package struct LogEntry: WireRecord, Hashable {
         self.init(header: header, txn: txn, digest: try Self.readDigest(from: &reader))
     }
 
-    /// What may follow the record.
+    /// Reads the optional digest after the record.
     package static func readDigest(
         from reader: inout JuteReader
     ) throws(WireError) -> TxnDigest? {
@@ -55,7 +55,7 @@ package struct LogEntry: WireRecord, Hashable {
         return TxnHeader.byteCount + txn.byteCount(type: header.type) + digestByteCount
     }
 
-    /// In a buffer of its own, as large as it is.
+    /// The entry encoded into a new buffer of exactly its size.
     package var encoded: ByteBuffer {
         let byteCount = byteCount
         var buffer = ByteBufferAllocator().buffer(capacity: byteCount)

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Puts a log entry together: the header, a record or the parts of a multi, and the digest.
+/// Builds a log entry: the header, one record or the parts of a multi, and the digest.
 package struct LogEntryWriter: ~Copyable {
     private let header: TxnHeader
     private var bytes: ByteBuffer
@@ -8,8 +8,8 @@ package struct LogEntryWriter: ~Copyable {
     private var lastStart = 0
 
     /// - Parameters:
-    ///   - bodyByteCount: of the request, which takes about as many as its record.
-    ///   - buffer: an empty one to write into.
+    ///   - bodyByteCount: the size of the request body, an estimate of the record's size.
+    ///   - buffer: an empty buffer to reuse.
     package init(_ header: TxnHeader, bodyByteCount: Int, reusing buffer: consuming ByteBuffer) {
         self.header = header
         bytes = consume buffer
@@ -24,13 +24,13 @@ package struct LogEntryWriter: ~Copyable {
     }
 
     private static let countByteCount = 4
-    /// What a record may have more than its request: a sequence number and a flag.
+    /// How much larger than its request a record can be: a sequence number and a flag.
     private static let spareByteCount = 16
 
-    /// What a multi's entry will take with its digest.
+    /// The current size of a multi's entry, including the digest.
     package var byteCount: Int { bytes.writerIndex + TxnDigest.byteCount }
 
-    /// The record, or that of the next part.
+    /// Writes the record, or the next part of a multi.
     @inline(__always)
     package mutating func write(
         _ type: OpCode, byteCount: Int, _ write: (inout JuteFields) -> Void
@@ -51,21 +51,21 @@ package struct LogEntryWriter: ~Copyable {
         }
     }
 
-    /// A part that failed.
+    /// Writes an error record.
     package mutating func writeError(_ code: Int32) {
         write(.error, byteCount: 4) { $0.write(code) }
     }
 
-    /// What `writeError` takes.
+    /// The size of an error part in a multi.
     package static let errorByteCount = Txn.Part.frameByteCount + 4
 
-    /// Takes back all parts.
+    /// Discards all parts.
     package mutating func dropAll() {
         bytes.moveWriterIndex(to: TxnHeader.byteCount + Self.countByteCount)
         partCount = 0
     }
 
-    /// Takes back the last part.
+    /// Discards the last part.
     package mutating func dropLast() {
         bytes.moveWriterIndex(to: lastStart)
         partCount -= 1

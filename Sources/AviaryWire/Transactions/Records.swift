@@ -1,8 +1,8 @@
-/// A node's new data, where it stands: the body of a request and its record in the log are alike but
-/// for what the version means.
+/// A setData, borrowed from its buffer. The request body and the log record have the same layout,
+/// and differ only in the meaning of the version.
 package struct SetDataRecord: ~Escapable {
     package let path: RawSpan
-    /// Nil is null.
+    /// Nil for null data.
     package let data: RawSpan?
     package let version: Int32
 
@@ -33,7 +33,7 @@ package struct SetDataRecord: ~Escapable {
     }
 }
 
-/// A path and a version, where they stand: the body of a delete or a check, and a check's record.
+/// A borrowed path and a version: the body of a delete or check request, or a check's log record.
 package struct VersionRecord: ~Escapable {
     package let path: RawSpan
     /// -1 matches any version.
@@ -61,7 +61,7 @@ package struct VersionRecord: ~Escapable {
     }
 }
 
-/// A new ACL, where its path stands: the body of a request, and its record.
+/// A setACL with a borrowed path: the request body or the log record.
 package struct SetACLRecord: ~Escapable {
     package let path: RawSpan
     package let acl: [ACL]?
@@ -93,10 +93,10 @@ package struct SetACLRecord: ~Escapable {
     }
 }
 
-/// A new node as the log has it, where it stands.
+/// The log record of a create, borrowed from its buffer.
 package struct CreateRecord: ~Escapable {
     package let path: RawSpan
-    /// Nil is null.
+    /// Nil for null data.
     package let data: RawSpan?
     package let acl: [ACL]
     package let isEphemeral: Bool
@@ -155,6 +155,6 @@ package struct CreateRecord: ~Escapable {
         if type == .createTTL { fields.write(ttlMilliseconds) }
     }
 
-    /// Whether the record says if the node is ephemeral.
+    /// Whether the record has an ephemeral flag.
     private static func hasFlag(_ type: OpCode) -> Bool { type == .create || type == .create2 }
 }

@@ -1,7 +1,7 @@
-/// What a transaction does, with everything that was decided when it was prepared.
+/// The body of a transaction, fully resolved when it was prepared.
 package enum Txn: Hashable, Sendable {
     case createSession(timeoutMilliseconds: Int32)
-    /// Nil from servers that did not write the list; the session's ephemerals are meant.
+    /// Nil if the server did not log the list, which means all of the session's ephemerals.
     case closeSession(ephemerals: [Path]?)
     case create(CreateTxn)
     /// delete and deleteContainer.
@@ -9,10 +9,10 @@ package enum Txn: Hashable, Sendable {
     /// setData and reconfig.
     case setData(path: Path, data: [UInt8]?, version: Int32)
     case setACL(path: Path, acl: [ACL], version: Int32)
-    /// `version` is one more than what the node has.
+    /// `version` is the node's version plus one.
     case check(path: Path, version: Int32)
     case multi([Part])
-    /// A request that was refused: it took a zxid and changes nothing.
+    /// A failed request, which consumed a zxid but changes nothing.
     case error(Int32)
 
     /// One operation of a multi; `type` is `.error` for all of them if the multi failed.
@@ -52,7 +52,7 @@ package struct CreateTxn: Hashable, Sendable {
 // MARK: - Writing
 
 extension Txn {
-    /// What the record takes that follows a header of this type. O(parts and entries).
+    /// The encoded size of the record after a header of this type. O(parts and entries).
     package func byteCount(type: OpCode) -> Int {
         switch self {
         case .createSession, .error: return 4
@@ -96,7 +96,7 @@ extension Txn {
 extension Txn.Part {
     static let frameByteCount = 8
 
-    /// With its type and length.
+    /// The encoded size, including the type and length.
     package var byteCount: Int { Self.frameByteCount + txn.byteCount(type: type) }
 
     fileprivate func write(to fields: inout JuteFields) {
@@ -104,16 +104,16 @@ extension Txn.Part {
         txn.write(type: type, to: &fields)
     }
 
-    /// What stands in front of a part's record.
+    /// Writes the type and length that precede a part's record.
     static func writeFrame(_ type: OpCode, byteCount: Int, to fields: inout JuteFields) {
-        // Apache 3.8 passes over a create2 here when it reads its log; it writes a create.
+        // Write create2 as create, as Apache does: 3.8 skips a create2 part when it reads its log.
         fields.write((type == .create2 ? .create : type).rawValue)
         fields.write(Int32(byteCount))
     }
 }
 
 extension CreateTxn {
-    /// The same where it stands.
+    /// A borrowed view of this transaction.
     package var record: CreateRecord {
         @_lifetime(borrow self) get {
             CreateRecord(

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Who asked for a transaction, and its place in the order of all.
+/// A transaction's origin, zxid, time and type.
 package struct TxnHeader: WireRecord, Hashable {
     package var session: SessionID
     package var cxid: Int32
@@ -33,7 +33,7 @@ package struct TxnHeader: WireRecord, Hashable {
     }
 
     static let byteCount = 32
-    /// Where the type stands, for who needs nothing else.
+    /// The offset of the type field, for callers that need nothing else.
     package static let typeOffset = 28
 
     @inline(__always)

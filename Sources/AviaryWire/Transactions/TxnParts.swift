@@ -1,17 +1,17 @@
-/// Where the operations of a multi are in its record.
+/// The positions of a multi's operations within its record.
 package struct TxnParts: Sendable {
     package struct Part: Sendable {
-        /// `.error` for what failed, and for what came after it.
+        /// `.error` for the operation that failed and those after it.
         package let type: OpCode
-        /// Of the reader's bytes.
+        /// A range in the reader's bytes.
         package let record: Range<Int>
     }
 
     package private(set) var list: [Part] = []
-    /// Whether one of them is an error, so that none is applied.
+    /// Whether any part is an error, in which case none is applied.
     package private(set) var haveFailed = false
 
-    /// Steps over the record. What is in the parts is not looked at.
+    /// Consumes the record without decoding the parts.
     package init(from reader: inout JuteReader) throws(WireError) {
         let count = try reader.readCount(elementSize: 8) ?? 0
         list.reserveCapacity(count)

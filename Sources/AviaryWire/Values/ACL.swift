@@ -16,7 +16,7 @@ public struct Permissions: OptionSet, Hashable, Sendable {
     public static let all = Permissions(rawValue: 31)
 }
 
-/// An identity: of a connection, or one that an ACL entry names.
+/// A scheme and an id, which identify a client or the subject of an ACL entry.
 public struct Identity: Hashable, Sendable {
     public var scheme: ByteString
     public var id: ByteString
@@ -29,7 +29,7 @@ public struct Identity: Hashable, Sendable {
 
 /// One entry of a node's access control list.
 public struct ACL: WireRecord, Hashable, Sendable {
-    /// Stored and returned as they came: bits outside `all` mean nothing.
+    /// Stored and returned verbatim; bits outside `all` are ignored.
     public var permissions: Permissions
     public var identity: Identity
 
@@ -39,14 +39,15 @@ public struct ACL: WireRecord, Hashable, Sendable {
     }
 
     public static let openToAll = [ACL(.all, "world", "anyone")]
-    /// Everything, for whoever creates the node: for clients that have authenticated.
+    /// Grants all permissions to the node's creator, which must have authenticated.
     public static let creatorOnly = [ACL(.all, "auth", "")]
     /// The ACL of `/zookeeper/config`.
     public static let readableByAll = [ACL(.read, "world", "anyone")]
 
     package init(from reader: inout JuteReader) throws(WireError) {
         permissions = Permissions(rawValue: try reader.readInt())
-        // A null scheme is no scheme that anyone provides; a null id is fine where ids mean nothing.
+        // A null scheme becomes "", which matches no provider. A null id is allowed only for
+        // schemes that ignore it.
         let scheme = try reader.readString() ?? ""
         let id = try reader.readString()
         guard let id = id ?? (scheme == "auth" || scheme == "" ? "" : nil) else {
@@ -61,17 +62,17 @@ public struct ACL: WireRecord, Hashable, Sendable {
         buffer.writeJute(identity.id)
     }
 
-    /// The least bytes an entry takes on the wire.
+    /// The minimum encoded size of an entry.
     package static let minimumByteCount = 12
 
-    /// The bytes it takes on the wire.
+    /// The encoded size.
     package var byteCount: Int {
         Self.minimumByteCount + identity.scheme.bytes.count + identity.id.bytes.count
     }
 
     /// Nil for a null list.
     package static func readList(from reader: inout JuteReader) throws(WireError) -> [ACL]? {
-        // Nearly every node has this one, which is not made anew for each.
+        // Fast path: nearly every node has this ACL, so share one array.
         if startsWithOpenToAll(reader) {
             try reader.skip(openToAllBytes.count)
             return openToAll
@@ -105,7 +106,7 @@ public struct ACL: WireRecord, Hashable, Sendable {
         }
     }
 
-    /// `openToAll` as it is on the wire.
+    /// `openToAll`, encoded.
     private static let openToAllBytes: [UInt8] = {
         var buffer = ByteBuffer()
         buffer.writeVector(openToAll) { $1.write(to: &$0) }

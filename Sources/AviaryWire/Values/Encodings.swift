@@ -59,7 +59,7 @@ package enum Base64 {
 package enum Hexadecimal {
     private static let digits = [UInt8]("0123456789abcdef".utf8)
 
-    /// Two digits a byte.
+    /// Two digits per byte.
     package static func encode(_ bytes: some Sequence<UInt8>) -> ByteString {
         ByteString(bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] })
     }

@@ -1,4 +1,4 @@
-/// A znode's path as its UTF-8 bytes: equal only where the bytes are.
+/// A znode path, stored and compared as UTF-8 bytes.
 public struct Path: Hashable, Comparable, Sendable, ExpressibleByStringInterpolation,
     CustomStringConvertible
 {
@@ -29,7 +29,7 @@ public struct Path: Hashable, Comparable, Sendable, ExpressibleByStringInterpola
         left.bytes.lexicographicallyPrecedes(right.bytes)
     }
 
-    /// How many bytes the parent's path takes, as a prefix of this one: 0 is the root. Nil if there
+    /// The length of the parent's path, which is a prefix of this one; 0 for the root. Nil if there
     /// is no slash.
     package var parentLength: Int? { bytes.raw.parentLength }
 
@@ -39,15 +39,15 @@ public struct Path: Hashable, Comparable, Sendable, ExpressibleByStringInterpola
         return length == 0 ? .root : Path([UInt8](bytes[..<length]))
     }
 
-    /// What follows the last slash.
+    /// The last component.
     package var name: ArraySlice<UInt8> {
         bytes[((parentLength ?? -1) + 1)...]
     }
 
-    /// What follows the last slash, as text.
+    /// The last component, as text.
     public var lastComponent: String { String(decoding: name, as: UTF8.self) }
 
-    /// The name of the node below the root that this path leads through.
+    /// The first component.
     package var topName: ArraySlice<UInt8> {
         bytes.dropFirst().prefix { $0 != UInt8(ascii: "/") }
     }
@@ -69,7 +69,7 @@ public struct Path: Hashable, Comparable, Sendable, ExpressibleByStringInterpola
         parent.child(name.utf8)
     }
 
-    /// Whether this is `top` or a path below it, by whole names.
+    /// Whether this is `top` or a descendant of it.
     package func isWithin(_ top: Path) -> Bool {
         if top == .root || self == top { return true }
         return bytes.starts(with: top.bytes) && bytes[top.bytes.count] == UInt8(ascii: "/")

@@ -1,5 +1,5 @@
 extension RawSpan {
-    /// A word at a time, of which the last may overlap: what is compared here is mostly short.
+    /// Compares a word at a time, with an overlapping last word, because most inputs are short.
     @inlinable
     package func isEqual(to other: RawSpan) -> Bool {
         let count = byteCount

@@ -1,6 +1,6 @@
-/// What a path's bytes say, wherever they are.
+/// Path operations on borrowed bytes.
 extension RawSpan {
-    /// How many bytes the parent's path takes, as a prefix of this one: 0 is the root. Nil if there
+    /// The length of the parent's path, which is a prefix of this one; 0 for the root. Nil if there
     /// is no slash.
     package var parentLength: Int? { lastOffset(of: UInt8(ascii: "/")) }
 
@@ -33,7 +33,7 @@ extension RawSpan {
         }
     }
 
-    /// Refused are the UTF-16 units 0000–001f, 007f–009f, d800–f8ff and fff0–ffff.
+    /// Rejects the UTF-16 code units 0000–001f, 007f–009f, d800–f8ff and fff0–ffff.
     private var hasOnlyAllowedCharacters: Bool {
         if hasOnlyPrintableASCII { return true }
         var isASCII = true
@@ -48,7 +48,8 @@ extension RawSpan {
         }
     }
 
-    /// Whether this is a valid path of printable ASCII without a name that begins with a dot.
+    /// The fast path of `isValidPath`: a valid path of printable ASCII in which no name starts with
+    /// a dot.
     private var isPlainPath: Bool {
         let slash = UInt8(ascii: "/")
         guard byteCount > 8, byte(at: 0) == slash, byte(at: byteCount - 1) != slash else {
@@ -64,12 +65,12 @@ extension RawSpan {
                     | Self.places(of: UInt8(ascii: "."), in: following))
             if isBad != 0 || !Self.isPrintableASCII(bytes) { return false }
             if offset == byteCount - 9 { return Self.isPrintableASCII(following) }
-            // The last nine may begin among those that were looked at.
+            // The last nine bytes may overlap those already checked.
             offset = Swift.min(offset + 8, byteCount - 9)
         }
     }
 
-    /// May be wrong where it says no.
+    /// May give false negatives.
     private var hasOnlyPrintableASCII: Bool {
         if byteCount < 8 {
             for offset in 0..<byteCount where !(0x20..<0x7f).contains(byte(at: offset)) {
@@ -101,19 +102,19 @@ extension RawSpan {
 
     // MARK: Eight bytes at a time
 
-    /// The first in the lowest bits.
+    /// Little-endian: the first byte is in the lowest bits.
     private func word(at offset: Int) -> UInt64 {
         UInt64(littleEndian: unsafe unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self))
     }
 
-    /// The top bit of each byte that is the wanted one.
+    /// A mask with the top bit set in each byte that equals `wanted`.
     private static func places(of wanted: UInt8, in word: UInt64) -> UInt64 {
         let difference = word ^ UInt64(wanted) &* 0x0101_0101_0101_0101
         let low: UInt64 = 0x7f7f_7f7f_7f7f_7f7f
         return ~(((difference & low) &+ low) | difference | low)
     }
 
-    /// Subtracting borrows from the top bit of a byte that is too small. May be wrong where it says no.
+    /// The subtraction sets the top bit of any byte that is too small. May give false negatives.
     private static func isPrintableASCII(_ word: UInt64) -> Bool {
         let control = word &- 0x2020_2020_2020_2020
         let delete = (word ^ 0x7f7f_7f7f_7f7f_7f7f) &- 0x0101_0101_0101_0101

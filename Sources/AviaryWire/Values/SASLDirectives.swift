@@ -1,8 +1,8 @@
-/// The text of DIGEST-MD5's tokens: names and values, which may be quoted, with commas between them.
+/// The syntax of DIGEST-MD5 tokens: comma-separated `name=value` pairs, with optional quotes.
 ///
 /// Source: RFC 2831, section 7.1.
 package enum SASLDirectives {
-    /// Nil if they cannot be read, or one stands there twice. Names are in lower case.
+    /// Nil if the token is malformed or repeats a directive. Names are lowercased.
     package static func read(_ token: [UInt8]) -> [String: [UInt8]]? {
         var values: [String: [UInt8]] = [:]
         var rest = token[...]

@@ -1,4 +1,4 @@
-/// A member's number in its ensemble (`myid`).
+/// A server's id in its ensemble (`myid`).
 package struct ServerID: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let rawValue: Int64
 

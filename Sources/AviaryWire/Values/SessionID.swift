@@ -1,4 +1,4 @@
-/// A session's number, unique in the ensemble: the server's id in the top byte, then time, then a
+/// A session id, unique in the ensemble: the server id in the top byte, then a timestamp, then a
 /// counter.
 public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var rawValue: Int64
@@ -9,7 +9,7 @@ public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible
 
     public static let none = SessionID(0)
 
-    /// The first id that a server gives out after it starts; each next one is one more.
+    /// The first id that a server assigns after startup; later ones increment it.
     ///
     /// Source: SessionTrackerImpl.initializeNextSessionId, ZooKeeper 3.9.5.
     package static func first(server: UInt8, monotonicMilliseconds: Int64) -> SessionID {
@@ -31,8 +31,8 @@ public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible
 
     public var description: String { "0x" + String(UInt64(bitPattern: rawValue), radix: 16) }
 
-    /// The 16 bytes that let a client reattach. They follow from the id, so that any server of an
-    /// ensemble can check them; they guard against mistakes, not against attackers.
+    /// The 16-byte password for resuming the session. It is derived from the id, so that any server
+    /// can verify it, and so guards against mistakes but not attackers.
     ///
     /// Source: ZooKeeperServer.generatePasswd (`java.util.Random` seeded with the id), 3.9.5.
     package var password: [UInt8] {

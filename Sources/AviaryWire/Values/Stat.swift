@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// What a client sees of a node besides its data: 68 bytes on the wire.
+/// A node's metadata as clients see it; 68 bytes on the wire.
 public struct Stat: WireRecord, Hashable, Sendable {
     public var czxid: Zxid = .zero
     public var mzxid: Zxid = .zero

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// What is kept of a node besides its data and ACL: 60 bytes in a snapshot.
+/// A node's stored metadata; 60 bytes in a snapshot.
 ///
 /// `cversion` here counts the children ever created; clients see `2 · cversion − numChildren`.
 package struct StatPersisted: WireRecord, Hashable {
@@ -16,7 +16,7 @@ package struct StatPersisted: WireRecord, Hashable {
 
     package init() {}
 
-    /// What a node has right after it was created.
+    /// The stat of a newly created node.
     package init(createdBy zxid: Zxid, at time: Int64, owner: NodeOwner) {
         czxid = zxid
         mzxid = zxid
@@ -57,7 +57,7 @@ package struct StatPersisted: WireRecord, Hashable {
     }
 }
 
-/// The stored `ephemeralOwner`: a session, or a mark of a container or TTL node.
+/// The stored `ephemeralOwner`: a session id, or a marker for a container or TTL node.
 package struct NodeOwner: RawRepresentable, Hashable, Sendable {
     package var rawValue: Int64
 

@@ -1,4 +1,4 @@
-/// A transaction's number: the leader's epoch in the high 32 bits, a counter in the low 32.
+/// A transaction id: the leader's epoch in the high 32 bits, and a counter in the low 32.
 public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var rawValue: Int64
 
@@ -12,13 +12,13 @@ public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var counter: UInt32 { UInt32(truncatingIfNeeded: rawValue) }
     public var next: Zxid { Zxid(rawValue &+ 1) }
 
-    /// The epoch for a new history whose clients may have seen an older one, nobody knows how much of
-    /// it. It rises every ten minutes from 2026 on, which elections do not keep up with, and keeps zxids below
-    /// 2^53, exact as doubles, until 2065. A history that is beyond that range already keeps the clock that took
-    /// it there: the minutes since 2020.
+    /// A clock-derived epoch for a new history, whose clients may have seen an unknown amount of an
+    /// older one. It increases every ten minutes from 2026, which outpaces elections and keeps
+    /// zxids below 2^53 (exact as doubles) until 2065. A history that is already beyond that range
+    /// keeps the formula that put it there: minutes since 2020.
     ///
     /// - Parameters:
-    ///   - milliseconds: the time, since 1970 began.
+    ///   - milliseconds: the current time, since 1970.
     ///   - known: the highest epoch that the older history is known to have reached.
     package static func epochByClock(
         atMilliseconds milliseconds: Int64, after known: Int64 = 0
@@ -41,39 +41,41 @@ public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
 
     package init(epoch: Int64) { self.init(epoch << 32) }
 
-    /// No transaction has this zxid: it stands for all that came before its epoch.
+    /// Whether the counter is 0. No transaction has such a zxid; it represents everything before
+    /// its epoch.
     package var beginsEpoch: Bool { counter == 0 }
 
-    /// What has to be here if it follows another without a gap: the next one, or the first of a later
-    /// epoch, which has the counter 1.
+    /// The value that this zxid must have to follow `last` without a gap: the next counter value,
+    /// or counter 1 of a later epoch.
     package func successor(of last: Zxid) -> Zxid {
-        // A standalone server of Apache's begins no epoch, and counts on when the counter is used up.
+        // A standalone Apache server starts no new epoch; its counter just carries into the epoch
+        // bits.
         epoch == last.epoch || self == last.next ? last.next : Zxid(epoch: Int64(epoch)).next
     }
 
-    /// Whether a learner that has a transaction takes this one next. No leader proposes one with a
-    /// counter of 0, which a standalone server of Apache's may have logged.
+    /// Whether a learner whose last zxid is `last` accepts this one next. Leaders never propose a
+    /// counter of 0, although a standalone Apache server may have logged one.
     package func follows(_ last: Zxid) -> Bool { counter > 0 && self == successor(of: last) }
 
-    /// Whether this is so many further in the same epoch.
+    /// Whether this is `count` transactions after `first`, in the same epoch.
     package func comes(_ count: Int, after first: Zxid) -> Bool {
         epoch == first.epoch && rawValue - first.rawValue == Int64(count)
     }
 
-    /// The last of so many in a row.
+    /// The last of `count` consecutive zxids that start with this one.
     package func last(of count: Int) -> Zxid { Zxid(rawValue + Int64(count - 1)) }
 
     // MARK: Special values in quorum packets
 
-    /// Where a packet has no zxid.
+    /// Marks a packet that has no zxid.
     package static let none = Zxid(-1)
-    /// As the end of a learner's log, it makes any leader send a snapshot. Unlike `none`, the learner still
-    /// counts towards the quorum.
+    /// Reported as a learner's last zxid, it makes any leader send a snapshot. Unlike `none`, the
+    /// learner still counts towards the quorum.
     package static let beforeAll = Zxid(-2)
 
     /// The zxid of the ping for `LeaderMessage.confirm`, and of its answer.
     package init(round: Int64) { self.init(.min + round) }
 
-    /// Nil unless this zxid stands for a confirmation round.
+    /// Nil unless this zxid encodes a confirmation round.
     package var round: Int64? { self < .beforeAll ? rawValue - .min : nil }
 }
