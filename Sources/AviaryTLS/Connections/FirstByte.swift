@@ -1,7 +1,7 @@
 package import NIOCore
 
-/// Looks at the first byte of a connection, by which its protocol is known: whoever speaks TLS begins with
-/// 0x16, a ZooKeeper client with the length of a short message, a four letter word with a letter.
+/// Detects a connection's protocol from its first byte. TLS starts with 0x16, a ZooKeeper client
+/// with the length of a short message, and a four-letter word with a letter.
 package final class FirstByte: ChannelInboundHandler, RemovableChannelHandler {
     package typealias InboundIn = ByteBuffer
 
@@ -9,14 +9,14 @@ package final class FirstByte: ChannelInboundHandler, RemovableChannelHandler {
 
     /// Nil once it has been called.
     private var decide: ((UInt8, any Channel) throws -> Bool)?
-    /// Whatever else comes is of no interest.
+    /// Whether further input is discarded.
     private var isOver = false
     private let readsItself: Bool
 
     /// - Parameters:
-    ///   - readsItself: the channel reads only when it is told to, and nobody else does that before.
-    ///   - decide: may put handlers behind this one, which then get everything from the first byte on. False:
-    ///     the connection is over, and nothing is passed on.
+    ///   - readsItself: auto-read is off and no other handler reads yet, so this one must.
+    ///   - decide: may add handlers after this one, which receive all input including the first
+    ///     byte. Returning false abandons the connection, and nothing is forwarded.
     package init(
         readsItself: Bool = false, decide: @escaping (UInt8, any Channel) throws -> Bool
     ) {

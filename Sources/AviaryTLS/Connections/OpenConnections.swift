@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// The established connections whose peers a revocation list may name later.
+/// Tracks established connections, so that they can be closed if a peer's certificate is revoked.
 final class OpenConnections: Sendable {
     private struct Connection {
         let channel: any Channel

@@ -5,7 +5,7 @@ import NIOSSL
 final class PeerVerification {
     private let verifier: CertificateVerifier
     private var expectation: TLSExpectation
-    /// The context whose trust store has decided.
+    /// The context whose trust store verified the peer.
     private var owner: TLSContext
     private var chain: [TLSCertificate] = []
     private var leaf: TLSCertificate? { chain.first }
@@ -45,7 +45,7 @@ final class PeerVerification {
     /// The peer of a finished handshake. A resumed session skips the callback, so its certificate is verified here.
     func peer(_ certificate: @autoclosure () -> NIOSSLCertificate?) -> TLSPeer? {
         if !hasBegun, let resumed = certificate()?.parsed {
-            // The name of the address was looked up when the session began.
+            // The reverse DNS lookup was done in the session's original handshake.
             if expectation.otherNames != nil { expectation.names = nil }
             check([resumed], isResumed: true)
         }
@@ -74,7 +74,8 @@ final class PeerVerification {
     }
 }
 
-/// Limits what a stranger can have the TLS library parse before its certificate is verified.
+/// Limits how much an unauthenticated peer can make the TLS library parse before its certificate is
+/// verified.
 final class HandshakeSizeLimit: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer

@@ -3,8 +3,8 @@ import NIOCore
 import NIOSSL
 import Synchronization
 
-/// One side's keys and certificates, ready for connections. Files that change are read again by `refresh`;
-/// established connections stay open unless their certificate is revoked.
+/// The keys and certificates of one TLS endpoint. `refresh` reloads changed files; established
+/// connections stay open unless their certificate is revoked.
 package final class TLSContext: Sendable {
     private struct Material {
         let contexts: [TLSRole: NIOSSLContext]
@@ -12,9 +12,9 @@ package final class TLSContext: Sendable {
         let verifier: CertificateVerifier
         let notices: [String]
         let revocationByteCount: Int
-        /// What the files were like when they were read.
+        /// The files' metadata when they were read.
         let stamps: [FileStamp?]
-        /// Why the files as they are now are not in use.
+        /// Why the latest reload failed.
         var reloadFailure: TLSFileError?
     }
 
@@ -23,10 +23,10 @@ package final class TLSContext: Sendable {
     private let material: Mutex<Material>
     private let connections = OpenConnections()
 
-    /// How long the other side may take to answer that a connection ends.
+    /// How long to wait for the peer's close_notify.
     private static let closingLimit = TimeAmount.seconds(1)
 
-    /// - Parameter roles: the sides that this process takes with these files.
+    /// - Parameter roles: whether this process uses the files as a client, a server or both.
     package convenience init(_ settings: TLSSettings, as roles: Set<TLSRole>) throws(TLSFileError) {
         self.init(settings, roles, try Self.read(settings, roles))
     }
@@ -37,15 +37,15 @@ package final class TLSContext: Sendable {
         self.material = Mutex(material)
     }
 
-    /// What an administrator should know about the files.
+    /// Notices about the files, for the operator.
     package var notices: [String] { material.withLock { $0.notices } }
 
-    /// The certificate that others are shown; nil for a client without one.
+    /// The certificate presented to peers; nil for a client without one.
     package var certificate: CertificateFacts? {
         (own(.server) ?? own(.client)).map { CertificateFacts($0.certificate) }
     }
 
-    /// Whether the key store has different certificates for calling and for being called.
+    /// Whether the key store has different certificates for the client and server roles.
     package var hasKeyPerRole: Bool { own(.client)?.certificate != own(.server)?.certificate }
 
     package var hasFailedReload: Bool { material.withLock { $0.reloadFailure != nil } }
@@ -59,9 +59,9 @@ package final class TLSContext: Sendable {
 
     /// Reads the files again if one of them has changed. Blocks.
     ///
-    /// - Parameter check: throws if what the files hold now must not be used.
-    /// - Returns: whether something new is in use. If it cannot be used, the old stays and each call tries again,
-    ///   but the same error is thrown only once.
+    /// - Parameter check: throws to reject the new contents.
+    /// - Returns: whether new material was loaded. After a failure the old material stays in use
+    ///   and every call retries, but the same error is thrown only once.
     package func refresh(
         check: (TLSContext) throws(TLSFileError) -> Void = { _ in }
     ) throws(TLSFileError) -> Bool {
@@ -86,11 +86,11 @@ package final class TLSContext: Sendable {
         }
     }
 
-    /// Takes the changed trust store and revocation lists alone. Members that got a new CA and its certificates at
-    /// once would otherwise each wait forever for the others to trust it.
+    /// Reloads only the trust store and revocation lists. Otherwise, members that received a new CA
+    /// and new certificates together would wait forever for the others to trust them.
     private func refreshTrust(check: (TLSContext) throws(TLSFileError) -> Void) {
         let current = material.withLock { $0 }
-        // The caller reports why the files are refused as a whole.
+        // Errors are ignored, because the caller reports why the full reload failed.
         guard current.stamps != Self.stamps(settings),
             var next = try? Self.read(settings, roles, keeping: current.keys),
             (try? check(TLSContext(settings, roles, next))) != nil
@@ -99,7 +99,7 @@ package final class TLSContext: Sendable {
         material.withLock { [next] in $0 = next }
     }
 
-    /// Closes the connections whose peer's certificate the current revocation lists name.
+    /// Closes the connections whose peer certificate is now revoked.
     ///
     /// - Returns: the subject of each closed connection's certificate.
     package func closeRevoked() -> [String] { connections.close(revokedBy: verifier) }
@@ -113,7 +113,8 @@ package final class TLSContext: Sendable {
         return !verifier.isRevoked(chain)
     }
 
-    /// Together, since a session that the one resumes was verified by the other.
+    /// Returned as a pair, because a session that the context resumes was verified by that
+    /// verifier.
     func context(for role: TLSRole) -> (NIOSSLContext, CertificateVerifier) {
         material.withLock {
             guard let context = $0.contexts[role] else {
@@ -134,10 +135,10 @@ package final class TLSContext: Sendable {
     private static func read(
         _ settings: TLSSettings, _ roles: Set<TLSRole>, keeping kept: [TLSRole: KeyEntry]? = nil
     ) throws(TLSFileError) -> Material {
-        // Before the files: one that changes meanwhile is read again.
+        // Stat before reading, so that a file that changes meanwhile is reloaded next time.
         let stamps = stamps(settings)
         let store = try settings.keyStore.map(KeyStore.init)
-        // A public CA vouches for hosts, and for nobody's identity as a client.
+        // A server does not default to the system's CAs: they certify hosts, not client identities.
         let trust =
             try settings.trustStore.map(TrustStore.init) ?? (roles == [.server] ? .none : .system)
         var revocations: RevocationList?
@@ -192,7 +193,7 @@ package final class TLSContext: Sendable {
         if role == .client {
             configuration.curves = [.x25519_MLKEM768, .x25519, .secp256r1, .secp384r1, .secp521r1]
         }
-        // Only for their names: `CertificateVerifier` is asked about each chain.
+        // Used only for the CA name list; `CertificateVerifier` verifies every chain.
         let named = role == .server && settings.sendsCANames ? announcedCAs(in: trust) : []
         configuration.trustRoots = .certificates(try named.map { try NIOSSLCertificate($0) })
         configuration.sendCANameList = true

@@ -1,23 +1,24 @@
 import NIOSSL
 
-/// Why an encrypted connection did not come about, or broke; reads on from the other side's name.
+/// Why a TLS connection failed. The description continues a sentence that starts with the peer's
+/// name.
 package struct TLSFailure: Error, Hashable, CustomStringConvertible {
-    /// What an administrator may have to change.
+    /// The kind of failure, which tells an operator what to fix.
     package enum Cause: Sendable, Hashable {
-        /// The other side's certificate is for other hosts.
+        /// The peer's certificate does not match the host.
         case hosts
-        /// The other side's certificate is not for this side of a connection.
+        /// The peer's certificate is not valid for its role as client or server.
         case roles
         case issuer
-        /// The other side has no certificate, or one that has ended, or that cannot be accepted at all.
+        /// The peer's certificate is missing, expired or otherwise invalid.
         case certificate
-        /// The other side refuses this side's certificate.
+        /// The peer rejected our certificate.
         case ownCertificate
         /// No TLS version or cipher suite in common.
         case nothingInCommon
-        /// The other side does not speak TLS.
+        /// The peer does not speak TLS.
         case plain
-        /// The other side has closed the connection, or says nothing.
+        /// The peer closed the connection or did not respond.
         case silence
         case other
     }
@@ -25,7 +26,7 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
     package let description: String
     package let cause: Cause
 
-    /// Whether this side has refused the other's certificate, or the lack of one.
+    /// Whether we rejected the peer's certificate, or its lack of one.
     package var isRefusal: Bool { [.hosts, .roles, .issuer, .certificate].contains(cause) }
 
     package init(_ description: String, cause: Cause = .other) {
@@ -33,7 +34,7 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
         self.cause = cause
     }
 
-    /// - Parameter refusal: what this side had against the other's certificate.
+    /// - Parameter refusal: why we rejected the peer's certificate, if we did.
     init(_ error: any Error, refusal: CertificateRefusal?) {
         if let refusal {
             self.init(
@@ -49,14 +50,14 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
         self.init(known?.1 ?? "breaks TLS: \(Self.reasons(in: text))", cause: known?.2 ?? .other)
     }
 
-    /// What the library names as reasons, without the places in its sources.
+    /// BoringSSL's reason codes, without their source locations.
     private static func reasons(in text: String) -> String {
         let reasons = text.split(separator: "OPENSSL_internal:").dropFirst()
             .map { $0.prefix { $0.isUppercase || $0.isNumber || $0 == "_" } }
         return reasons.isEmpty ? text : reasons.joined(separator: ", ")
     }
 
-    /// Nil for an error that is not the other side's refusal.
+    /// Nil unless the error is a TLS alert from the peer.
     package init?(explaining error: any Error) {
         guard error is BoringSSLError, "\(error)".contains("ALERT") else { return nil }
         self.init(error, refusal: nil)
@@ -88,7 +89,7 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
         (
             "CERTIFICATE_REQUIRED", "needs a certificate, and we have none to show", .ownCertificate
         ),
-        // OpenSSL's clients say so in plain text, where an encrypted record is expected.
+        // OpenSSL clients send this alert in plaintext where an encrypted record is expected.
         ("BAD_PACKET_LENGTH", "refuses our certificate", .ownCertificate),
         ("BAD_CERTIFICATE", "refuses our certificate, or the lack of one", .ownCertificate),
         ("CERTIFICATE_UNKNOWN", "refuses our certificate", .ownCertificate),

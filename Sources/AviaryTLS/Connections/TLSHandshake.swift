@@ -2,9 +2,9 @@ package import NIOCore
 import NIOSSL
 import NIOTLS
 
-/// The other side of an encrypted connection.
+/// The peer of a TLS connection.
 package struct TLSPeer: Sendable {
-    /// The subject of its certificate, as access control lists name it.
+    /// The certificate's subject, in the form used in ACLs.
     package let name: String
     private let certificate: TLSCertificate
     private let isPinned: Bool
@@ -15,21 +15,21 @@ package struct TLSPeer: Sendable {
         name = certificate.name
     }
 
-    /// The hosts and addresses that its certificate is for, for messages.
+    /// The host names and addresses in its certificate, for messages.
     package var hosts: [String] { certificate.hosts }
 
     package func allows(_ role: TLSRole) -> Bool { isPinned || certificate.allows(role) }
 
-    /// Whether its certificate is for one of these hosts or addresses.
+    /// Whether its certificate matches one of these hosts or addresses.
     package func isFor(oneOf names: [String]) -> Bool { certificate.isFor(oneOf: names) }
 }
 
-/// What is expected of the other side's certificate.
+/// The requirements on the peer's certificate.
 package struct TLSExpectation: Sendable {
-    /// Hosts and addresses of which it must be for one; nil: any will do.
+    /// The certificate must match one of these hosts or addresses; nil skips the check.
     package var names: [String]?
     package var roles: [TLSRole]
-    /// More names of which one will do, looked up only if `names` are none of the certificate's.
+    /// Further acceptable names, looked up only if none of `names` matches.
     package var otherNames: (@Sendable () -> EventLoopFuture<[String]>)?
     /// One subject that is also accepted if another context trusts it.
     package var guest: (name: String, context: TLSContext)?
@@ -43,14 +43,14 @@ package struct TLSExpectation: Sendable {
 extension TLSContext {
     package typealias Finished = (Result<TLSPeer?, TLSFailure>) -> Void
 
-    /// Encrypts a connection that the other side has made, on its event loop. What is to read it is put
-    /// behind these handlers, within `finished` at the latest.
+    /// Starts TLS on an accepted connection. Call it on the channel's event loop, and add the
+    /// application's handlers after these, at the latest in `finished`.
     ///
     /// - Parameters:
-    ///   - position: where in the pipeline.
-    ///   - readsItself: the channel reads only when it is told to, and nobody else does that before the end.
-    ///   - finished: called once, on the loop; the other side's certificate, if it was asked for one. After a
-    ///     failure the connection is closed.
+    ///   - position: where to insert the handlers in the pipeline.
+    ///   - readsItself: auto-read is off, so the handshake must issue its own reads.
+    ///   - finished: called once on the event loop, with the peer if it presented a certificate.
+    ///     After a failure the connection is closed.
     package func accept(
         _ channel: any Channel, at position: ChannelPipeline.SynchronousOperations.Position = .last,
         expecting expectation: TLSExpectation = TLSExpectation(roles: [.client]),
@@ -68,10 +68,10 @@ extension TLSContext {
             [HandshakeSizeLimit(verification), tls, handshake], position: position)
     }
 
-    /// Encrypts a connection that this side has made, on its event loop.
+    /// Starts TLS on an outgoing connection. Call it on the channel's event loop.
     ///
     /// - Parameters:
-    ///   - host: whom this side has called, by name or address.
+    ///   - host: the name or address that was connected to.
     ///   - finished: as for `accept`.
     package func connect(
         _ channel: any Channel, to host: String, expecting expectation: TLSExpectation,
@@ -86,19 +86,19 @@ extension TLSContext {
         try channel.pipeline.syncOperations.addHandlers([tls, handshake], position: .last)
     }
 
-    /// The name that a server is told it was called by: never an address.
+    /// The SNI host name; nil for an IP address or an invalid name.
     static func indication(_ host: String) -> String? {
         let isName = host.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F } && host.utf8.count < 256
         return isName && !host.isEmpty && IPText.bytes(of: host) == nil ? host : nil
     }
 }
 
-/// Waits for the end of a handshake, and goes.
+/// Waits for the handshake to complete, then removes itself.
 final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
 
     private let tls: NIOSSLHandler
-    /// Nil: the peer is only looked at.
+    /// Nil if the peer's certificate is only inspected, not verified.
     private let verification: PeerVerification?
     private let limit: TimeAmount
     private let readsItself: Bool
@@ -138,7 +138,7 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
         if readsItself { context.read() }
     }
 
-    /// A peer that is refused after its handshake may have sent requests with it.
+    /// Drops data that a rejected peer sent along with its handshake.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         if !hasFailed { context.fireChannelRead(data) }
     }

@@ -1,26 +1,27 @@
 package import NIOCore
 import NIOSSL
 
-/// What a server shows in a TLS handshake.
+/// The result of inspecting a server's TLS handshake.
 package struct TLSLook: Sendable {
-    /// Its own first; none: it has come to no handshake.
+    /// The server's chain, leaf first; empty if the handshake did not get that far.
     package var certificates: [CertificateFacts] = []
-    /// Whether its certificate is for the host that was called.
+    /// Whether the certificate matches the host that was connected to.
     package var isForHost = false
-    /// Why a client with this trust store would not go on; nil: it would, or has no trust store.
+    /// Why the trust store would reject the chain; nil if it is accepted or there is no trust
+    /// store.
     package var refusal: String?
-    /// Why the handshake came to no end; nil: it did.
+    /// Why the handshake failed; nil if it completed.
     package var failure: TLSFailure?
 
     package init() {}
 }
 
 extension TLSContext {
-    /// Shakes hands with a server that this side has connected to, whatever its certificate: only to look at
-    /// it, and to tell it nothing.
+    /// Performs a handshake that accepts any certificate, only to inspect it. No application data
+    /// may be sent.
     ///
     /// - Parameters:
-    ///   - host: whom this side has called, by name or address.
+    ///   - host: the name or address that was connected to.
     ///   - finished: called once, on the channel's loop. After a failure the connection is closed.
     package func look(
         at channel: any Channel, of host: String, within limit: TimeAmount,

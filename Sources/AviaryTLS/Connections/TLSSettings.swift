@@ -1,9 +1,9 @@
-/// The files of one kind of encrypted connection, and what it demands of the other side.
+/// The files of one TLS endpoint, and its requirements on peers.
 package struct TLSSettings: Sendable, Hashable {
-    /// What a server asks of those who connect.
+    /// Whether a server requires, requests or ignores client certificates.
     package enum ClientCertificate: String, Sendable, Hashable, CaseIterable {
         case need
-        /// Whoever has none is let in all the same.
+        /// A certificate is requested, but optional.
         case want
         case none
     }
@@ -20,14 +20,15 @@ package struct TLSSettings: Sendable, Hashable {
     package var trustStore: StoreFile?
     package var revocationFile: String?
     package var versions: Set<Version> = [.tls12, .tls13]
-    /// By Java's names; none: the library's choice.
+    /// Java's cipher suite names; empty selects the library's defaults.
     package var cipherSuites: [String] = []
     package var clientCertificate = ClientCertificate.need
     package var sendsCANames = true
 
     package init() {}
 
-    /// The suites that the library has, by Java's names. Those of TLS 1.3 cannot be chosen there.
+    /// The supported cipher suites, by their Java names. BoringSSL does not allow choosing among
+    /// the TLS 1.3 suites.
     package static let knownSuites: Set<String> = Set(suitesOf12).union(suitesOf13)
     static let suitesOf13 = [
         "TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256",

@@ -1,14 +1,14 @@
 import SwiftASN1
 
-/// Shortcuts for structures of which only a few parts are of interest.
+/// Helpers for extracting a few fields from an ASN.1 structure.
 extension ASN1Node {
-    /// None, if it is a plain value.
+    /// Empty for a primitive node.
     var children: [ASN1Node] {
         guard case .constructed(let nodes) = content else { return [] }
         return Array(nodes)
     }
 
-    /// None, if it is made of others.
+    /// Empty for a constructed node.
     var value: ArraySlice<UInt8> {
         guard case .primitive(let bytes) = content else { return [] }
         return bytes
@@ -27,7 +27,7 @@ extension ASN1Node {
     }
 }
 
-/// EncryptedPrivateKeyInfo: an algorithm, and the octets that it has made of a key.
+/// EncryptedPrivateKeyInfo: an algorithm identifier and the encrypted key.
 enum EncryptedKey {
     static func octets(of bytes: ArraySlice<UInt8>) -> [UInt8]? {
         guard let parts = try? DER.parse(bytes).children, parts.count == 2 else { return nil }
@@ -47,7 +47,8 @@ enum PKCS7 {
 }
 
 extension DER {
-    /// The values of a file that `cat` has joined. A damaged rest is one more, which then fails to parse.
+    /// Splits concatenated DER values. Trailing garbage becomes one more value, which fails to
+    /// parse.
     static func split(_ bytes: [UInt8]) -> [[UInt8]] {
         var values: [[UInt8]] = []
         var rest = bytes[...]

@@ -5,7 +5,7 @@ import AviaryDigests
 /// Source: sun.security.provider.JavaKeyStore and KeyProtector, Java 17.
 struct JavaKeyStore {
     enum Failure: Error {
-        /// The password is another one, or the file is damaged: both look alike.
+        /// Wrong password or corrupt file; the two are indistinguishable.
         case mismatch
         /// A key has a password other than the store's.
         case keyPassword
@@ -25,8 +25,8 @@ struct JavaKeyStore {
             self.secret = secret
         }
 
-        /// The key in PKCS #8. It was mixed with a chain of digests that begins with the password and
-        /// a salt.
+        /// Decrypts the PKCS #8 key. It is XORed with a SHA-1 keystream derived from the password
+        /// and a salt.
         func open() throws(Failure) -> [UInt8] {
             let length = JavaKeyStore.digestLength
             guard let octets = EncryptedKey.octets(of: protected), octets.count >= 2 * length
@@ -92,7 +92,7 @@ struct JavaKeyStore {
         }
     }
 
-    /// Takes what the file says is there, and never more than there is.
+    /// A bounds-checked reader.
     private struct Reader {
         var rest: ArraySlice<UInt8>
 

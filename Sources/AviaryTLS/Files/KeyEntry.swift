@@ -1,16 +1,16 @@
 import CCertificates
 import NIOSSL
 
-/// A private key, and the certificates that say whose it is: its own first, then each one's issuer.
+/// A private key and its certificate chain, leaf first.
 struct KeyEntry: Sendable {
     let chain: [TLSCertificate]
     let key: NIOSSLPrivateKey
-    /// What Apache could not read about it, with the way out; nil: it can.
+    /// Why Apache could not read this key, and the fix; nil if it could.
     var apacheNote: String?
 
     var certificate: TLSCertificate { chain[0] }
 
-    /// Nil if none of the certificates is the key's.
+    /// Nil if no certificate matches the key.
     init?(_ key: NIOSSLPrivateKey, among certificates: [TLSCertificate]) {
         guard let own = certificates.first(where: key.fits) else { return nil }
         var chain = [own]
@@ -35,7 +35,7 @@ extension NIOSSLPrivateKey {
             ? nil : try? NIOSSLPrivateKey(bytes: Array(der.prefix(count)), format: .der)
     }
 
-    /// Whether a certificate is for this key: the library looks when it is given both.
+    /// Whether the certificate matches this key, which the library checks when it builds a context.
     fileprivate func fits(_ certificate: TLSCertificate) -> Bool {
         guard let certificate = try? NIOSSLCertificate(certificate) else { return false }
         let both = TLSConfiguration.makeServerConfiguration(

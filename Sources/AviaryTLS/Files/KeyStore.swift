@@ -6,7 +6,7 @@ import NIOSSL
     import Foundation
 #endif
 
-/// The private keys of a file, in any format that servers and clients of ZooKeeper are given.
+/// The private keys in a file, in any format that ZooKeeper servers and clients accept.
 struct KeyStore: Sendable {
     let entries: [KeyEntry]
     private let path: String
@@ -31,8 +31,8 @@ struct KeyStore: Sendable {
         }
     }
 
-    /// The key to show to others. Of several, the first whose certificate is in date and may be used
-    /// for this.
+    /// The key to present: the first whose certificate is currently valid for the role, or else the
+    /// first.
     func entry(for role: TLSRole) -> KeyEntry {
         let now = Date()
         let good = entries.first { entry in

@@ -57,7 +57,7 @@ struct LegacyPBE {
         return Array(output.prefix(count))
     }
 
-    /// Repeated up to the end of a block.
+    /// Repeats the bytes to fill a whole number of blocks.
     private static func filled(_ bytes: [UInt8]) -> [UInt8] {
         let length = (bytes.count + blockLength - 1) / blockLength * blockLength
         return (0..<length).map { bytes[$0 % bytes.count] }

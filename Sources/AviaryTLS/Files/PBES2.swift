@@ -2,7 +2,7 @@ import Crypto
 import CryptoExtras
 import SwiftASN1
 
-/// Encryption with a password as today's programs do it: PBKDF2 and AES (RFC 8018).
+/// Modern password-based encryption: PBKDF2 and AES (RFC 8018).
 struct PBES2 {
     private let salt: [UInt8]
     private let rounds: Int
@@ -10,10 +10,10 @@ struct PBES2 {
     private let keyLength: Int
     private let initialVector: [UInt8]
 
-    /// `keytool` takes 10,000 rounds, openssl 2,048, and who asks for much 1,300,000.
+    /// `keytool` uses 10,000 iterations and openssl 2,048; the strictest advice is 1,300,000.
     static let mostRounds = 2_000_000
 
-    /// Nil for any other way.
+    /// Nil for any other algorithm.
     init?(_ algorithm: ASN1Node) {
         let parts = algorithm.children
         guard parts.count == 2, parts[0].objectIdentifier == .pbes2, parts[1].children.count == 2

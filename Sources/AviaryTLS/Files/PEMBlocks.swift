@@ -8,8 +8,8 @@
 struct PEMBlock {
     /// `CERTIFICATE`, `PRIVATE KEY` and the like.
     let label: String
-    /// As the libraries read it: one line after the other, without what an editor or a mail program
-    /// has put around them.
+    /// The block normalized for the libraries, without whitespace added by editors or mail
+    /// programs.
     let text: String
 
     var bytes: [UInt8] { Array(text.utf8) }
@@ -28,7 +28,7 @@ struct PEMBlock {
         label.hasPrefix("ENCRYPTED") || text.contains("Proc-Type: 4,ENCRYPTED")
     }
 
-    /// An empty line belongs between headers and content, and nowhere else.
+    /// Writes a blank line between the headers and the content, and nowhere else.
     private init(_ label: String, _ lines: [Substring]) {
         let headers = lines.prefix { $0.contains(":") }
         let content = lines.dropFirst(headers.count)
@@ -59,7 +59,7 @@ struct PEMBlock {
         }
     }
 
-    /// Some editors save UTF-16. What is no text at all has no block.
+    /// Decodes UTF-8, or UTF-16 as some editors save it. Binary data simply yields no blocks.
     static func text(of bytes: [UInt8]) -> String {
         let marks: [[UInt8]] = [[0xFF, 0xFE], [0xFE, 0xFF]]
         guard let mark = marks.first(where: { bytes.starts(with: $0) }) else {

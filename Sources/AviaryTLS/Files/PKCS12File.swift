@@ -1,10 +1,10 @@
 import NIOSSL
 import SwiftASN1
 
-/// A key store in PKCS #12 (RFC 7292): what there is in it, and under which ciphers.
+/// A PKCS #12 key store (RFC 7292).
 struct PKCS12File {
     enum Failure: Error {
-        /// The password is another one, or the file is damaged: both look alike.
+        /// Wrong password or corrupt file; the two are indistinguishable.
         case mismatch
         case damaged
         case unknownCipher
@@ -12,7 +12,7 @@ struct PKCS12File {
 
     struct TrustedCertificate {
         let certificate: TLSCertificate
-        /// Whether Java's mark says that it is trusted.
+        /// Whether it has Java's trusted-certificate attribute.
         let isMarked: Bool
     }
 
@@ -55,7 +55,7 @@ struct PKCS12File {
         }
     }
 
-    /// Each in the form that the library reads in a PEM file, where it knows all ciphers.
+    /// Decrypts the keys by wrapping each as PEM, where the library supports all ciphers.
     func keys() throws(Failure) -> [NIOSSLPrivateKey] {
         var keys: [NIOSSLPrivateKey] = []
         for bag in keyBags {
@@ -145,6 +145,6 @@ extension ASN1ObjectIdentifier {
     static let encryptedKeyBag: Self = [1, 2, 840, 113_549, 1, 12, 10, 1, 2]
     static let certificateBag: Self = [1, 2, 840, 113_549, 1, 12, 10, 1, 3]
     static let signedData: Self = [1, 2, 840, 113_549, 1, 7, 2]
-    /// By which Java's `keytool` marks what a store trusts.
+    /// The attribute with which Java's `keytool` marks trusted certificates.
     static let trustedKeyUsage: Self = [2, 16, 840, 1, 113_894, 746_875, 1, 1]
 }

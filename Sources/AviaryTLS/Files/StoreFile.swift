@@ -8,17 +8,17 @@ package import AviaryDigests
     import Glibc
 #endif
 
-/// Where a key store or trust store is, and what opens it.
+/// The location and password of a key store or trust store.
 package struct StoreFile: Sendable, Hashable {
     package var path: String
     package var password: Secret<String>?
-    /// A file whose text is the password; it counts before `password`.
+    /// A file that contains the password; it takes precedence over `password`.
     ///
-    /// Source: SecretUtils.readSecret, ZooKeeper 3.9.5, which cuts off one line end.
+    /// Source: SecretUtils.readSecret, ZooKeeper 3.9.5, which strips one trailing newline.
     package var passwordPath: String?
     /// Another PEM file, with the private key; nil: it is in this one, or in `NAME.key` beside `NAME.crt`.
     package var keyPath: String?
-    /// What stands in place of the file; `path` is then what messages call it.
+    /// In-memory contents to use instead of the file; `path` is then only a label for messages.
     package var content: Secret<[UInt8]>?
 
     package init(_ path: String, password: String? = nil, passwordPath: String? = nil) {
@@ -50,12 +50,12 @@ package struct StoreFile: Sendable, Hashable {
         return keyPath ?? (hasSibling ? String(sibling) : nil)
     }
 
-    /// What may change while a process runs.
+    /// The files to check for changes.
     var paths: [String] {
         [content == nil ? path : nil, passwordPath, keyFile].compactMap { $0 }
     }
 
-    /// The password that counts; nil where none is set.
+    /// The effective password; nil if none is set.
     func secret() throws(TLSFileError) -> String? {
         guard let passwordPath else { return password?.exposed }
         let bytes = try FileBytes.read(passwordPath, limit: Self.longestSecret)
@@ -71,7 +71,7 @@ package struct StoreFile: Sendable, Hashable {
 }
 
 enum FileBytes {
-    /// A system's whole bundle of authorities has less than a mebibyte.
+    /// A system's whole CA bundle is under 1 MiB.
     static let longestStore = 64 << 20
 
     static func read(
@@ -98,14 +98,14 @@ enum FileBytes {
         }
     }
 
-    /// Nil: the file is not there, or cannot be looked at.
+    /// Nil if the file does not exist or is inaccessible.
     static func stamp(_ path: String) -> FileStamp? {
         var status = stat()
         guard unsafe stat(path, &status) == 0 else { return nil }
         return FileStamp(status)
     }
 
-    /// Whether users have access who are neither the file's nor of its group.
+    /// Whether the file is world-readable.
     static func isReadableByAll(_ path: String) -> Bool {
         var status = stat()
         return unsafe stat(path, &status) == 0 && status.st_mode & S_IROTH != 0
@@ -116,7 +116,7 @@ enum FileBytes {
 
 private let sysRead = unsafe read
 
-/// What changes when a file is replaced or written again.
+/// File metadata that changes when the file is replaced or rewritten.
 struct FileStamp: Hashable {
     private let inode: UInt64
     private let size: Int64

@@ -1,14 +1,14 @@
 import SwiftASN1
 
-/// What a store is, by its content: names and types in configurations are often wrong, and Java does not
-/// mind either.
+/// A store's format, detected from its content, because configured file names and types are often
+/// wrong and Java tolerates that too.
 enum StoreFormat {
     case pem
     case java
     case pkcs12
     /// Certificates in DER, or a PKCS #7 bundle.
     case certificates([[UInt8]])
-    /// With what to say of a file of this path.
+    /// An unsupported format. The closure builds the error text from the file's path.
     case other((String) -> String)
 
     init(_ bytes: [UInt8]) {

@@ -1,7 +1,7 @@
-/// Why a file with certificates, keys or revocations cannot be used, and the way out.
+/// Why a file with certificates, keys or revocations cannot be used, and how to fix it.
 package struct TLSFileError: Error, Hashable, CustomStringConvertible {
     package let file: String
-    /// Reads on from the file's name.
+    /// Continues a sentence that starts with the file's name.
     package let problem: String
 
     package init(_ file: String, _ problem: String) {

@@ -1,6 +1,6 @@
-/// Reads files for those who want to know only whether they can be used.
+/// Checks whether TLS files can be loaded.
 package enum TLSFiles {
-    /// - Returns: why the file cannot be used; nil: it can.
+    /// - Returns: why the file cannot be used; nil if it can.
     @discardableResult
     package static func read(_ file: StoreFile, asTrustStore: Bool) -> TLSFileError? {
         do throws(TLSFileError) {
@@ -11,7 +11,7 @@ package enum TLSFiles {
         }
     }
 
-    /// The same for a file of revocation lists, whoever has signed them.
+    /// Checks a file of revocation lists, without verifying their signatures.
     @discardableResult
     package static func readRevocations(_ bytes: [UInt8]) -> TLSFileError? {
         do throws(TLSFileError) {

@@ -1,10 +1,10 @@
 import CCertificates
 
-/// The certificates that others may show, or whose issuers may have signed theirs.
+/// The trusted certificates: CAs, and pinned peer certificates.
 struct TrustStore: Sendable {
-    /// The one that expires last comes first.
+    /// Sorted by expiry, latest first.
     let certificates: [TLSCertificate]
-    /// What an administrator should know about the file.
+    /// Notices about the file, for the operator.
     let notices: [String]
     let path: String
     private let bySubject: [UInt32: [TLSCertificate]]
@@ -56,17 +56,18 @@ struct TrustStore: Sendable {
                 + "-importcert -keystore \(path) -file ca.pem -alias ca")
     }
 
-    /// Whether this very certificate is in the store.
+    /// Whether this exact certificate is in the store.
     func contains(_ certificate: TLSCertificate) -> Bool {
         bySubject[certificate.fields.subject_hash]?.contains(certificate) ?? false
     }
 
-    /// By names and key identifiers.
+    /// Matches by name and key identifier.
     func issuers(of certificate: TLSCertificate) -> [TLSCertificate] {
         bySubject[certificate.fields.issuer_hash]?.filter(certificate.names) ?? []
     }
 
-    /// Reads on from a certificate whose chain ends with this one.
+    /// Explains that the issuer of `last` is not trusted, continuing a sentence about the
+    /// certificate.
     func lacking(issuerOf last: TLSCertificate) -> String {
         if certificates.isEmpty { return "cannot be verified: trustStore.location is not set" }
         if bySubject[last.fields.issuer_hash] != nil {
@@ -82,7 +83,8 @@ struct TrustStore: Sendable {
     ) throws(TLSFileError) -> TrustStore {
         do throws(JavaKeyStore.Failure) {
             let trusted = try JavaKeyStore(bytes, password: secret).trusted
-            // One that cannot be read must not shut out those whom the others vouch for.
+            // Skip unreadable certificates, so that they do not lock out peers that the others
+            // certify.
             let found = trusted.compactMap(TLSCertificate.init)
             let notice =
                 "\(path): \(trusted.count - found.count) certificates cannot be read, and are ignored"
@@ -99,7 +101,7 @@ struct TrustStore: Sendable {
             let file = try PKCS12File(bytes, password: secret)
             let found = try file.certificates()
             let marked = found.filter(\.isMarked)
-            // Of a key's own chain nobody has said that it is trusted.
+            // Certificates in a private key's chain are not implicitly trusted.
             if !marked.isEmpty || file.hasKeys {
                 return TrustStore(marked.map(\.certificate), path)
             }

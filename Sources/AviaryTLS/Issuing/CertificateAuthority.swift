@@ -8,7 +8,7 @@ import X509
     import Foundation
 #endif
 
-/// Whose certificate is to be made, and what for.
+/// The subject, hosts and roles of a certificate to issue.
 package struct CertificateRequest: Sendable, Hashable {
     /// The common name.
     package var name: String
@@ -23,20 +23,20 @@ package struct CertificateRequest: Sendable, Hashable {
     }
 }
 
-/// Issues certificates for one ensemble, with keys on the curve P-256, which every client knows.
+/// Issues certificates for one ensemble, with P-256 keys, which every client supports.
 package struct CertificateAuthority: Sendable {
     let certificate: Certificate
     let key: Certificate.PrivateKey
 
     private static let day: TimeInterval = 86_400
-    /// In days; 20 years.
+    /// The CA's validity in days (20 years).
     private static let ownDays = 7300.0
-    /// In days; Apple's systems refuse longer ones.
+    /// A certificate's validity in days; Apple's systems reject longer periods.
     private static let longestDays = 825.0
-    /// Clocks of other machines may be behind.
+    /// How far certificates are backdated, to allow for clock skew.
     static let leeway: TimeInterval = 3600
 
-    /// A new authority that vouches for itself.
+    /// Creates a self-signed CA.
     package init(_ name: String, organization: String) throws {
         key = Certificate.PrivateKey(P256.Signing.PrivateKey())
         let subject = try DistinguishedName {
@@ -57,7 +57,7 @@ package struct CertificateAuthority: Sendable {
             }, issuerPrivateKey: key)
     }
 
-    /// An authority that was made before.
+    /// Loads an existing CA.
     package init(certificateFile: String, keyFile: String) throws(TLSFileError) {
         let blocks = PEMBlock.all(in: try FileBytes.read(certificateFile))
         guard let found = try certificates(of: blocks, certificateFile).first else {
@@ -77,22 +77,22 @@ package struct CertificateAuthority: Sendable {
         self.key = key
     }
 
-    /// What others are given, so that they trust the certificates made here.
+    /// The CA certificate in PEM, for peers' trust stores.
     package var certificateText: String {
         get throws { try certificate.serializeAsPEM().pemString + "\n" }
     }
 
-    /// Whoever has it can make certificates that are trusted.
+    /// The CA's private key in PEM. Anyone who has it can issue trusted certificates.
     package var keyText: String { get throws { try key.serializeAsPEM().pemString + "\n" } }
 
-    /// The name that the certificates made here have in common.
+    /// The organization name shared by all certificates that this CA issues.
     package var organization: String {
         let names = certificate.subject.flatMap { $0 }
         return names.first { $0.type == .RDNAttributeType.organizationName }.map { "\($0.value)" }
             ?? ""
     }
 
-    /// The subject, as it stands in messages.
+    /// The subject, for messages.
     package var name: String { "\(certificate.subject)" }
 
     package func hasIssued(_ issued: IssuedCertificate) -> Bool {
@@ -101,7 +101,7 @@ package struct CertificateAuthority: Sendable {
             && certificate.publicKey.isValidSignature(other.signature, for: other)
     }
 
-    /// Makes a key and a certificate for it.
+    /// Generates a key and issues a certificate for it.
     ///
     /// - Returns: both, as one PEM file.
     package func issue(_ request: CertificateRequest) throws -> String {
@@ -118,8 +118,8 @@ package struct CertificateAuthority: Sendable {
             try ExtendedKeyUsage(request.roles.map { $0 == .client ? .clientAuth : .serverAuth }))
     }
 
-    /// Makes a key, and a certificate with the subject, hosts and purposes of another. Whether the other one
-    /// deserves it is for the caller to check.
+    /// Generates a key and issues a certificate with the subject, hosts and purposes of an existing
+    /// one. The caller must check that it should be renewed.
     ///
     /// - Returns: both, as one PEM file.
     package func renewal(of issued: IssuedCertificate) throws -> String {

@@ -1,10 +1,10 @@
 import SwiftASN1
 
-/// The name of a certificate's subject as Java writes it, which is what access control lists hold.
+/// A certificate's subject in Java's format, which is the form stored in ACLs.
 ///
 /// Source: X500Principal.getName, Java 17 and 25: RFC 2253 with differences of its own.
 enum JavaName {
-    /// The most specific one.
+    /// The most specific common name.
     static func commonName(ofDER bytes: [UInt8]) -> String? {
         let attributes = ((try? DER.parse(bytes))?.children ?? []).flatMap(\.children).map(
             \.children)
@@ -12,7 +12,7 @@ enum JavaName {
             .flatMap(string)
     }
 
-    /// Of a name in DER; empty if the bytes are not one.
+    /// Formats a DER-encoded name; empty if it is malformed.
     static func text(ofDER bytes: [UInt8]) -> String {
         guard let name = try? DER.parse(bytes) else { return "" }
         return name.children.reversed().map { part in
@@ -32,7 +32,7 @@ enum JavaName {
         return "\(keyword ?? "\(type)")=#\(digits.joined())"
     }
 
-    /// Nil for what Java writes as bytes.
+    /// Nil for string types that Java prints in hexadecimal.
     private static func string(_ value: ASN1Node) -> String? {
         let bytes = value.value
         return switch value.identifier {
@@ -48,7 +48,7 @@ enum JavaName {
         }
     }
 
-    /// Works on scalars: what looks like one character may begin with a blank.
+    /// Works on scalars, because a grapheme cluster may start with a space.
     private static func escaped(_ value: String) -> String {
         let scalars = Array(value.unicodeScalars)
         let isBlank = { (scalar: Unicode.Scalar) in scalar == " " || scalar == "\r" }

@@ -10,20 +10,20 @@ package enum TLSRole: Sendable, Hashable, CaseIterable {
     case server
 }
 
-/// What people want to know of a certificate.
+/// A summary of a certificate, for display.
 package struct CertificateFacts: Sendable, Hashable {
-    /// The subject as it stands in access control lists.
+    /// The subject, in the form used in ACLs.
     package let name: String
     package let issuer: String
     /// The hosts and addresses that it is for.
     package let hosts: [String]
-    /// As in 2027-03-01.
+    /// The expiry date, as in 2027-03-01.
     package let lastDay: String
-    /// Whole days until it ends; negative once it has.
+    /// Whole days until expiry; negative once it has expired.
     package let daysLeft: Int
     package let roles: [TLSRole]
 
-    /// Of the certificate in a key store that is shown to others.
+    /// Summarizes the certificate that a key store presents as a server.
     package init(ofKeyIn file: StoreFile) throws(TLSFileError) {
         self.init(try KeyStore(file).entry(for: .server).certificate)
     }
@@ -39,7 +39,7 @@ package struct CertificateFacts: Sendable, Hashable {
 }
 
 extension [String] {
-    /// Hosts that a certificate is for, in a message.
+    /// A certificate's hosts, formatted for a message.
     package var hostList: String { isEmpty ? "no host" : joined(separator: ", ") }
 }
 

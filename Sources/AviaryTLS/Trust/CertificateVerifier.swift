@@ -7,10 +7,10 @@ import Synchronization
     import Foundation
 #endif
 
-/// Why the other side's certificate is not accepted.
+/// Why the peer's certificate is rejected.
 struct CertificateRefusal: Error, Hashable, CustomStringConvertible {
     let name: String
-    /// Reads on from the certificate.
+    /// Continues a sentence that starts with the certificate's name.
     let reason: String
     let cause: TLSFailure.Cause
 
@@ -27,14 +27,15 @@ struct CertificateRefusal: Error, Hashable, CustomStringConvertible {
 final class CertificateVerifier: Sendable {
     let trust: TrustStore
     private let revocations: RevocationList?
-    /// From accepted chains: a resumed session brings only its leaf.
+    /// Intermediates from accepted chains, kept because a resumed session supplies only its leaf.
     private let intermediates = Mutex<Set<TLSCertificate>>([])
 
     /// Source: jdk.tls.maxCertificateChainLength, Java 17.
     static let maximumChainLength = 10
-    /// Partial paths that are followed by their names.
+    /// The limit on partial paths explored by name matching.
     private static let maximumSearchSteps = 32
-    /// Paths whose signatures are checked. That begins at the anchor, so a forged path costs one signature.
+    /// The limit on paths whose signatures are checked. Checking starts at the anchor, so a forged
+    /// path costs one signature.
     private static let maximumValidations = 4
     private static let maximumIntermediates = 1000
 
@@ -44,9 +45,9 @@ final class CertificateVerifier: Sendable {
     }
 
     /// - Parameters:
-    ///   - chain: the other side's certificate, and then issuers in any order.
-    ///   - roles: what the certificate must be for.
-    ///   - names: hosts and addresses of which it must be for one; nil: any will do.
+    ///   - chain: the peer's certificate, followed by issuers in any order.
+    ///   - roles: the roles that the certificate must be valid for.
+    ///   - names: the certificate must match one of these hosts or addresses; nil skips the check.
     func refusal(
         of chain: [TLSCertificate], as roles: [TLSRole], names: [String]? = nil
     ) -> CertificateRefusal? {
@@ -133,7 +134,8 @@ final class CertificateVerifier: Sendable {
                 leaf, .issuer, trust.lacking(issuerOf: partial.last?.last ?? leaf))
     }
 
-    /// What needs no signature. The dates of an anchor do not count, as in Java.
+    /// The checks that need no signature verification. As in Java, an anchor's validity dates are
+    /// ignored.
     private func checkIssuers(_ path: [TLSCertificate]) throws(CertificateRefusal) {
         let now = Date()
         for (index, issuer) in path.enumerated().dropFirst() {
@@ -167,7 +169,7 @@ final class CertificateVerifier: Sendable {
         }
     }
 
-    /// A trusted certificate is also revoked with its issuers, as far as the trust store has them.
+    /// A trusted certificate also counts as revoked if one of its issuers in the trust store is.
     private func firstRevoked(in path: [TLSCertificate]) -> TLSCertificate? {
         guard let revocations else { return nil }
         var path = path

@@ -1,7 +1,7 @@
 import CCertificates
 import SwiftASN1
 
-/// A host as a certificate names it.
+/// A DNS name or IP address in a certificate.
 enum HostPattern: CustomStringConvertible {
     case address([UInt8])
     /// The first label may have a wildcard, as in `*.example.com` or `zk*.example.com` (RFC 6125, 6.4.3).
@@ -42,7 +42,8 @@ enum HostPattern: CustomStringConvertible {
         }
     }
 
-    /// - Parameter subtree: of a name constraint: a domain, or an address followed by its mask.
+    /// - Parameter subtree: a name constraint's subtree: a domain, or an address followed by its
+    ///   mask.
     func isWithin(_ subtree: HostPattern) -> Bool {
         switch (self, subtree) {
         case (.address(let bytes), .address(let range)):
@@ -59,7 +60,7 @@ enum HostPattern: CustomStringConvertible {
         }
     }
 
-    /// Never none.
+    /// The name's labels; never empty.
     private static func labels(_ name: String) -> [Substring] {
         name.lowercased().dropLast(name.hasSuffix(".") ? 1 : 0)
             .split(separator: ".", omittingEmptySubsequences: false)
@@ -72,7 +73,7 @@ extension TLSCertificate {
             HostPattern.init)
     }
 
-    /// The common name counts too where there is no DNS name, as in Java.
+    /// As in Java, the common name is used if there is no DNS name.
     var hostPatterns: [HostPattern] {
         let hosts = alternativeHosts
         guard !hosts.contains(where: \.isName), let name = JavaName.commonName(ofDER: subject),

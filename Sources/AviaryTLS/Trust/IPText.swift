@@ -6,7 +6,7 @@
     import Glibc
 #endif
 
-/// Addresses as certificates have them, in bytes, and as people write them.
+/// Converts IP addresses between text and the bytes in a certificate.
 package enum IPText {
     /// Nil if there are neither 4 nor 16 bytes.
     package static func text(of bytes: [UInt8]) -> String? {

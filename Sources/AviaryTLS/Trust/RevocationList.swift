@@ -9,7 +9,7 @@ import SwiftASN1
 
 /// Revoked certificates (RFC 5280, section 5), from a file with one or more lists, in PEM or DER.
 struct RevocationList: Sendable {
-    /// BoringSSL locks the only thing that it changes, the order of the entries.
+    /// Thread-safe: BoringSSL's only mutation is sorting the entries, which it does under a lock.
     @safe private final class List: @unchecked Sendable {
         let handle: OpaquePointer
         let nextUpdate: Date
@@ -25,9 +25,9 @@ struct RevocationList: Sendable {
     }
 
     private var lists: [List] = []
-    /// Of the lists in DER.
+    /// The total size of the lists in DER.
     private(set) var byteCount = 0
-    /// What an administrator should know. The lists count all the same.
+    /// Notices for the operator. The lists apply regardless.
     private(set) var notices: [String] = []
 
     /// - Parameter issuers: the trusted certificates.
@@ -35,8 +35,8 @@ struct RevocationList: Sendable {
         try self.init(try FileBytes.read(path), path, issuers: issuers)
     }
 
-    /// The list of an intermediate CA that only peers have cannot be verified. It can only keep someone out, so it
-    /// is taken on the operator's word.
+    /// A list from an intermediate CA that is not in the trust store cannot be verified. It can
+    /// only deny access, so it is accepted unverified.
     init(_ bytes: [UInt8], _ path: String, issuers: [TLSCertificate]) throws(TLSFileError) {
         let blocks = PEMBlock.all(in: bytes).filter { $0.label == "X509 CRL" }
         for der in blocks.isEmpty ? DER.split(bytes) : blocks.map(\.der) {

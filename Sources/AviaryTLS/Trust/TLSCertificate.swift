@@ -14,7 +14,7 @@ import SwiftASN1
     let handle: OpaquePointer
 
     private static let minimumRSABits = 2048
-    /// A longer name is not formatted for messages, which strangers can cause.
+    /// Longer names are not formatted, because unauthenticated peers can trigger these messages.
     private static let maximumShownNameBytes = 1024
 
     init?(der: [UInt8]) {
@@ -36,7 +36,7 @@ import SwiftASN1
 
     var subject: [UInt8] { self[AVIARY_SUBJECT] }
     var issuer: [UInt8] { self[AVIARY_ISSUER] }
-    /// The subject as it stands in access control lists.
+    /// The subject, in the form used in ACLs.
     var name: String { JavaName.text(ofDER: subject) }
     var shownName: String { Self.shown(subject) }
     var shownIssuer: String { Self.shown(issuer) }
@@ -49,7 +49,7 @@ import SwiftASN1
         return text.isEmpty ? "without a name" : text
     }
 
-    /// By names and key identifiers; no signature is checked.
+    /// Matches by name and key identifier; no signature is checked.
     func names(issuer: TLSCertificate) -> Bool {
         unsafe aviary_certificate_names_issuer(handle, issuer.handle)
     }
@@ -61,7 +61,7 @@ import SwiftASN1
 
     func allows(_ role: TLSRole) -> Bool { problem(as: role) == nil }
 
-    // MARK: Problems, each of which reads on from the certificate
+    // MARK: Problems, each continuing a sentence that starts with the certificate's name
 
     /// Source: EndEntityChecker, Java 17.
     func problem(as role: TLSRole) -> String? {
@@ -84,7 +84,7 @@ import SwiftASN1
             ? "is not valid before \(notValidBefore.formatted(.iso8601))" : nil
     }
 
-    /// What rules it out in any position.
+    /// A problem that disqualifies the certificate at any position in a chain.
     var defect: String? {
         if fields.has_malformed_extension { return "has a malformed extension" }
         if !fields.has_supported_key { return "has a key that is not RSA, ECDSA or Ed25519" }
@@ -106,7 +106,7 @@ import SwiftASN1
 extension TLSCertificate: Hashable {
     static func == (left: TLSCertificate, right: TLSCertificate) -> Bool { left.der == right.der }
 
-    /// The end of the signature.
+    /// Hashes only the end of the signature.
     func hash(into hasher: inout Hasher) { hasher.combine(der.suffix(16)) }
 }
 

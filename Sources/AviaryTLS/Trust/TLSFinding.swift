@@ -6,20 +6,20 @@ import CCertificates
     import Foundation
 #endif
 
-/// One thing that a look at the files of encrypted connections has shown.
+/// One result of checking the TLS files.
 package struct TLSFinding: Sendable, Hashable {
     package enum Weight: String, Sendable, Hashable, CaseIterable {
         case right
-        /// It works, and something is worth to know.
+        /// It works, but the operator should know about it.
         case note
         /// It works with Aviary only.
         case apache
-        /// Somebody is refused, or the wrong ones are let in.
+        /// Legitimate peers are rejected, or illegitimate ones accepted.
         case wrong
     }
 
     package let weight: Weight
-    /// One sentence, with the way out.
+    /// One sentence, including the fix.
     package let text: String
 
     package init(_ weight: Weight, _ text: String) {
@@ -29,12 +29,13 @@ package struct TLSFinding: Sendable, Hashable {
 }
 
 extension TLSContext {
-    /// From when on the end of a certificate is near.
+    /// How many days before expiry to start warning.
     package static let warnedDays = 30
 
     private var ownPath: String { settings.keyStore?.path ?? "" }
 
-    /// What expires first of this side's chains, their anchors and the trust store as a whole, and its file.
+    /// The first certificate to expire, and its file. Considers our own chains, their anchors, and
+    /// the trust store's longest-lived certificate.
     private var firstToExpire: (certificate: TLSCertificate, path: String)? {
         let verifier = verifier
         let chains = TLSRole.allCases.compactMap { own($0)?.chain }
@@ -45,10 +46,10 @@ extension TLSContext {
         }
     }
 
-    /// Until the first certificate expires that this side depends on; negative once it has.
+    /// Days until `firstToExpire` expires; negative once it has.
     package var daysLeft: Int? { firstToExpire.map { CertificateFacts($0.certificate).daysLeft } }
 
-    /// That such a certificate has expired, or will soon; nil: neither.
+    /// A finding if `firstToExpire` has expired or will soon; otherwise nil.
     package var expiry: TLSFinding? {
         guard let (certificate, path) = firstToExpire else { return nil }
         let facts = CertificateFacts(certificate)
@@ -63,13 +64,13 @@ extension TLSContext {
             .note, "\(subject) expires on \(facts.lastDay), in \(facts.daysLeft) days; \(way)")
     }
 
-    /// Verifies the certificates that others are shown as they would, and their expiry.
+    /// Verifies our own certificates as a peer would, and checks their expiry.
     ///
     /// - Parameters:
-    ///   - roles: the sides that this process takes with it.
-    ///   - names: hosts and addresses by which others call this process.
-    ///   - areEqual: the others are servers with the same settings, so that it is known whom they trust and
-    ///     how they call this one.
+    ///   - roles: the roles in which this process uses them.
+    ///   - names: the hosts and addresses that peers use to connect to this process.
+    ///   - areEqual: the peers are servers with the same settings, so their trust store and the
+    ///     names they connect to are known.
     package func checkOwnCertificates(
         as roles: [TLSRole], names: [String], areEqual: Bool
     ) -> [TLSFinding] {
@@ -122,7 +123,7 @@ extension TLSContext {
         return findings
     }
 
-    /// What else is to be said about the files.
+    /// Other findings about the files.
     package var remarks: [TLSFinding] {
         var findings = notices.map { TLSFinding(.note, $0) }
         if let note = (own(.server) ?? own(.client))?.apacheNote {
@@ -161,8 +162,8 @@ extension TLSContext {
         return findings
     }
 
-    /// A CA that both trust, directly or as the issuer of a trusted certificate: whoever has a certificate for the
-    /// other may then be able to use it here.
+    /// A CA that both contexts trust, directly or as the issuer of a trusted certificate. A
+    /// certificate issued for the other context may then be accepted here too.
     package func authority(sharedWith other: TLSContext) -> String? {
         let (own, others) = (verifier.trust, other.verifier.trust)
         func reached(from one: TrustStore, in another: TrustStore) -> TLSCertificate? {
@@ -172,7 +173,7 @@ extension TLSContext {
         return (reached(from: others, in: own) ?? below)?.shownName
     }
 
-    /// Why a certificate in a file would be refused here; nil: it would not.
+    /// Why the certificate in a file would be rejected here; nil if it would be accepted.
     package func refusal(
         ofCertificateIn file: StoreFile, as role: TLSRole
     ) throws(TLSFileError) -> String? {
