@@ -30,7 +30,8 @@ extension GSSLibrary {
         return credential
     }
 
-    /// - Returns: the caller's principal, and the token for mutual authentication if it asked for one.
+    /// - Returns: the initiator's principal, and the token for mutual authentication if it asked
+    ///   for one.
     func accept(
         _ token: [UInt8], as credential: Handle, context: inout Handle
     ) throws(KerberosError) -> (principal: String, reply: [UInt8]) {
@@ -50,7 +51,7 @@ extension GSSLibrary {
         return (principal, reply.token)
     }
 
-    /// One step of the caller, with mutual authentication. Waits for the KDC unless the credential's
+    /// One initiator step, with mutual authentication. Waits for the KDC unless the credential's
     /// cache has a ticket for the service.
     func initiate(
         _ token: [UInt8], as credential: Handle, to service: String, context: inout Handle

@@ -20,20 +20,21 @@ package struct KerberosAcceptor: Sendable {
         Exchange(credential: credential, context: GSSContext(.new, credential.library, on: threads))
     }
 
-    /// One caller's login.
+    /// One initiator's login.
     package struct Exchange: Sendable {
         package enum Step: Hashable, Sendable {
             case challenge([UInt8])
-            /// - Parameter authorizationID: the name that the caller asks to act as, which proves nothing.
+            /// - Parameter authorizationID: the name that the initiator asks to act as; it is not
+            ///   authenticated.
             case authenticated(principal: String, authorizationID: [UInt8])
         }
 
         fileprivate enum State {
-            /// Until the ticket has come.
+            /// Waiting for the ticket.
             case new
-            /// Until the caller has acknowledged the server's proof.
+            /// Waiting for the initiator to acknowledge the mutual authentication token.
             case proven(principal: String)
-            /// Until the caller has chosen a security layer.
+            /// Waiting for the initiator to choose a security layer.
             case offered(principal: String)
         }
 
@@ -43,7 +44,7 @@ package struct KerberosAcceptor: Sendable {
         /// No security layer, and Java's buffer size.
         private static let offer: [UInt8] = [SecurityLayer.none, 1, 0, 0]
 
-        /// Takes the caller's next token. `completion` may run on any thread.
+        /// Processes the initiator's next token. `completion` may run on any thread.
         package func step(
             _ token: [UInt8],
             then completion: @escaping @Sendable (Result<Step, KerberosError>) -> Void

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// The caller's side of one login by SASL GSSAPI (RFC 4752), with mutual authentication.
+/// The initiator's side of one login by SASL GSSAPI (RFC 4752), with mutual authentication.
 package final class KerberosInitiator: Sendable {
     package struct Step: Hashable, Sendable {
         package let token: [UInt8]
@@ -11,9 +11,9 @@ package final class KerberosInitiator: Sendable {
     package typealias Completion = @Sendable (Result<Step, KerberosError>) -> Void
 
     private enum State {
-        /// Until the server has proven its identity.
+        /// Waiting for the server's mutual authentication token.
         case negotiating
-        /// Until it has offered its security layers.
+        /// Waiting for the server to offer its security layers.
         case awaitingOffer
     }
 
@@ -26,7 +26,8 @@ package final class KerberosInitiator: Sendable {
         self.tickets = tickets
     }
 
-    /// Makes the next token: the first from an empty challenge. `completion` may run on any thread.
+    /// Generates the next token; pass an empty challenge for the first. `completion` may run on any
+    /// thread.
     package func step(_ challenge: [UInt8], then completion: @escaping Completion) {
         guard let (ticket, context) = started.withLock({ $0 }) else {
             return start(then: completion)
@@ -72,7 +73,7 @@ package final class KerberosInitiator: Sendable {
             let offer = try library.unwrap(challenge, context: handle)
             guard offer.count == SecurityLayer.headerBytes, offer[0] & SecurityLayer.none != 0
             else { throw KerberosError("the server requires a SASL security layer") }
-            // An empty authorization identity stands for the caller's own principal.
+            // An empty authorization identity means the initiator's own principal.
             let choice = [SecurityLayer.none, 0, 0, 0]
             return Step(token: try library.wrap(choice, context: handle), isLast: true)
         case nil: throw KerberosError("a token came after the login had ended")

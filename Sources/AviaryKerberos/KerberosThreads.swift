@@ -1,15 +1,15 @@
 import NIOPosix
 import Synchronization
 
-/// Threads that call the library, with a bounded queue. Each kind of work has its own, so that neither a
-/// silent KDC nor a crowd of clients delays an election. They start on first use and last as long as
-/// the process.
+/// A thread pool for library calls, with a bounded queue. Each kind of work has its own pool, so
+/// that neither an unresponsive KDC nor a burst of clients delays an election. Pools start on first
+/// use and last until the process exits.
 package final class KerberosThreads: Sendable {
     /// Checks the tokens of clients.
     package static let clients = KerberosThreads(count: 2, queueLimit: 4096)
     /// Checks the tokens of other members.
     package static let members = KerberosThreads(count: 1, queueLimit: 1024)
-    /// Makes tokens from tickets that are already cached, and frees credentials.
+    /// Generates tokens from tickets that are already cached, and frees credentials.
     static let callers = KerberosThreads(count: 1, queueLimit: 4096)
     /// Fetches tickets. A KDC that does not answer blocks a thread for about 30 s.
     static let kdc = KerberosThreads(count: 4, queueLimit: 256)
@@ -52,7 +52,7 @@ package final class KerberosThreads: Sendable {
         }
     }
 
-    /// Lets no more work start.
+    /// Stops new work from starting.
     ///
     /// - Returns: whether no thread is inside the library.
     static func drainForExit() -> Bool {
@@ -64,6 +64,6 @@ package final class KerberosThreads: Sendable {
 }
 
 extension KerberosError {
-    /// A queue is full. Unlike other errors, this says nothing about the other side.
+    /// A queue is full. Unlike other errors, this says nothing about the peer.
     package static let busy = KerberosError("too many Kerberos logins are waiting")
 }

@@ -1,11 +1,12 @@
 import Synchronization
 
-/// The service tickets of one caller.
+/// The service tickets of one initiator.
 ///
 /// Each ticket has a credential of its own, and is replaced only once its successor has arrived. A login
 /// with a valid ticket therefore never waits for the KDC, nor for a thread that does.
 package final class KerberosTickets: Sendable {
-    /// Where the caller's keys or tickets are. A nil principal is the first or default one there.
+    /// Where the initiator's keys or tickets are. A nil principal is the first or default one
+    /// there.
     package enum Source: Hashable, Sendable {
         case keytab(String, principal: String?)
         /// A nil name selects the cache of `kinit`.
@@ -24,7 +25,7 @@ package final class KerberosTickets: Sendable {
     private struct Entry {
         var ticket: Ticket?
         var nextFetch: ContinuousClock.Instant
-        /// Of the last fetch.
+        /// The last fetch's error.
         var failure: KerberosError?
         /// Nil unless a fetch is running.
         var waiters: [Waiter]?
