@@ -12,7 +12,7 @@ package enum Clock {
     /// Since 1970.
     package static var wallMilliseconds: Int64 { read(CLOCK_REALTIME) / 1_000_000 }
 
-    /// What the calling thread has had of the processors.
+    /// The CPU time used by the calling thread.
     static var threadMicroseconds: Int64 { read(CLOCK_THREAD_CPUTIME_ID) / 1000 }
     package static var processSeconds: Double { Double(read(CLOCK_PROCESS_CPUTIME_ID)) / 1e9 }
     package static var monotonicNanoseconds: Int64 { read(CLOCK_MONOTONIC) }

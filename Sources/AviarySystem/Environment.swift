@@ -1,6 +1,6 @@
 import Glibc
 
-/// The surroundings of this process.
+/// The environment of this process.
 package enum Environment {
     package static subscript(name: String) -> String? {
         unsafe getenv(name).map { unsafe String(cString: $0) }

@@ -2,7 +2,7 @@ import AviaryStorage
 package import AviaryText
 import Glibc
 
-/// Times in the machine's zone, for what has to look as ZooKeeper's own programs print it.
+/// Formats local times as ZooKeeper's own programs print them.
 package enum LocalTime {
     /// As Java's `Date.toString`: `Sat Nov 21 02:00:38 UTC 2026`.
     package static func java(milliseconds: Int64) -> String {
@@ -19,7 +19,7 @@ package enum LocalTime {
         text(milliseconds, "%Y-%m-%d %H:%M:%S")
     }
 
-    /// As ZooKeeper's log has it: `2026-12-17T19:24:20,185`.
+    /// As in ZooKeeper's log: `2026-12-17T19:24:20,185`.
     package static func logback(milliseconds: Int64) -> String {
         text(milliseconds, "%Y-%m-%dT%H:%M:%S,") + (milliseconds % 1000).digits(3)
     }
@@ -32,19 +32,20 @@ package enum LocalTime {
     }
 
     private static func parts(_ milliseconds: Int64) -> tm? {
-        // Downwards also before 1970, whose second a division would round up.
+        // Round down explicitly: before 1970, integer division would round up.
         var seconds = time_t((Double(milliseconds) / 1000).rounded(.down))
         var parts = unsafe tm()
         guard unsafe localtime_r(&seconds, &parts) != nil else { return nil }
         return unsafe parts
     }
 
-    /// How many milliseconds the machine's clocks are ahead of UTC when they show the time.
+    /// The local zone's UTC offset in milliseconds at the given wall-clock time.
     ///
-    /// - Parameter name: what the zone has to be called then, as CET or CEST; nil: anything.
+    /// - Parameter name: the zone abbreviation that must apply then, such as CET or CEST; nil for
+    ///   any.
     package static func offset(whenShowing time: Timestamp, in name: String? = nil) -> Int64? {
         let day: Int64 = 86_400_000
-        // Summer time may begin or end between.
+        // Try both sides, in case of a daylight saving transition.
         for near in [time.milliseconds - day, time.milliseconds + day] {
             guard let offset = offset(at: near) else { continue }
             let moment = time.milliseconds - offset

@@ -2,21 +2,22 @@ import AviaryCore
 import CGlibc
 import Glibc
 
-/// Gives memory back to the system after a storm: glibc keeps what threads have freed.
+/// Returns freed memory to the system after a load spike, because glibc keeps it otherwise.
 package struct Memory: Sendable {
-    /// The time between two looks, in seconds.
+    /// The interval between heap checks, in seconds.
     package static let intervalSeconds: Int64 = 5
-    /// What may lie idle at once, and for long.
+    /// The idle-memory thresholds for trimming immediately, and for trimming after `longLooks`
+    /// checks.
     private static let idleBytes = 8 << 20
     private static let restBytes = 2 << 20
-    /// After so many looks without giving anything back, little is enough to do it.
+    /// After this many checks without a trim, the lower threshold applies.
     private static let longLooks = 1
-    /// A look passes every free piece of the heap, of which there are a million where a million nodes
-    /// have gone, and whoever allocates waits for it meanwhile. So it takes at most one part in so many
-    /// of all time.
+    /// A check walks every free chunk of the heap (a million after a million nodes are deleted) and
+    /// blocks allocation meanwhile. The next check therefore waits this many times as long as the
+    /// last one took.
     private static let restPerLook: Int64 = 5000
 
-    /// What was idle when all that could be given back had been.
+    /// The idle bytes that remained after the last trim.
     private var restingBytes = 0
     private var looks = 0
     /// In milliseconds of the monotonic clock.
@@ -24,19 +25,20 @@ package struct Memory: Sendable {
 
     package init() {}
 
-    /// To be called before there are threads. With a heap for each of them, what one frees another
-    /// cannot use; and unless it is told how much to keep, glibc keeps up to 64 MiB at the end of
-    /// each, which no trim gives back.
+    /// Call before any threads start. Limits the number of arenas, because memory freed in one
+    /// cannot be reused by another. Also sets how much to keep, because by default glibc keeps up
+    /// to 64 MiB at the top of each arena, which no trim releases.
     package static func tune(loops: Int) {
         let loopsPerHeap = 4
         aviary_malloc_tune(Int32((loops + loopsPerHeap - 1) / loopsPerHeap), keptBytes)
     }
 
-    /// Enough for the largest frame and its reply, so that they do not come from the system each time.
+    /// Enough for the largest frame and its reply, so that they are not allocated from the system
+    /// each time.
     private static let keptBytes = 4 << 20
 
-    /// To be called at each interval. Whoever allocates may have to wait for it, so nothing happens
-    /// unless much lies idle.
+    /// Call once per interval. Trimming can block allocation, so it happens only if much memory is
+    /// idle.
     package mutating func tidy() {
         guard Clock.now.monotonicMilliseconds >= nextLook, let before = look() else { return }
         looks += 1
@@ -45,12 +47,12 @@ package struct Memory: Sendable {
         guard isMuch || (looks > Self.longLooks && gain > Self.restBytes) else { return }
         looks = 0
         aviary_malloc_trim()
-        // What is allocated is as much as before; to look again would hold everybody up again.
+        // The allocated size is unchanged, and measuring it again would block allocation again.
         restingBytes = Self.processBytes.map { max(0, $0.resident - before.used) } ?? before.idle
     }
 
     private mutating func look() -> (idle: Int, used: Int)? {
-        // Of the thread: how long it had to wait for a processor says nothing of the heap.
+        // Use thread CPU time, because scheduling delay says nothing about the heap.
         let start = Clock.threadMicroseconds
         let idle = Self.idle
         let took = Clock.threadMicroseconds - start
@@ -70,7 +72,7 @@ package struct Memory: Sendable {
         return pages.count == 2 ? (pages[0] * pageBytes, pages[1] * pageBytes) : nil
     }
 
-    /// What the machine has.
+    /// The machine's physical memory.
     package static var machineBytes: Int { pageBytes * Int(sysconf(Int32(_SC_PHYS_PAGES))) }
 
     private static var pageBytes: Int { Int(sysconf(Int32(_SC_PAGESIZE))) }

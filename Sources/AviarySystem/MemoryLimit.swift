@@ -28,7 +28,8 @@ package struct MemoryLimit: Sendable {
     }
 
     package var bytes: Int {
-        // Without a limit, version 2 says "max", and version 1 a number beyond any machine.
+        // Without a limit, version 2 says "max", and version 1 a number larger than any machine's
+        // memory.
         files.compactMap { (try? readTextFile($0)).flatMap { Int($0.prefix(while: \.isNumber)) } }
             .reduce(Memory.machineBytes, min)
     }

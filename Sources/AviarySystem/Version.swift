@@ -1,7 +1,7 @@
 import AviaryText
 import CGlibc
 
-/// What this build calls itself, and what it stands in for.
+/// This build's version, and the ZooKeeper version it is compatible with.
 package enum AviaryVersion {
     /// Aviary's own version.
     package static let number = "0.1.0"
@@ -10,7 +10,8 @@ package enum AviaryVersion {
 }
 
 extension AviaryVersion {
-    /// As the four letter words give it: monitoring looks for `X.Y.Z-` at the beginning.
+    /// The version in four-letter word responses. Monitoring tools expect it to start with
+    /// `X.Y.Z-`.
     package static let zooKeeperText =
         "\(compatible)-aviary-\(number), built on \(buildDate) 00:00 UTC"
 

@@ -1,11 +1,11 @@
 package import AviaryStorage
 import Glibc
 
-/// Keeps other servers out of a directory until it is gone.
+/// An exclusive lock that keeps other servers out of a directory until it is destroyed.
 package struct DirectoryLock: ~Copyable, Sendable {
     private let descriptor: CInt
 
-    /// - Parameter files: of the directory.
+    /// - Parameter files: the directory to lock.
     package init(_ files: borrowing PosixFiles) throws(StorageError) {
         let directory = files.directory
         descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -25,8 +25,8 @@ package struct DirectoryLock: ~Copyable, Sendable {
     }
 
     deinit {
-        // A program that this process is just starting has a copy of the descriptor for a moment, and
-        // closing ours would leave the lock to it.
+        // Unlock explicitly: a child between fork and exec has a copy of the descriptor, which
+        // would keep the lock after we close ours.
         _ = flock(descriptor, LOCK_UN)
         close(descriptor)
     }

@@ -56,19 +56,19 @@ package enum Files {
         }
     }
 
-    /// Bytes of the files in a directory; 0 if it cannot be read.
+    /// The total size of the files in a directory; 0 if it cannot be read.
     package static func size(ofDirectory path: String) -> Int {
         (names(in: path) ?? []).reduce(0) { $0 + ((try? status(of: "\(path)/\($1)").size) ?? 0) }
     }
 
-    /// Bytes of the file system that holds a path.
+    /// The free and total bytes of the file system that holds a path.
     package static func space(at path: String) -> (free: Int, size: Int)? {
         var system = statvfs()
         guard unsafe statvfs(path, &system) == 0 else { return nil }
         return (Int(system.f_bavail * system.f_frsize), Int(system.f_blocks * system.f_frsize))
     }
 
-    /// Absolute and without symbolic links; nil if the path leads nowhere.
+    /// Absolute and without symbolic links; nil if the path cannot be resolved.
     package static func canonical(_ path: String) -> String? {
         guard let real = unsafe realpath(path, nil) else { return nil }
         defer { unsafe free(real) }

@@ -1,6 +1,6 @@
 import AviaryCore
 
-/// Keeps a thread that writes much from taking the disk for itself.
+/// Rate-limits a thread's writes, so that it does not monopolize the disk.
 package struct Pace {
     private let bytesPerSecond: Int
     private let start = Clock.now.monotonicMilliseconds
@@ -10,7 +10,7 @@ package struct Pace {
         self.bytesPerSecond = bytesPerSecond
     }
 
-    /// Sleeps if it has gone too fast.
+    /// Records a write, and sleeps if the rate is exceeded.
     package mutating func wrote(_ count: Int) {
         bytes += count
         let due = Int64(bytes * 1000 / bytesPerSecond)

@@ -3,21 +3,21 @@ import AviaryWire
 import CGlibc
 import Glibc
 
-/// The files of one directory of the machine.
+/// A `FileSystem` backed by one real directory.
 package struct PosixFiles: FileSystem, ~Copyable, Sendable {
     /// Absolute, and without symbolic links.
     package let directory: String
-    /// Of new files, before the umask.
+    /// The mode of new files, before the umask.
     package var creationMode: UInt32 = 0o666
-    /// Those that are being written.
+    /// The files that are open for writing.
     private var written: [String: WrittenFile] = [:]
 
-    /// Makes the directory if it is not there, and the ones above it.
+    /// Creates the directory and its parents if they are missing.
     package init(directory: String) throws(StorageError) {
         self.directory = try Self.usableDirectory(directory)
     }
 
-    /// For files that are only read: nothing is made, and no right to write is needed.
+    /// For read-only use: creates nothing, and needs no write permission.
     package init(reading directory: String) throws(StorageError) {
         self.directory = try Self.canonicalPath(
             directory, rights: R_OK | X_OK,
@@ -84,7 +84,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         try close(file)
         let flags = O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC
         var descriptor = unsafe open(path(file), flags, creationMode)
-        // Another user's file can give way to one of ours where the directory is writable.
+        // Replace another user's file, which is possible if the directory is writable.
         if descriptor < 0, errno == EACCES, unsafe unlink(path(file)) == 0 {
             descriptor = unsafe open(path(file), flags, creationMode)
         }
@@ -125,7 +125,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         while true {
             let code = aviary_fallocate(descriptor, Int64(end), Int64(size - Int(end)))
             if code == EINTR { continue }
-            // A file with holes serves as well: when there is no more room, a write will say so.
+            // A sparse file works too; a later write then reports a full disk.
             if code == 0 || ftruncate(descriptor, off_t(size)) == 0 { return }
             throw StorageError(
                 code, "cannot reserve \(size) bytes for \(path(file))",
@@ -160,9 +160,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         _ = try Self.syncDirectory(directory)
     }
 
-    /// Whether the names in the directory can be made durable. Not every file system does it, and
-    /// fsync(2) allows that: then a file that is begun or renamed shortly before a power failure may be
-    /// missing.
+    /// Whether the file system supports fsync on a directory, which fsync(2) leaves optional. If it
+    /// does not, a file created or renamed shortly before a power failure may be lost.
     package func canSyncDirectory() throws(StorageError) -> Bool {
         try Self.syncDirectory(directory)
     }
@@ -182,8 +181,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         if Glibc.close(closed.descriptor) != 0 { throw failed("close", file) }
     }
 
-    /// Replaces a file of the operator's atomically. A link to it stays, and it gets the mode of `model`, and its
-    /// owner as far as this process may give files away.
+    /// Atomically replaces a file that the operator manages. A symbolic link to it is preserved.
+    /// The new file gets the mode of `model`, and its owner if this process may set it.
     package static func replace(_ path: String, with text: String, like model: String)
         throws(StorageError)
     {
@@ -200,13 +199,13 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
             let hasGroup =
                 fchown(descriptor, old.owner, old.group) == 0
                 || fchown(descriptor, .max, old.group) == 0
-            // Another group gets no more than everybody had.
+            // If the group cannot be preserved, give the new group only the permissions of others.
             let mode = hasGroup ? old.mode & 0o777 : old.mode & 0o707 | (old.mode & 0o7) << 3
             if fchmod(descriptor, mode) != 0 { throw files.failed("set the mode of", unfinished) }
         }
     }
 
-    // MARK: Inside
+    // MARK: Helpers
 
     private func path(_ file: String) -> String {
         file.isEmpty ? directory : "\(directory)/\(file)"
@@ -240,7 +239,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         }
     }
 
-    /// What a directory holds outlives a crash only after this.
+    /// Makes the directory's entries durable.
     ///
     /// - Returns: false if the file system cannot do it.
     private static func syncDirectory(_ path: String) throws(StorageError) -> Bool {
@@ -252,7 +251,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         throw StorageError(errno, "cannot sync \(path)", "check the disk")
     }
 
-    /// The directory's canonical path, once it is there and can be written.
+    /// Creates the directory if necessary, checks that it is writable, and returns its canonical
+    /// path.
     private static func usableDirectory(_ directory: String) throws(StorageError) -> String {
         try makeDirectory(directory)
         return try canonicalPath(
@@ -270,7 +270,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
 }
 
 extension StorageError {
-    /// - Parameter code: as the operating system gave it.
+    /// - Parameter code: the errno value.
     init(_ code: CInt, _ what: String, _ remedy: String, file: String? = nil) {
         let reason = Errno(code).description
         self.init(

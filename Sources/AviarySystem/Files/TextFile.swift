@@ -1,4 +1,4 @@
-/// Why a file cannot be used; reads on from the file's name.
+/// Why a file cannot be used. The reason continues a sentence that starts with the file's name.
 package struct TextFileError: Error {
     package var reason: String
     /// There is no such file.
@@ -8,17 +8,18 @@ package struct TextFileError: Error {
 package typealias TextFileReader = (String) throws(TextFileError) -> String
 
 extension ArraySlice<UInt8> {
-    /// The text without the mark that some editors put before it: that belongs to nobody's first word.
+    /// The text without a UTF-8 byte order mark, which would otherwise become part of the first
+    /// word.
     package var withoutByteOrderMark: Self {
         let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
         return starts(with: mark) ? dropFirst(mark.count) : self
     }
 }
 
-/// Reads a whole file of text, of at most a mebibyte: it is a configuration, not data.
+/// Reads a whole text file of at most 1 MiB, which is enough for configuration.
 ///
-/// - Parameter mayBeLatin1: what is no UTF-8 is read as Java reads properties, a byte for a character. So
-///   comments may be in any encoding.
+/// - Parameter mayBeLatin1: fall back to Latin-1 for invalid UTF-8, as Java reads properties files,
+///   so that comments may be in any encoding.
 package func readTextFile(
     _ path: String, mayBeLatin1: Bool = false
 ) throws(TextFileError) -> String {

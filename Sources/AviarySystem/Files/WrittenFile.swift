@@ -1,17 +1,19 @@
 import Glibc
 
-/// A file that is being written, and what of it is in the page cache.
+/// A file open for writing, whose synced pages are evicted from the page cache.
 ///
-/// Nobody reads what is written but a later start, and now and then a tool or a member that lags. Left
-/// alone it would take all memory that is free, and each page of it the kernel would have to find anew.
+/// The data is read again only at startup, or occasionally by a tool or a lagging member. Without
+/// eviction it would fill all free memory, and the kernel would have to allocate a fresh page for
+/// every page written.
 struct WrittenFile {
     let descriptor: CInt
     private var end = 0
-    /// The pages before this are dropped. A multiple of `chunk`.
+    /// Pages before this offset have been evicted. A multiple of `chunk`.
     private var dropped = 0
 
-    /// Pages go by so many bytes, once as many are there behind them: what was written just now the
-    /// kernel may still hold on to, and to drop that it would have to ask all processors.
+    /// Pages are evicted in chunks of this size, staying one chunk behind the end. The kernel may
+    /// still hold recently written pages in per-CPU lists, and evicting those would involve every
+    /// processor.
     private static let chunk = 1 << 20
 
     init(_ descriptor: CInt) {
@@ -23,11 +25,11 @@ struct WrittenFile {
         dropped = min(dropped, offset / Self.chunk * Self.chunk)
     }
 
-    /// All that was written is on the disk.
+    /// Call after a sync, to evict the pages that are now clean.
     mutating func synced() {
         let limit = (end / Self.chunk - 1) * Self.chunk
         guard limit > dropped else { return }
-        // An advice: where it is not taken, as in a file system in memory, nothing is lost.
+        // Only advice: it is harmless if ignored, as on tmpfs.
         _ = posix_fadvise(descriptor, off_t(dropped), off_t(limit - dropped), POSIX_FADV_DONTNEED)
         dropped = limit
     }

@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// The command stays in this process group and terminal. This process adopts its orphans, so no descendant escapes.
 package final class Job: Sendable {
-    /// What the job runs under.
+    /// The lock that the job runs under.
     package struct Lease: Sendable {
         let variables: (token: String, node: String)
         let check: @Sendable () throws -> Void
@@ -80,7 +80,8 @@ package final class Job: Sendable {
     ) async throws -> Int32 {
         try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
-                // The command dies with the thread that starts it, so that one waits for it too.
+                // The command is killed when the thread that spawned it exits, so that thread also
+                // waits for it.
                 Self.onOwnThread { [self] in
                     continuation.resume(
                         with: Result { wait(for: try spawn(count, lease), allowsDaemons) })

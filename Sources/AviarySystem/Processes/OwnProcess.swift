@@ -1,12 +1,12 @@
 import Glibc
 
-/// This process, and what it uses.
+/// This process's id and resource usage.
 package enum OwnProcess {
     package static var id: Int { Int(getpid()) }
 
     package static func exit(_ status: CInt) -> Never { Glibc.exit(status) }
 
-    /// Without the descriptor that counts them.
+    /// Excludes the descriptor used for counting.
     package static var openFileCount: Int {
         Files.names(in: "/proc/self/fd").map { $0.count - 1 } ?? 0
     }
@@ -32,7 +32,7 @@ package enum OwnProcess {
             let uptime = try? readTextFile("/proc/uptime"), let end = text.lastIndex(of: ")"),
             let up = uptime.split(separator: " ").first.flatMap({ Double($0) })
         else { return nil }
-        // The first field after the name is the third, and the start, in ticks since the boot, the 22nd.
+        // Field 3 is the first after the name; field 22 is the start time in ticks since boot.
         let fields = text[end...].split(separator: " ").dropFirst()
         guard fields.count > 19, let ticks = Double(fields[fields.startIndex + 19]) else {
             return nil

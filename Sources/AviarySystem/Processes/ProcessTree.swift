@@ -29,8 +29,8 @@ package enum ProcessTree {
         }
     }
 
-    /// The number of another process that has a file below a directory open to write. Those of other
-    /// users may be hidden.
+    /// The pid of another process that has a file under the directory open for writing. Other
+    /// users' processes may be invisible.
     ///
     /// - Parameter directory: its canonical path.
     package static func writer(below directory: String) -> Int? {
@@ -44,14 +44,14 @@ package enum ProcessTree {
         }
     }
 
-    /// A link to an open file has the rights that the file was opened with.
+    /// The mode of a link in /proc/PID/fd reflects how the file was opened.
     private static func isWritten(_ link: String, _ directory: String) -> Bool {
         guard let file = try? Files.status(of: link, followsLinks: false), file.mode & S_IWUSR != 0
         else { return false }
         return Files.canonical(link)?.hasPrefix("\(directory)/") ?? false
     }
 
-    /// A bit for each signal, from the lowest; nil if the process has ended.
+    /// A bit mask with signal 1 in the lowest bit; nil if the process has exited.
     static func pendingSignals(of process: pid_t) -> UInt64? {
         let line = contents(of: "/proc/\(process)/status")?.split(separator: "\n").first {
             $0.hasPrefix("ShdPnd:")
@@ -65,7 +65,8 @@ package enum ProcessTree {
 
     /// Nil if the process has ended.
     private static func parent(of process: String) -> pid_t? {
-        // Number, name in brackets, state, parent. The name may hold anything.
+        // The fields are pid, name in parentheses, state and parent. The name may contain any
+        // character.
         guard let text = contents(of: "/proc/\(process)/stat") else { return nil }
         guard let end = text.lastIndex(of: ")") else { return nil }
         let fields = text[end...].split(separator: " ")

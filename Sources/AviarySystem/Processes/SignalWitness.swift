@@ -1,12 +1,13 @@
 import CJob
 import Glibc
 
-/// Tells a signal for this process alone from one that the whole job has received already, as from systemd or
-/// `kill -- -PGID`. Forwarding the latter would interrupt the job's cleanup.
+/// Distinguishes a signal sent only to this process from one that the whole job has already
+/// received, as from systemd or `kill -- -PGID`. Forwarding the latter would interrupt the job's
+/// cleanup.
 ///
 /// The kernel does not say who else got a signal, so an idle child with all signals blocked collects them.
 struct SignalWitness {
-    /// How long a sender may take from this process to the next.
+    /// How long to allow a sender to signal the job's other processes after this one.
     static let delayMicroseconds: UInt32 = 50_000
 
     private(set) var process: pid_t?

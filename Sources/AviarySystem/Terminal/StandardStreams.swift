@@ -4,18 +4,18 @@ package func writeToStandardError(_ text: String) { writeToStandardError(Array(t
 
 package func writeToStandardError(_ bytes: [UInt8]) { try? Descriptor.standardError.print(bytes) }
 
-/// At once, also into a file or a pipe.
+/// Writes without buffering, even to a file or pipe.
 package func writeToStandardOutput(_ text: String) {
     try? Descriptor.standardOutput.print(Array(text.utf8))
 }
 
-/// Writes control sequences as they are. The caller has made others' text in it safe.
+/// Writes control sequences unescaped. The caller must have escaped any untrusted text.
 package func drawOnTerminal(_ text: String, to descriptor: Descriptor = .standardOutput) {
     try? descriptor.write(Array(text.utf8))
 }
 
 extension Descriptor {
-    /// Only a terminal whose user did not set `NO_COLOR`.
+    /// True only for a terminal, and only if `NO_COLOR` is not set.
     package var isColored: Bool { isTerminal && Environment["NO_COLOR"] == nil }
 
     /// Escapes control characters for a terminal. Pipes and files get the bytes unchanged.

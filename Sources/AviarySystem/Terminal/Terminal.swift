@@ -1,7 +1,7 @@
 import Glibc
 import Synchronization
 
-/// The terminal's settings: as they were, or so that each key comes at once and is not echoed.
+/// Switches the terminal between its original settings and raw mode.
 package final class Terminal: Sendable {
     private let original = Mutex<termios?>(nil)
 
@@ -29,7 +29,7 @@ package final class Terminal: Sendable {
 
     package var columns: Int { size.columns }
 
-    /// 24 rows of 80 where the terminal does not tell.
+    /// Defaults to 24 rows and 80 columns if the terminal does not report its size.
     package var size: (rows: Int, columns: Int) {
         var size = winsize()
         let isKnown = unsafe ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size) == 0
