@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// ACLs as they are typed: `scheme:id:perms`, with commas between.
+/// The text form of ACLs: comma-separated `scheme:id:perms` entries.
 package enum ACLText {
     private static let permissions: [(letter: Character, permission: Permissions)] = [
         ("c", .create), ("d", .delete), ("r", .read), ("w", .write), ("a", .admin),
@@ -16,7 +16,8 @@ package enum ACLText {
             .joined(separator: ",")
     }
 
-    /// The whole list, or nothing after a complaint about any entry.
+    /// Parses a list. If any entry is invalid, reports it through `complain` and returns an empty
+    /// list.
     ///
     /// A comma in an id, as in `x509:CN=app,O=orders:r`, does not end the entry.
     ///

@@ -1,10 +1,10 @@
-/// How many columns of a terminal text takes.
+/// The width of text in terminal columns.
 package enum DisplayWidth {
     package static func of(_ text: some StringProtocol) -> Int {
         text.reduce(0) { $0 + of($1) }
     }
 
-    /// As much of the beginning as fits.
+    /// The longest prefix that fits.
     package static func prefix(_ text: String, columns: Int) -> Substring {
         var left = columns
         return text.prefix { character in
@@ -19,7 +19,7 @@ package enum DisplayWidth {
         return isWide(first.value) || first.properties.isEmojiPresentation ? 2 : 1
     }
 
-    /// The scripts of East Asia.
+    /// East Asian wide characters.
     private static func isWide(_ value: UInt32) -> Bool {
         switch value {
         case 0x1100...0x115f, 0x2e80...0x303e, 0x3041...0x33ff, 0x3400...0x4dbf, 0x4e00...0x9fff,
@@ -32,7 +32,7 @@ package enum DisplayWidth {
 }
 
 extension String {
-    /// The blanks that fill this text up to `width` columns.
+    /// The spaces that pad this text to `width` columns.
     package func padding(to width: Int) -> String {
         String(repeating: " ", count: max(0, width - DisplayWidth.of(self)))
     }

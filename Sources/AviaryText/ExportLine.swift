@@ -1,9 +1,9 @@
 package import AviaryWire
 
-/// A node in an export, which is a line of JSON for each node, parents first.
+/// One node of an export, which has one line of JSON per node, parents first.
 ///
 /// `{"format":2,"path":"/b","kind":"persistent","data":"new","base64":"bmV3","acl":[["cdrwa","world","anyone"]]}`:
-/// `data` is null where the bytes are not text, and so is `base64` where there are none.
+/// `data` is null where the bytes are not text, and `base64` is null for null data.
 package struct ExportLine: Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case persistent

@@ -1,7 +1,7 @@
 package import AviaryWire
 
 extension Hexadecimal {
-    /// What nobody can guess.
+    /// A cryptographically random string.
     package static func secret(byteCount: Int) -> String {
         var generator = SystemRandomNumberGenerator()
         let bytes = (0..<byteCount).map { _ in UInt8.random(in: 0...255, using: &generator) }

@@ -25,11 +25,11 @@ extension JSONWriter {
         endArray()
     }
 
-    /// Its length, and the bytes in base64 if they are wanted.
+    /// Adds the data's length and, if `withBytes` is set, its bytes in base64.
     package mutating func add(data: [UInt8]?, withBytes: Bool) {
         add("dataLength", data?.count ?? 0)
         guard withBytes else { return }
-        // The shell has text in `data`, so only `base64` means the same everywhere.
+        // The shell writes text in `data`, so only `base64` has the same meaning in every tool.
         let text = data.map { Base64.encode($0).description }
         for key: StaticString in ["data", "base64"] {
             if let text { add(key, text) } else { addNull(key) }

@@ -2,7 +2,7 @@ import AviaryWire
 
 /// Writes one JSON value, with members in the order in which they are added.
 ///
-/// 64-bit numbers that are ids stand as strings with 0x: many readers of JSON keep 53 bits only.
+/// 64-bit ids are written as hexadecimal strings, because many JSON parsers keep only 53 bits.
 package struct JSONWriter {
     package enum Layout {
         case oneLine
@@ -14,7 +14,7 @@ package struct JSONWriter {
     private let layout: Layout
     private var needsComma = false
     private var hasKey = false
-    /// Of objects; arrays are not indented.
+    /// The nesting depth of objects; arrays are not indented.
     private var depth = 0
 
     package init(_ layout: Layout = .oneLine) { self.layout = layout }

@@ -1,9 +1,10 @@
 import AviaryWire
 
-/// Keeps the text of nodes, servers and certificates from driving a terminal. Pipes and files get it unchanged.
+/// Escapes control characters in untrusted text, from nodes, servers or certificates, before it
+/// reaches a terminal. Pipes and files get it unchanged.
 package enum TerminalText {
-    /// Stands for ESC in this program's own colours until they are written. Others cannot know it, and could only
-    /// choose a colour with it.
+    /// A random placeholder for ESC in this program's own colour codes. Untrusted text cannot know
+    /// it, and could only select a colour if it did.
     package static let styleMark =
         Unicode.Scalar(UInt32.random(in: 0x100000..<0x10FFFE)) ?? "\u{10FFFD}"
 

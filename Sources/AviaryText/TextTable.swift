@@ -1,4 +1,4 @@
-/// Columns that are as wide as what is in them.
+/// A table whose columns are sized to their contents.
 package struct TextTable {
     package enum Side { case left, right }
 
@@ -12,7 +12,7 @@ package struct TextTable {
 
     package mutating func add(_ row: [String]) { rows.append(row) }
 
-    /// - Parameter emphasize: marks the heading.
+    /// - Parameter emphasize: styles the header row.
     package func lines(emphasize: (String) -> String) -> [String] {
         let widths = sides.indices.map { column in
             rows.map { DisplayWidth.of($0[column]) }.max() ?? 0

@@ -40,20 +40,21 @@ package struct Timestamp: Hashable, Sendable {
         return (Self.civil(fromDay: day), time.joined(separator: ":"), rest % 1000)
     }
 
-    /// What a text says of the zone that its time is in.
+    /// The time zone given in a parsed text.
     package enum Zone: Hashable, Sendable {
-        /// Nothing; a number of seconds or milliseconds needs none.
+        /// No zone was given.
         case unsaid
-        /// Milliseconds ahead of UTC.
+        /// An offset from UTC in milliseconds.
         case ahead(Int64)
-        /// An abbreviation such as CET, which different places use for different times.
+        /// An ambiguous abbreviation such as CET.
         case named(String)
     }
 
-    /// Numbers below are seconds since 1970, others milliseconds: they meet in 1973 and in 5138.
+    /// Smaller numbers are seconds since 1970 (up to the year 5138), and the rest are milliseconds
+    /// (from 1973).
     private static let leastMilliseconds: Int64 = 100_000_000_000
 
-    /// As `parse` reads it. Without a zone it is UTC; other zones with a name are refused.
+    /// Accepts the formats of `parse`. The default zone is UTC; other named zones are rejected.
     package init?(_ text: String) {
         guard let (time, zone) = Self.parse(text) else { return nil }
         switch zone {
@@ -63,9 +64,9 @@ package struct Timestamp: Hashable, Sendable {
         }
     }
 
-    /// Reads seconds or milliseconds since 1970; ISO 8601 from the day on, as in `2026-11-21`,
-    /// `2026-11-21T04:46`, `2026-11-21T05:46:12.345+01:00`; a line of ZooKeeper's log, as in
-    /// `2026-11-21 04:46:12,345`; and what `date -R`, `date` and zkCli.sh print, as in
+    /// Reads seconds or milliseconds since 1970; an ISO 8601 date with an optional time, as in
+    /// `2026-11-21`, `2026-11-21T04:46`, `2026-11-21T05:46:12.345+01:00`; a line of ZooKeeper's
+    /// log, as in `2026-11-21 04:46:12,345`; and what `date -R`, `date` and zkCli.sh print, as in
     /// `Sat, 21 Nov 2026 05:46:12 +0100` and `Sat Nov 21 04:46:12 UTC 2026`.
     ///
     /// - Returns: the time as if it were UTC, and its zone.
@@ -80,7 +81,7 @@ package struct Timestamp: Hashable, Sendable {
             (1...31).contains(day)
         else { return nil }
         var milliseconds = self.day(year: year, month: month, ofMonth: day) * dayMilliseconds
-        // Such as the 30th of February.
+        // Rejects dates such as 30 February.
         guard civil(fromDay: floorDivide(milliseconds, dayMilliseconds)).day == day else {
             return nil
         }
@@ -92,13 +93,13 @@ package struct Timestamp: Hashable, Sendable {
         return (Timestamp(milliseconds: milliseconds), zone)
     }
 
-    /// From 1 January 1970 on.
+    /// Starts with the weekday of 1 January 1970.
     private static let weekdays = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"]
     private static let months = [
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
 
-    /// A time with the name of its month, in the order of ISO 8601; nil if it has none.
+    /// Rewrites a date that has a month name in ISO 8601 order; nil if it has none.
     private static func rearranged(_ text: String) -> String? {
         var words = text.split { $0 == " " || $0 == "," }[...]
 
@@ -109,7 +110,7 @@ package struct Timestamp: Hashable, Sendable {
         else { return nil }
         words.remove(at: place)
         guard let day = words.popFirst().flatMap({ Int64($0) }) else { return nil }
-        // Before the time, or at the very end.
+        // The year comes either before the time or last.
         let isFirst = words.first?.contains(":") == false
         guard let year = isFirst ? words.popFirst() : words.popLast() else { return nil }
         let date = "\(year)-\((month + 1).digits(2))-\(day.digits(2))"
@@ -145,7 +146,7 @@ package struct Timestamp: Hashable, Sendable {
     }
 }
 
-/// Takes the parts of a moment off a text.
+/// Consumes the fields of a timestamp from a string.
 private struct DigitReader {
     private var rest: Substring
 
@@ -161,7 +162,7 @@ private struct DigitReader {
         return true
     }
 
-    /// A number of exactly so many digits.
+    /// Reads a number of exactly `count` digits.
     mutating func number(_ count: Int) -> Int64? {
         let digits = rest.prefix(count)
         guard digits.count == count, digits.allSatisfy({ ("0"..."9").contains($0) }) else {

@@ -6,7 +6,7 @@ package enum Words {
         return "\(number) \(noun.hasSuffix("y") ? noun.dropLast() + "ies" : noun + "s")"
     }
 
-    /// A word as a shell reads it.
+    /// Quotes a word for a POSIX shell if necessary.
     package static func forShell(_ word: String) -> String {
         let isPlain = word.allSatisfy {
             $0.isASCII && ($0.isLetter || $0.isNumber || "/._-+:=@%,".contains($0))
@@ -38,7 +38,7 @@ package enum Words {
 }
 
 extension Path {
-    /// For people: without what could move the cursor of a terminal.
+    /// For display, with control characters escaped.
     package var shown: String { Self.shown(bytes.isEmpty ? Path.root.bytes : bytes) }
 
     package static func shown(_ bytes: [UInt8]) -> String {
