@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// The side of SASL DIGEST-MD5 (RFC 2831) that authenticates, as ZooKeeper's servers expect it: the server
-/// challenges, the client proves that it knows the password, the server that it does too.
+/// The client side of SASL DIGEST-MD5 (RFC 2831), as ZooKeeper servers expect it: the server sends
+/// a challenge, and then the client and the server each prove that they know the password.
 package struct DigestMD5Client: Sendable {
     package enum Step: Hashable, Sendable {
         case answer([UInt8])
@@ -22,8 +22,9 @@ package struct DigestMD5Client: Sendable {
     private var state = State.waitingForChallenge
 
     /// - Parameters:
-    ///   - clientNonce: never used before; of characters that need no quoting.
-    ///   - namesAuthorization: says that the user is to act as itself, as Java's members do.
+    ///   - clientNonce: must be unique, and contain no characters that need quoting.
+    ///   - namesAuthorization: whether to send the user as the authorization id, as Java quorum
+    ///     peers do.
     package init(
         user: String, password: String, clientNonce: String,
         digestURI: String = "zookeeper/zk-sasl-md5", namesAuthorization: Bool = false

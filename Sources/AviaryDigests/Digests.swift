@@ -1,8 +1,9 @@
 import CDigests
 
-/// The digests by which ZooKeeper's clients and servers prove that they know a password.
+/// The hash functions of ZooKeeper's password authentication.
 ///
-/// They are the protocol's choice, and no advice: MD5 and SHA-1 are broken where collisions matter.
+/// The protocol requires them. Do not use them elsewhere: MD5 and SHA-1 are not
+/// collision-resistant.
 package enum Digests {
     package static func md5(_ message: [UInt8]) -> [UInt8] {
         unsafe digest(of: message, length: 16, aviary_md5)
@@ -12,7 +13,7 @@ package enum Digests {
         unsafe digest(of: message, length: 20, aviary_sha1)
     }
 
-    /// - Parameter function: writes as many bytes as `length` says.
+    /// - Parameter function: writes `length` bytes.
     private static func digest(
         of message: [UInt8], length: Int,
         _ function: (UnsafePointer<UInt8>?, Int, UnsafeMutablePointer<UInt8>?) -> Void
