@@ -9,10 +9,10 @@ package import NIOCore
 #endif
 
 extension Channel {
-    /// Keeps the socket from the programs that this process starts. NIO lets them have it, and then the port
-    /// stays taken, or the connection open, for as long as they run.
+    /// Sets close-on-exec, which NIO does not. Child processes would otherwise keep the port bound
+    /// or the connection open for as long as they run.
     ///
-    /// On the channel's event loop. What is no socket of the system's is left as it is.
+    /// Call on the channel's event loop. Does nothing if the channel is not backed by a socket.
     package func keepFromChildren() throws {
         _ = try pipeline.syncOperations.withUnsafeTransportIfAvailable(
             of: NIOBSDSocket.Handle.self

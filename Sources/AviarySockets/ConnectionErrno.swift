@@ -6,9 +6,9 @@
     import Glibc
 #endif
 
-/// What the system's number for a connection that could not be made means.
+/// Classifies the errno of a failed connection attempt.
 package enum ConnectionErrno {
-    /// Nobody listens: at the port, or at the path of a Unix socket.
+    /// Nothing is listening on the port or Unix socket.
     package static func isRefusal(_ code: CInt) -> Bool { code == ECONNREFUSED || code == ENOENT }
 
     package static func isSilence(_ code: CInt) -> Bool { code == ETIMEDOUT }
@@ -16,6 +16,6 @@ package enum ConnectionErrno {
     /// The server accepted the connection and reset it.
     package static func isReset(_ code: CInt) -> Bool { code == ECONNRESET || code == EPIPE }
 
-    /// In the system's words.
+    /// The system's error message.
     package static func text(_ code: CInt) -> String { unsafe String(cString: strerror(code)) }
 }

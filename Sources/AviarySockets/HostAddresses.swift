@@ -8,13 +8,13 @@ package import NIOCore
     import Glibc
 #endif
 
-/// A name for which the system knows no address.
+/// A host name that does not resolve.
 package struct UnknownHost: Error, CustomStringConvertible {
     package let description: String
 }
 
 extension SocketAddress {
-    /// All addresses that a name has now, in the system's order. Blocks, at times for many seconds.
+    /// Resolves a name to all its addresses, in the resolver's order. May block for many seconds.
     package static func all(ofHost name: String, port: Int) throws(UnknownHost) -> [SocketAddress] {
         var hint = unsafe addrinfo()
         #if canImport(Darwin) || canImport(Musl)
@@ -41,7 +41,7 @@ extension SocketAddress {
         return addresses
     }
 
-    /// Nil for what is neither IPv4 nor IPv6.
+    /// Nil if the address is neither IPv4 nor IPv6.
     private init?(_ info: addrinfo) {
         guard let raw = unsafe UnsafeRawPointer(info.ai_addr) else { return nil }
         switch unsafe info.ai_family {
@@ -53,7 +53,7 @@ extension SocketAddress {
 }
 
 extension SocketAddress {
-    /// The name that the address leads back to; nil if there is none. Blocks, at times for many seconds.
+    /// The reverse DNS name; nil if there is none. May block for many seconds.
     package var reverseName: String? {
         var name = [CChar](repeating: 0, count: 1025)
         let code = unsafe withSockAddr { address, size in
