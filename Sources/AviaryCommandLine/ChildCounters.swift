@@ -27,7 +27,7 @@ package struct ChildCounters: Sendable {
 
     /// - Parameter createdChildren: the original's count of children ever created; 0 if it is unknown.
     package mutating func add(_ path: Path, createdChildren: Int64, isContainer: Bool) {
-        // The server deletes a container that has had children and has none.
+        // Skip containers: the server deletes an empty container once it has had a child.
         if !isContainer { want(createdChildren, below: path) }
         if let number = path.sequenceNumber, let parent = path.parent {
             want(number + 1, below: parent)
@@ -89,8 +89,8 @@ package struct ChildCounters: Sendable {
 }
 
 extension Stat {
-    /// How many nodes were ever created below this one. What clients see as `cversion` is twice that,
-    /// less the children there are.
+    /// The number of children ever created. The `cversion` that clients see is twice that, minus
+    /// the current number of children.
     package var createdChildren: Int64 { Int64(UInt32(bitPattern: cversion &+ numChildren) / 2) }
 }
 

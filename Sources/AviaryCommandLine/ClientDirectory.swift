@@ -17,7 +17,7 @@ struct ClientDirectory {
         return words(in: propertiesFile).drop { $0 != "-server" }.dropFirst().first.map(String.init)
     }
 
-    /// The directory's own copy of a file that its properties name, wherever they expect it.
+    /// Resolves a file named in the properties, preferring the directory's own copy of it.
     func locate(_ file: String) -> String {
         let own = "\(path)/\(file.split(separator: "/").last ?? "")"
         if Files.exists(own) { return own }

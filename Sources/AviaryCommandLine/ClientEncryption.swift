@@ -8,7 +8,8 @@ import AviaryTLS
 /// The TLS options of every command that connects, and the default servers that follow from them.
 ///
 /// Options override variables, and single files override a client directory. A directory or
-/// properties file named by an option describes the whole connection, so variables do not count then.
+/// properties file named by an option describes the whole connection, so variables are then
+/// ignored.
 package struct ClientEncryption: ParsableArguments {
     @Option(
         name: .customLong("client-dir"),
@@ -158,7 +159,7 @@ package struct ClientEncryption: ParsableArguments {
         }
     }
 
-    /// Where a file is that the properties name. Java looks only in the working directory.
+    /// Resolves a file named in the properties. Java looks only in the working directory.
     private func locate(_ file: String) -> String {
         guard let clientConfiguration else { return directory?.locate(file) ?? file }
         guard !file.hasPrefix("/"), !Files.exists(file),

@@ -57,7 +57,8 @@ package struct KerberosOptions: ParsableArguments {
         return .keytab(try existing(login.keytab), principal: principal)
     }
 
-    /// Source: ZooKeeperSaslClient, ZooKeeper 3.9.5, which also goes on without a file it cannot read.
+    /// Source: ZooKeeperSaslClient, ZooKeeper 3.9.5, which also continues if it cannot read the
+    /// file.
     private func jaasLogin(_ properties: [String: String]) throws -> KerberosLogin? {
         guard let file = properties["java.security.auth.login.config"],
             properties["zookeeper.sasl.client"]?.lowercased() != "false"
@@ -86,7 +87,7 @@ package struct KerberosOptions: ParsableArguments {
         }
     }
 
-    /// The library does not say that a file is missing.
+    /// Checked here, because the library does not report a missing file.
     private func existing(_ file: String) throws -> String {
         guard Files.exists(file) else { throw ToolExit.unusable("\(file): there is no such file") }
         return file

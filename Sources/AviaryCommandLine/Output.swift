@@ -4,7 +4,7 @@ import AviarySystem
 package import AviaryText
 import AviaryWire
 
-/// What a tool prints, in larger pieces.
+/// A tool's buffered standard output.
 package final class Output {
     private var pending: [UInt8] = []
     private var failure: Errno?
@@ -19,7 +19,7 @@ package final class Output {
         endLine()
     }
 
-    /// The bytes as they are, and the end of a line.
+    /// Writes the bytes verbatim, followed by a newline.
     package func line(_ bytes: [UInt8]) {
         pending.append(contentsOf: bytes)
         endLine()
@@ -47,7 +47,7 @@ package final class Output {
         pending.removeAll(keepingCapacity: true)
     }
 
-    /// Writes what is left, and sees that all of it was taken.
+    /// Flushes the output, and throws if any write failed.
     package func finish() throws {
         flush()
         guard let failure else { return }

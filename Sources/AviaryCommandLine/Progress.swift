@@ -1,6 +1,6 @@
 import AviarySystem
 
-/// A line on standard error that shows how far long work has come, on a terminal only.
+/// A progress line on standard error, shown only on a terminal.
 package final class Progress {
     private let isShown: Bool
     private let start = ContinuousClock.now

@@ -2,11 +2,11 @@ package import ArgumentParser
 package import AviaryStorage
 import AviarySystem
 
-/// How a tool ends when not all is well; scripts rely on it.
+/// The tools' failure exit codes, which scripts rely on.
 package enum ToolExit {
     /// Damage or a difference was found.
     package static let found = ExitCode(1)
-    /// Wrong use, or something that cannot be read or written.
+    /// A usage error, or something could not be read or written.
     package static let unusable = ExitCode(2)
 
     package static let help = """
@@ -24,7 +24,7 @@ package enum ToolExit {
         return unusable
     }
 
-    /// Says what went wrong with the files, and returns what ends the program.
+    /// Prints a storage error, and returns the matching exit code.
     package static func because(_ error: StorageError) -> ExitCode {
         switch error.code {
         case .corrupt, .missing, .misplaced: found(error.message)
