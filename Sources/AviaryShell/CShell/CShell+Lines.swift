@@ -23,7 +23,7 @@ extension CShell {
             i.e. 'aget /foo' to get /foo asynchronously
         """
 
-    /// Does what the line says; lines that say nothing known are passed over.
+    /// Executes a line; unknown commands are ignored.
     func take(_ typed: String) async {
         let isAuthentication = typed.hasPrefix("addauth ")
         let line = typed.hasPrefix("a") && !isAuthentication ? typed.dropFirst() : typed[...]
@@ -56,7 +56,7 @@ extension CShell {
         say("logging level set to \(isVerbose ? "DEBUG" : "WARN")")
     }
 
-    /// The path that the rest of the line is; nil, and said, if it is none.
+    /// Parses the text as a path; prints an error and returns nil if it is not one.
     private func path(_ text: String) -> Path? {
         if text.hasPrefix("/") { return Path(text) }
         say("Path must start with /, found: \(text)")
@@ -197,7 +197,7 @@ extension CShell {
         let parts = text.split(separator: " ", maxSplits: 1)
         guard let scheme = parts.first else { return }
         let credential = parts.count > 1 ? Array(parts[1].utf8) : []
-        // Refused, it ends the session, which is said there.
+        // A rejected credential ends the session, and the state change reports that.
         _ = await ask(.addAuth(scheme: String(scheme), credential))
     }
 }
@@ -209,7 +209,7 @@ struct CShellCreateOptions {
     private var isContainer = false
     private(set) var ttl: Int64?
 
-    /// - Returns: the letter that is none of the options.
+    /// - Returns: the first unknown or malformed option, if any.
     mutating func read(_ text: Substring) -> Character? {
         var text = text
         while let letter = text.popFirst() {
@@ -228,7 +228,7 @@ struct CShellCreateOptions {
         return nil
     }
 
-    /// Nil if there is no such kind of node.
+    /// Nil if the combination of options is invalid.
     var mode: CreateMode? {
         switch (isEphemeral, isSequential, isContainer, ttl != nil) {
         case (false, false, false, false): .persistent

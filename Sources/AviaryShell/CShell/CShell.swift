@@ -3,14 +3,15 @@ import AviarySystem
 
 /// The shell of ZooKeeper's C client.
 ///
-/// Source of the lines: what cli_mt 3.8.0 prints, and `create` as the versions before 3.5.6.
+/// Source: the output of cli_mt 3.8.0; `create` follows the versions before 3.5.6.
 @ShellActor
 final class CShell {
     let zk: ZooKeeper
     let jobs = BackgroundJobs()
     let watches: ShellWatches
     let printsModes: Bool
-    /// Begun by `ls`, read also by `get`, as in cli_mt. There it begins in 1970; here with the shell.
+    /// The timer that `get` and `ls` report. As in cli_mt, `ls` resets it but `get` does not. In
+    /// cli_mt it starts at 1970; here it starts with the shell.
     var clock = ContinuousClock.now
     var isVerbose = false
     private(set) var isOver = false
@@ -31,7 +32,7 @@ final class CShell {
     static func say(_ text: String) { writeToStandardError(text + "\n") }
     func say(_ text: String) { Self.say(text) }
 
-    /// Runs the lines until there are no more, and returns the exit code.
+    /// Runs lines until the input ends, and returns the exit code.
     func run(lines: some LineSource) async -> Int32 {
         await jobs.run { [self] in
             let states = zk.states
@@ -42,7 +43,7 @@ final class CShell {
                 do throws(ClientError) {
                     try await zk.run()
                 } catch {
-                    // The last state says the same.
+                    // The final state reports the same error.
                 }
             }
             while !isOver, let line = await lines.next(prompt: { "" }) {
@@ -77,11 +78,11 @@ final class CShell {
         isOver = true
     }
 
-    // MARK: Asking
+    // MARK: Requests
 
-    /// What the server answered, or cli_mt's number for why not.
+    /// Sends a request, and returns the reply or cli_mt's error code.
     ///
-    /// What the client told of before the answer is printed before it.
+    /// Events that arrived before the reply are printed first.
     func ask<Reply: Sendable>(_ request: Request<Reply>) async -> Result<Reply, ReturnCode> {
         let pending = zk.submit(request)
         let result: Result<Reply, ReturnCode>
@@ -120,7 +121,7 @@ final class CShell {
     }
 }
 
-/// The C client's number for a failure.
+/// The C client's error code.
 struct ReturnCode: Error {
     let number: Int32
 
@@ -136,7 +137,7 @@ struct ReturnCode: Error {
             case .invalidArgument: ZooKeeperError.badArguments.rawValue
             case .queueFull: ZooKeeperError.systemError.rawValue
             case .protocolViolation: ZooKeeperError.marshallingError.rawValue
-            // ZCLOSING, ZINVALIDSTATE's neighbour, which no server sends.
+            // ZCLOSING, a client-side code that no server sends.
             case .closed, .cancelled: -116
             }
     }

@@ -61,7 +61,7 @@ package struct CShellCommand: AsyncParsableCommand {
         }
     }
 
-    /// Source: zookeeper_init_ssl in the C client 3.9.5, which never looks at a server's name.
+    /// Source: zookeeper_init_ssl in the C client 3.9.5, which never verifies the host name.
     private var tls: ClientTLS? {
         let parts = (ssl ?? "").split(separator: ",", omittingEmptySubsequences: false).map(
             String.init)

@@ -1,7 +1,6 @@
 import AviarySystem
 
-/// Work that goes on beside the commands, as printing a watch's events, in a task group that ends
-/// with the shell.
+/// Background work, such as printing watch events, in a task group that ends with the shell.
 @ShellActor
 final class BackgroundJobs {
     typealias Job = @ShellActor @Sendable () async -> Void
@@ -15,7 +14,7 @@ final class BackgroundJobs {
 
     func start(_ job: @escaping Job) { continuation.yield(job) }
 
-    /// Runs what is started, until `body` is over; then all of it is cancelled.
+    /// Runs started jobs until `body` returns, then cancels them.
     func run<Result: Sendable>(
         while body: @ShellActor @Sendable () async -> Result
     ) async -> Result {
@@ -28,7 +27,7 @@ final class BackgroundJobs {
 
     private func runJobs() async {
         await withDiscardingTaskGroup { group in
-            // On the actor from its start: elsewhere it could be late for its event.
+            // Jobs start directly on the actor; a hop could reorder their events.
             for await job in jobs { group.addTask(operation: job) }
             group.cancelAll()
         }

@@ -1,9 +1,9 @@
-/// A command of the shell: what it is called, how it is typed, and what it does.
+/// A shell command: its name, syntax and implementation.
 struct Command: Sendable {
     typealias Run = @ShellActor @Sendable (Shell, Invocation) async throws(ShellError) -> Void
 
     let name: String
-    /// What follows the name; zkCli.sh's text for the commands that it has too.
+    /// The argument synopsis, which matches zkCli.sh's for the commands that both have.
     let usage: String
     /// One sentence.
     let help: String
@@ -25,7 +25,7 @@ struct Command: Sendable {
         self.run = run
     }
 
-    /// By name, without regard to case.
+    /// Sorted by name, ignoring case.
     static let all: [Command] = [
         nodeCommands, readCommands, treeCommands, transferCommands, aclCommands, quotaCommands,
         watchCommands, ensembleCommands, sessionCommands,
@@ -35,7 +35,7 @@ struct Command: Sendable {
         all.first { $0.name == name }
     }
 
-    /// zkCli.sh's list, with the commands that it does not have.
+    /// The command list in zkCli.sh's format, including Aviary's additional commands.
     static var list: String {
         let lines = all.map { "\t\($0.name) \($0.usage)" }
         return "ZooKeeper -server host:port -client-configuration properties-file cmd args\n"

@@ -1,7 +1,7 @@
 import AviaryClient
 
-/// How a line of the shell falls into words: at blanks, with '…' or "…" around a word that has some.
-/// There are no escapes, as in zkCli.sh.
+/// Splits a line into words at whitespace. Single or double quotes group a word. As in zkCli.sh,
+/// there are no escapes.
 enum CommandWords {
     static func split(_ line: some StringProtocol) -> [String] {
         var words: [String] = []
@@ -11,7 +11,7 @@ enum CommandWords {
                 rest.removeFirst()
             } else if first == "\"" || first == "'" {
                 rest.removeFirst()
-                // A quote that is never closed is as if it were not there.
+                // An unclosed quote is ignored.
                 guard let end = rest.firstIndex(of: first) else { continue }
                 words.append(String(rest[..<end]))
                 rest = rest[rest.index(after: end)...]
@@ -24,7 +24,7 @@ enum CommandWords {
         return words
     }
 
-    /// The word so that `split` gives it back.
+    /// Quotes a word so that `split` returns it unchanged.
     static func quoted(_ word: String) -> String {
         let isPlain =
             !word.isEmpty && !word.contains(where: \.isWhitespace)
@@ -38,10 +38,10 @@ enum CommandWords {
 struct CommandOption: Sendable {
     /// Without the hyphens; one letter, or a word.
     let name: String
-    /// What the value is called; nil for an option without one.
+    /// The value's placeholder name; nil for a flag.
     let value: String?
     let help: String
-    /// Of the options with the same group, only one may be given.
+    /// Options in the same group are mutually exclusive.
     let group: String?
 
     init(_ name: String, _ help: String) {
@@ -55,7 +55,7 @@ struct CommandOption: Sendable {
         self.group = group
     }
 
-    /// As it is typed. Words of ZooKeeper's own, as `-add`, take one hyphen or two.
+    /// The option as typed. ZooKeeper's own long options, such as `-add`, accept one hyphen or two.
     var spelling: String {
         (name.count == 1 || Self.classicWords.contains(name) ? "-" : "--") + name
     }
@@ -63,19 +63,19 @@ struct CommandOption: Sendable {
     private static let classicWords: Set<String> = ["file", "members", "add", "remove"]
 }
 
-/// What was typed, in order: the command's options with their values, and its arguments.
+/// A parsed command line: the options with their values, and the arguments.
 struct Invocation: Sendable {
     let command: Command
     private(set) var arguments: [String] = []
     private var options: [String: String] = [:]
-    /// How this command's answer is to be printed, if the line says so.
+    /// The output format, if the line selects one.
     private(set) var form: Form?
 
-    /// - Throws: as zkCli.sh does, what is wrong with the line; usage if arguments are missing.
+    /// - Throws: zkCli.sh's error for a malformed line, or the usage if arguments are missing.
     init(_ command: Command, _ words: ArraySlice<String>) throws(ShellError) {
         self.command = command
         var words = words
-        // What the shell does itself takes no options, but for redo's number, which may be negative.
+        // Built-in commands take no options, and redo's number may be negative.
         var isPastOptions = command.options.isEmpty && !command.needsConnection
         var hasMark = false
         while let word = words.popFirst() {
@@ -105,7 +105,7 @@ struct Invocation: Sendable {
             try add(option, value: String(body[body.index(after: equals)...]), &rest)
             return
         }
-        // Letters that stand together: -se, or a letter and its value: -v5.
+        // Combined flags such as -se, or a flag with its value such as -v5.
         var letters = body
         while let letter = letters.popFirst() {
             guard !word.hasPrefix("--"), let option = option(Substring(String(letter))) else {
@@ -175,16 +175,16 @@ struct Invocation: Sendable {
         return number
     }
 
-    /// The -v of writes.
+    /// The value of a write's -v option.
     func version() throws(ShellError) -> Int32? {
         let said: Int32? = try number(
             "v", orSay: "-v must be followed by an integer, the node's version")
-        // ZooKeeper's word for any version.
+        // In ZooKeeper, -1 means any version.
         return said == -1 ? nil : said
     }
 
-    /// The path that stands at the index.
-    /// - Parameter isSequential: whether a number is going to follow it.
+    /// The argument at the index, validated as a path.
+    /// - Parameter isSequential: whether the server will append a sequence number.
     func path(_ index: Int, isSequential: Bool = false) throws(ShellError) -> Path {
         try ShellPath.checked(arguments[index], isSequential: isSequential)
     }

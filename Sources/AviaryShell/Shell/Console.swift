@@ -2,12 +2,12 @@ import AviaryCommandLine
 import AviarySystem
 import AviaryText
 
-/// Where the shell prints: answers on standard output, complaints on standard error, and both above
-/// the line that is being typed.
+/// The shell's output: results on standard output and errors on standard error, both above the line
+/// being edited.
 @ShellActor
 final class Console {
     private let output = Output()
-    /// Takes the line that is being typed off the screen, and puts it back.
+    /// Hides and redraws the line being edited.
     var editor: (any ScreenLine)?
 
     /// Whether standard error gets JSON objects too.
@@ -27,7 +27,7 @@ final class Console {
 
     func json(_ write: (inout JSONWriter) -> Void) { output.json(write) }
 
-    /// A line on standard error, after all that was printed before.
+    /// Writes a line to standard error, after flushing standard output.
     func error(_ text: String, fields: (inout JSONWriter) -> Void = { _ in }) {
         output.flush()
         guard isJSON else { return writeToStandardError(text + "\n") }
@@ -39,7 +39,7 @@ final class Console {
         writeToStandardError(String(decoding: json.bytes, as: UTF8.self) + "\n")
     }
 
-    /// Prints something that nobody waits for, as a watch's event.
+    /// Prints asynchronous output, such as a watch event.
     func interject(_ print: () -> Void) {
         editor?.hide()
         print()
@@ -49,8 +49,8 @@ final class Console {
 
     func flush() { output.flush() }
 
-    /// Writes what is left.
-    /// - Returns: false if standard output did not take it.
+    /// Flushes the output.
+    /// - Returns: false if writing to standard output failed.
     func finish() -> Bool {
         do {
             try output.finish()
@@ -66,7 +66,7 @@ final class Console {
     func bad(_ text: String) -> String { output.bad(text) }
 }
 
-/// A line on the screen that others' output must not run through.
+/// An input line that must be hidden while other output is printed.
 @ShellActor
 protocol ScreenLine {
     func hide()

@@ -5,7 +5,7 @@ import NIOPosix
 @ShellActor
 protocol LineSource {
     /// The next line; nil at the end.
-    /// - Parameter prompt: asked for again whenever the line is drawn again.
+    /// - Parameter prompt: called again each time the line is redrawn.
     func next(prompt: @escaping () -> String) async -> String?
 }
 
@@ -14,14 +14,14 @@ protocol LineSource {
 final class StandardInput {
     private let threads = NIOThreadPool(numberOfThreads: 1)
     private var isStarted = false
-    /// What was typed too early for those who took it.
+    /// Input that was read while polling for Ctrl-C, kept for the next `read`.
     private var unread: [UInt8] = []
     private var isPolling = false
     private var pollWaiter: CheckedContinuation<Void, Never>?
 
     nonisolated init() {}
 
-    /// What is there, at least a byte; nil at the end.
+    /// Returns the available input, at least one byte; nil at the end of input.
     func read() async -> [UInt8]? {
         begin()
         while isPolling {
@@ -37,9 +37,10 @@ final class StandardInput {
         return bytes.flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// Waits for a moment.
-    /// - Parameter isOver: whether nobody wants to know any more; then what was typed is for `read`.
-    /// - Returns: whether Ctrl-C was typed; what came before it is thrown away.
+    /// Polls briefly for Ctrl-C.
+    /// - Parameter isOver: whether polling has been stopped, in which case the input is kept for
+    ///   `read`.
+    /// - Returns: whether Ctrl-C was typed. Input before it is discarded.
     func readsInterrupt(unless isOver: () -> Bool) async -> Bool {
         begin()
         isPolling = true
@@ -75,7 +76,7 @@ final class StandardInput {
 /// Lines of a file or a pipe.
 @ShellActor
 final class PipedLines: LineSource {
-    /// A line that is longer is given in pieces of this.
+    /// Longer lines are split at about this length.
     private static let longest = 4 << 20
 
     private let input = StandardInput()

@@ -1,9 +1,9 @@
 import AviaryClient
 
-/// Asks the same of many things, some at a time, and gives the answers in order.
+/// Pipelines one request per item, with a bounded window, and returns the replies in order.
 @ShellActor
 struct Pipelined<Item: Sendable, Reply: Sendable> {
-    /// Enough for the network, and no burden for the server.
+    /// Enough to hide network latency without overloading the server.
     private static var window: Int { 256 }
 
     private let submit: (Item) -> Pending<Reply>
@@ -15,7 +15,7 @@ struct Pipelined<Item: Sendable, Reply: Sendable> {
         self.submit = submit
     }
 
-    /// The next one's answer; nil after the last. What is gone by now (`noNode`) is skipped.
+    /// The next item and its reply; nil after the last. Items that fail with `noNode` are skipped.
     mutating func next() async throws(ShellError) -> (Item, Reply)? {
         while true {
             while pending.count < Self.window, let item = items.popFirst() {

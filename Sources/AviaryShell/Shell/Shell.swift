@@ -2,7 +2,7 @@ import AviaryClient
 import AviaryCommandLine
 import AviaryText
 
-/// ZooKeeper's shell: reads commands, or is given one, and prints what comes of them.
+/// The equivalent of zkCli.sh: runs one command or reads many, and prints their results.
 @ShellActor
 final class Shell {
     struct Settings: Sendable {
@@ -17,7 +17,7 @@ final class Shell {
         var isQuiet = false
         var isInteractive = false
 
-        /// Without -waitforconnection not as long as a session may be without a server.
+        /// The session timeout, capped at five seconds without -waitforconnection.
         var connectionTimeout: Duration {
             let given = Duration.milliseconds(timeoutMilliseconds)
             return waitsForConnection ? given : min(given, .seconds(5))
@@ -28,16 +28,16 @@ final class Shell {
     let console: Console
     let jobs = BackgroundJobs()
     var session: ShellSession?
-    /// How the command that runs prints its answer.
+    /// The output format of the current command.
     private(set) var form: Form {
         didSet { console.isJSON = form == .json }
     }
     var printsWatches = true
-    /// Set when nothing more is to be said, nor asked.
+    /// Set when the shell is exiting: it prints no more events and reads no more input.
     var isOver = false
     private(set) var history = ShellHistory()
     private(set) var exitCode: Int32 = 0
-    /// Where a command can ask the person who typed it; nil if there is nobody.
+    /// The editor for asking the user to confirm; nil if the shell is not interactive.
     var input: LineEditor?
 
     nonisolated init(_ settings: Settings) {
@@ -82,7 +82,7 @@ final class Shell {
     private func perform(_ words: [String]) async {
         do throws(ShellError) {
             try await execute(words)
-            // 'quit' leaves the code of the command before it.
+            // 'quit' keeps the exit code of the previous command.
             if !isOver { exitCode = 0 }
         } catch {
             fail(error)
@@ -127,7 +127,7 @@ final class Shell {
         }
     }
 
-    /// Runs an earlier line again, which takes the place of the line that asked for it.
+    /// Reruns an earlier line, which replaces the redo command in the history.
     func redo(_ number: Int) async throws(ShellError) {
         guard let line = history[number] else { throw ShellError("Command index out of range") }
         let words = CommandWords.split(line)
@@ -151,13 +151,13 @@ final class Shell {
         if !console.finish() && exitCode == 0 { exitCode = 1 }
     }
 
-    /// Asks the server, and gives its refusal in the shell's words.
+    /// Sends a request, and converts a failure to a `ShellError`.
     func ask<Reply: Sendable>(
         _ request: Request<Reply>, timeout: Duration? = nil
     ) async throws(ShellError) -> Reply {
         do throws(ClientError) {
             let reply = try await client.submit(request, timeout: timeout).value
-            // What the client told of before is on its way to be printed.
+            // Let events that arrived before the reply be printed first.
             await Task.yield()
             return reply
         } catch {
@@ -165,7 +165,7 @@ final class Shell {
         }
     }
 
-    /// The session's client, of a command that needs a connection.
+    /// The session's client. Only for commands that need a connection.
     var client: ZooKeeper {
         guard let session else { preconditionFailure("a command without a session") }
         return session.zk

@@ -1,10 +1,10 @@
 import NIOCore
 import NIOPosix
 
-/// Where all of a shell runs: on the thread that does the client's input and output.
+/// The actor that the whole shell runs on, which shares the client's I/O thread.
 ///
-/// Its queue keeps the order in which the client tells of things: an event that came before a reply
-/// is printed before it. And a command that is asked for once wakes no second thread.
+/// Its queue preserves the client's delivery order, so an event that arrived before a reply is
+/// printed first. It also lets a single command run without waking a second thread.
 @globalActor
 actor ShellActor {
     static let shared = ShellActor()
@@ -13,11 +13,11 @@ actor ShellActor {
     private static let executor = loop.executor
 
     nonisolated var unownedExecutor: UnownedSerialExecutor {
-        // It lives as long as the program.
+        // The executor lives as long as the program.
         unsafe Self.executor.asUnownedSerialExecutor()
     }
 
-    /// Runs the body here, and also what it awaits that would run anywhere.
+    /// Runs `body` on this actor, with the nonisolated functions it awaits on the same thread.
     static func run<Result: Sendable>(
         _ body: @ShellActor @Sendable () async -> Result
     ) async -> Result {
@@ -25,7 +25,7 @@ actor ShellActor {
     }
 }
 
-/// Runs jobs on an event loop, in the order in which they come.
+/// Runs jobs on an event loop in FIFO order.
 private final class LoopTaskExecutor: TaskExecutor {
     private let loop: any EventLoop
 
@@ -34,7 +34,7 @@ private final class LoopTaskExecutor: TaskExecutor {
     }
 
     func enqueue(_ job: consuming ExecutorJob) {
-        // A job is run once, here, and the task that it is of keeps this executor.
+        // The job runs exactly once, and its task keeps this executor alive.
         let job = UnownedJob(job)
         let executor = unsafe asUnownedTaskExecutor()
         loop.execute { unsafe job.runSynchronously(on: executor) }

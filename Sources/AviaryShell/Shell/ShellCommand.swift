@@ -77,7 +77,8 @@ package struct ShellCommand: AsyncParsableCommand {
     var words: [String] = []
 
     private static let helpWords: Set<String> = ["--help", "-h", "-help"]
-    /// These may also follow the command. Each takes a value, and no command has one of its own.
+    /// Options that may also follow the command. Each takes a value, and none clashes with a
+    /// command's own.
     private static let connectionOptions: Set<Substring> = [
         "--server", "--client-dir", "--ca", "--cert", "--key", "--key-password-file", "--auth",
         "--client-configuration", "--session-timeout", "--keytab", "--principal",
@@ -89,7 +90,7 @@ package struct ShellCommand: AsyncParsableCommand {
         return Int((named ?? SecondsArgument(30)).nanoseconds / 1_000_000)
     }
 
-    /// The same command line with the connection options in front; nil if they all are.
+    /// The command line with the connection options moved to the front; nil if they already are.
     private func reorderedArguments() -> [String]? {
         var (options, command) = ([String](), [String]())
         var rest = words[...]
@@ -111,7 +112,7 @@ package struct ShellCommand: AsyncParsableCommand {
 
     func validate() throws {
         if json && table { throw ValidationError("Only one of --json and --table.") }
-        // What stands before the command is the shell's own, and known.
+        // Any option before the command must be one of the shell's own.
         if let first = words.first, first.hasPrefix("-"), !Self.helpWords.contains(first) {
             throw ValidationError("Unknown option '\(first)'.")
         }

@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// Why a command of the shell failed: what goes to standard error, and the exit code.
+/// A failed shell command: the message for standard error, and the exit code.
 struct ShellError: Error {
     let message: String
     let exitCode: Int32
@@ -17,7 +17,7 @@ struct ShellError: Error {
         ShellError("\(command.name) \(command.usage)")
     }
 
-    /// zkCli.sh's words for the server's refusals, the client's own for the rest.
+    /// Uses zkCli.sh's messages for server errors, and the client's own for the rest.
     init(_ error: ClientError) {
         switch error.code {
         case .refused(let reason):

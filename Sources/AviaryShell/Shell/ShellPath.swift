@@ -1,11 +1,11 @@
 import AviaryClient
 
-/// What is wrong with a path, in zkCli.sh's words.
+/// Validates paths, with zkCli.sh's error messages.
 ///
-/// Source: what org.apache.zookeeper.common.PathUtils.validatePath says, 3.9.5.
+/// Source: the messages of org.apache.zookeeper.common.PathUtils.validatePath, 3.9.5.
 enum ShellPath {
     static func checked(_ text: String, isSequential: Bool = false) throws(ShellError) -> Path {
-        // A sequential node's number makes the last name complete.
+        // Validate a sequential path with a suffix appended.
         if let complaint = complaint(isSequential ? text + "1" : text) {
             throw ShellError(complaint)
         }

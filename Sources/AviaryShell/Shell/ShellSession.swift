@@ -1,14 +1,14 @@
 import AviaryClient
 
-/// A session of the shell with an ensemble, with what it says about itself.
+/// The shell's session, which prints its own state changes.
 @ShellActor
 final class ShellSession {
     let zk: ZooKeeper
     let connectString: String
     let watches: ShellWatches
-    /// Of the states, the last that was printed.
+    /// The last state that was printed.
     private(set) var state = SessionState.connecting
-    /// Those who wait until there is a connection or there will be none.
+    /// Tasks waiting for the next state change.
     private var waiters: [CheckedContinuation<Void, Never>] = []
     /// Set when no other state follows.
     private var isAtEnd = false
@@ -50,7 +50,7 @@ final class ShellSession {
             do throws(ClientError) {
                 try await zk.run()
             } catch {
-                // The last state says the same.
+                // The final state reports the same error.
             }
         }
     }
@@ -69,7 +69,7 @@ final class ShellSession {
         for waiter in released { waiter.resume() }
     }
 
-    /// Waits for the first connection, so that what is printed of it comes before the answers.
+    /// Waits for the first connection, so that its event is printed before any result.
     func waitForConnection() async throws(ShellError) {
         if state.isConnected || state.isFinal { return }
         let limit = shell.settings.connectionTimeout
@@ -85,17 +85,17 @@ final class ShellSession {
         await untilTold { $0.isConnected }
     }
 
-    /// Ends the session at the server, and waits until its last words are printed.
+    /// Closes the session, and waits until its final state is printed.
     func close() async {
         await zk.close()
         await untilTold { _ in false }
     }
 
-    /// Waits until a state was printed that is as wanted, or the last.
+    /// Waits until a matching or final state has been printed.
     private func untilTold(_ isWanted: (SessionState) -> Bool) async {
         while !isWanted(state) && !state.isFinal && !isAtEnd {
             await withCheckedContinuation { continuation in
-                // What is awaited may have come on the way here.
+                // The state may have changed since the loop's check.
                 if isWanted(state) || state.isFinal || isAtEnd {
                     continuation.resume()
                 } else {
@@ -105,7 +105,7 @@ final class ShellSession {
         }
     }
 
-    /// As zkCli.sh's prompt calls it.
+    /// The state's name in zkCli.sh's prompt.
     var stateName: String {
         switch state {
         case .connecting, .suspended: "CONNECTING"
@@ -118,7 +118,7 @@ final class ShellSession {
 }
 
 extension SessionState {
-    /// The state of ZooKeeper's `WatchedEvent`; nil for one that it does not tell of.
+    /// The state name in ZooKeeper's `WatchedEvent`; nil if it reports none.
     var zooKeeperName: String? {
         switch self {
         case .connecting: nil

@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// What a shell watches in a session, so that each event is told once, and removals are.
+/// The shell's watches in one session. Reports each event once, and reports removed watches.
 @ShellActor
 final class ShellWatches {
     enum Kind: Int, CaseIterable {
@@ -21,12 +21,12 @@ final class ShellWatches {
 
     private struct Printed {
         let event: WatchEvent
-        /// The watches that had been set by then, and those that have told of the event.
+        /// The next watch number at the time, and the watches that have reported the event.
         let newest: Int
         var tellers: Set<Int>
     }
 
-    /// What is told: a change, or that watches of a kind were removed.
+    /// Something to report: a change, or the removal of watches of one kind.
     struct News {
         let type: WatchEvent.Kind?
         let removed: Kind?
@@ -38,7 +38,7 @@ final class ShellWatches {
     private let tell: (News) -> Void
     private var entries: [Entry] = []
     private var nextNumber = 0
-    /// Of each node and kind of event, the last that was printed.
+    /// The last printed event for each path and event type.
     private var printed: [WatchEvent: Printed] = [:]
 
     init(_ jobs: BackgroundJobs, tell: @escaping (News) -> Void) {
@@ -51,7 +51,7 @@ final class ShellWatches {
     }
 
     func add(_ kind: Kind, _ watch: Watch) {
-        // The server keeps one of a kind; so does ZooKeeper's shell.
+        // The server keeps one watch per kind and path, and so does ZooKeeper's shell.
         if has(kind, watch.path) { return }
         let number = nextNumber
         nextNumber += 1
@@ -60,7 +60,7 @@ final class ShellWatches {
             do throws(ClientError) {
                 for try await event in watch { took(event, number) }
             } catch {
-                // The session's state says so.
+                // The session's state change reports the error.
             }
         }
     }
@@ -68,12 +68,12 @@ final class ShellWatches {
     private func took(_ event: WatchEvent, _ number: Int) {
         guard let index = entries.firstIndex(where: { $0.number == number }) else { return }
         if entries[index].kind.isOneShot { entries.remove(at: index) }
-        // ZooKeeper's shells set watches again after a connection was lost, and say nothing.
+        // ZooKeeper's shells re-register watches silently after a reconnect.
         if event.kind == .resync || !isNew(event, from: number) { return }
         tell(News(type: event.kind, removed: nil, path: event.path, zxid: event.zxid))
     }
 
-    /// Whether this is not what another watch has told of already: one change may concern several.
+    /// False if another watch has already reported this event: one change can trigger several.
     private func isNew(_ event: WatchEvent, from number: Int) -> Bool {
         let key = WatchEvent(kind: event.kind, path: event.path)
         if var last = printed[key], number < last.newest, !last.tellers.contains(number),
@@ -87,13 +87,13 @@ final class ShellWatches {
         return true
     }
 
-    /// Forgets watches, and says so as ZooKeeper's client does.
+    /// Removes watches, and reports the removal as ZooKeeper's client does.
     func remove(_ kinds: [Kind], _ path: Path) {
         let gone = entries.filter { $0.path == path && kinds.contains($0.kind) }
         entries.removeAll { entry in gone.contains { $0.number == entry.number } }
         for entry in gone { entry.watch.cancel() }
         var told = Kind.allCases.filter { kind in gone.contains { $0.kind == kind } }
-        // They have one name.
+        // Both kinds have the same event name, so report only one.
         if told.suffix(2) == [.persistent, .recursive] { told.removeLast() }
         for kind in told { tell(News(type: nil, removed: kind, path: path, zxid: nil)) }
     }

@@ -1,9 +1,9 @@
 import AviaryClient
 
-/// Goes through all nodes below one, a level at a time, many requests under way at once.
+/// Walks a subtree breadth-first, with pipelined requests.
 @ShellActor
 enum TreeWalk {
-    /// The node and all below it, parents first; those that go meanwhile are left out.
+    /// The paths of a subtree, parents first. Nodes deleted during the walk are not descended into.
     static func paths(_ shell: Shell, _ top: Path) async throws(ShellError) -> [Path] {
         _ = try await shell.ask(.getChildren(top))
         var all = [top]
@@ -22,8 +22,7 @@ enum TreeWalk {
         return all
     }
 
-    /// The same with their stats, in the order of a tree that is printed: a node, then all below its
-    /// first child.
+    /// The nodes of a subtree with their stats, in depth-first order.
     static func nodes(
         _ shell: Shell, _ top: Path
     ) async throws(ShellError) -> [(path: Path, stat: Stat)] {
@@ -36,7 +35,7 @@ enum TreeWalk {
         return nodes.sorted { isBefore($0.path, $1.path) }
     }
 
-    /// By names, so that `/a/b` comes before `/a-b`: a slash is less than any byte.
+    /// Compares by component, so that `/a/b` precedes `/a-b`: a slash sorts before any other byte.
     static func isBefore(_ left: Path, _ right: Path) -> Bool {
         let slash = UInt8(ascii: "/")
         return left.bytes.lexicographicallyPrecedes(right.bytes) { first, second in
@@ -48,6 +47,6 @@ enum TreeWalk {
 }
 
 extension Path {
-    /// How many names it has.
+    /// The number of components.
     var depth: Int { self == .root ? 0 : bytes.count { $0 == UInt8(ascii: "/") } }
 }

@@ -1,9 +1,9 @@
-/// The line that is being typed, and where in it the cursor stands.
+/// The line being edited, and the cursor position.
 struct EditBuffer {
     private(set) var characters: [Character] = []
-    /// Of the characters, how many are left of it.
+    /// The number of characters to the left of the cursor.
     private(set) var cursor = 0
-    /// What was taken out last, to be put in again.
+    /// The most recently killed text, for yanking.
     private var killed: [Character] = []
 
     var text: String { String(characters) }
@@ -20,14 +20,14 @@ struct EditBuffer {
         cursor += new.count
     }
 
-    /// Puts a word in the place of the one that ends at the cursor.
+    /// Replaces the `count` characters before the cursor.
     mutating func replaceWord(_ count: Int, with word: String) {
         characters.removeSubrange(cursor - count..<cursor)
         cursor -= count
         insert(word)
     }
 
-    /// - Returns: false if the key is none that edits.
+    /// - Returns: false if the key is not an editing key.
     mutating func edit(_ key: Key) -> Bool {
         switch key {
         case .character(let character): insert([character])

@@ -8,10 +8,10 @@ final class HistoryFile {
     private(set) var lines: [String] = []
     private let file: String?
 
-    /// - Parameter file: nil keeps nothing.
+    /// - Parameter file: nil disables saving.
     init(_ file: String?) {
         self.file = file
-        // Damage or a file of somebody else's is no reason not to begin.
+        // A corrupt or unreadable file must not keep the shell from starting.
         if let file, let bytes = try? WholeFile.read(file) {
             lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
                 .suffix(Self.limit).map(String.init)
@@ -29,7 +29,7 @@ final class HistoryFile {
         if words.isEmpty || lines.last == line { return }
         lines.append(line)
         if lines.count > Self.limit { lines.removeFirst() }
-        // Passwords are for this session only.
+        // Never save passwords.
         guard let file, words[0] != "addauth" else { return }
         let kept = lines.filter { CommandWords.split($0).first != "addauth" }
         let text = kept.joined(separator: "\n") + "\n"

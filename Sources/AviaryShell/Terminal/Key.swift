@@ -1,4 +1,4 @@
-/// What is typed at a terminal.
+/// A key press.
 enum Key: Hashable, Sendable {
     case character(Character)
     case enter, tab, backspace, delete
@@ -7,14 +7,14 @@ enum Key: Hashable, Sendable {
     case search, clearScreen, interrupt, endOfInput, escape
 }
 
-/// Makes keys of the bytes that a terminal sends, which may come in pieces.
+/// Decodes terminal input into keys. A key's bytes may arrive in several reads.
 struct KeyDecoder {
-    /// An escape sequence is shorter; what is longer is thrown away.
+    /// Longer escape sequences are discarded.
     private static let longestSequence = 16
 
     private var pending: [UInt8] = []
 
-    /// - Returns: the keys that are complete. An escape that nothing follows is one.
+    /// - Returns: the complete keys. A lone escape byte counts as the Escape key.
     mutating func decode(_ bytes: [UInt8]) -> [Key] {
         pending += bytes
         var keys: [Key] = []
@@ -72,7 +72,8 @@ struct KeyDecoder {
         }
     }
 
-    /// - Returns: the key, if it is one we know, and how many bytes it took; nil if more must come.
+    /// - Returns: the key, if it is known, and the number of bytes consumed; nil if the sequence is
+    ///   incomplete.
     private static func sequence(_ bytes: ArraySlice<UInt8>) -> (Key?, Int)? {
         let bytes = Array(bytes.prefix(longestSequence))
         guard bytes.count > 1 else { return (.escape, 1) }

@@ -1,8 +1,8 @@
 import AviarySystem
 import AviaryText
 
-/// Reads lines from a terminal: with editing, history, search and completion, and with room for
-/// what is printed meanwhile.
+/// Reads lines from a terminal, with editing, history, search and completion. Other output can be
+/// printed while a line is being edited.
 @ShellActor
 final class LineEditor: LineSource, ScreenLine {
     private enum Step {
@@ -11,7 +11,7 @@ final class LineEditor: LineSource, ScreenLine {
         case over
     }
 
-    /// Looking for a line of the history that holds the text.
+    /// The state of a reverse history search.
     private struct Search {
         var text = ""
         var index: Int?
@@ -27,12 +27,12 @@ final class LineEditor: LineSource, ScreenLine {
     private var keys: ArraySlice<Key> = []
     private var buffer = EditBuffer()
     private var search: Search?
-    /// Which line of the history is shown; its count if it is the new one.
+    /// The index of the history line shown; the history's count for the new line.
     private var historyIndex = 0
     private var newLine = ""
     private var lastKeyWasTab = false
     private var prompt: () -> String = { "" }
-    /// Of the rows that the line takes on the screen, the one with the cursor.
+    /// The cursor's row within the wrapped line.
     private var cursorRow = 0
 
     init(_ console: Console, _ completion: ShellCompletion) {
@@ -126,7 +126,7 @@ final class LineEditor: LineSource, ScreenLine {
         buffer.replace(with: index == history.lines.count ? newLine : history.lines[index])
     }
 
-    /// - Returns: nil if the search is over and the key is for the line that was found.
+    /// - Returns: nil if the search has ended and the key applies to the line that was found.
     private func searchStep(_ key: Key) -> Step? {
         guard var search else { return nil }
         switch key {
@@ -163,7 +163,7 @@ final class LineEditor: LineSource, ScreenLine {
     private func complete() async {
         let typed = buffer.beforeCursor
         let found = await completion.complete(typed)
-        // What else was typed meanwhile is still to come; the line is as it was.
+        // Keys typed meanwhile have not been processed yet, so the line is unchanged.
         if let insertion = found.insertion {
             buffer.replaceWord(found.typedCount, with: insertion)
             lastKeyWasTab = false
@@ -215,7 +215,7 @@ final class LineEditor: LineSource, ScreenLine {
         let all = DisplayWidth.of(prompt) + DisplayWidth.of(buffer.text)
         let before = DisplayWidth.of(prompt) + DisplayWidth.of(buffer.beforeCursor)
         var text = clearing + TerminalText.escaped(prompt + buffer.text)
-        // A line that ends at the edge leaves the cursor there; this takes it to the next row.
+        // A line that ends at the right margin leaves the cursor there, so move it to the next row.
         if all > 0 && all % columns == 0 { text += "\n" }
         let lastRow = all / columns
         cursorRow = before / columns
@@ -225,7 +225,7 @@ final class LineEditor: LineSource, ScreenLine {
         drawOnTerminal(text)
     }
 
-    /// Leaves the line on the screen, below which the answer goes.
+    /// Leaves the line on the screen, and moves below it.
     private func finishLine() {
         search = nil
         _ = buffer.edit(.end)
@@ -236,7 +236,7 @@ final class LineEditor: LineSource, ScreenLine {
 
     // MARK: Interruption
 
-    /// Calls when Ctrl-C is typed, while a command runs that goes on until then.
+    /// Calls `interrupt` when Ctrl-C is typed, for commands that run until interrupted.
     func whileInterruptible(
         _ jobs: BackgroundJobs, _ interrupt: @escaping @ShellActor @Sendable () -> Void
     ) -> Interruption {
@@ -251,7 +251,7 @@ final class LineEditor: LineSource, ScreenLine {
     }
 }
 
-/// While it is not over, Ctrl-C ends what runs, not the shell.
+/// While this is active, Ctrl-C stops the running command instead of the shell.
 @ShellActor
 final class Interruption {
     private(set) var isOver = false

@@ -1,17 +1,17 @@
 import AviaryClient
 
-/// What a word that was begun can become: a command's name, or a path that exists.
+/// Tab completion of command names, options and existing paths.
 @ShellActor
 final class ShellCompletion {
     struct Found {
-        /// Of the characters before the cursor, how many are of the word.
+        /// The length of the partial word before the cursor.
         var typedCount = 0
-        /// What takes their place; nil if they cannot become longer.
+        /// The replacement for that word; nil if it cannot be extended.
         var insertion: String?
         var choices: [String] = []
     }
 
-    /// How long somebody who pressed Tab is made to wait.
+    /// The timeout of a completion request.
     private static let patience = Duration.seconds(2)
 
     private let shell: Shell
@@ -38,7 +38,7 @@ final class ShellCompletion {
         return found
     }
 
-    /// What follows the last blank that is not in quotes.
+    /// The text after the last unquoted whitespace.
     private static func lastWord(_ typed: String) -> String {
         var quote: Character?
         var start = typed.startIndex
@@ -70,7 +70,7 @@ final class ShellCompletion {
         found.choices = matching
         var insertion = String(prefix[...slash]) + common
         if matching.count == 1 {
-            // On to its children, if it has some.
+            // Append a slash if the node has children.
             let stat = try? await session.zk.submit(
                 .exists(Path(insertion)), timeout: Self.patience
             ).value

@@ -1,17 +1,17 @@
 import AviaryClient
 import AviaryText
 
-/// A tree as far as it is open: what was read of the nodes that are shown, and of no others.
+/// The expanded part of a tree. Only visible nodes are kept.
 struct OpenTree {
-    /// How many of a node's children are shown at first, and how many more each time.
+    /// How many children are shown initially, and how many each extension adds.
     static let pageCount = 100
 
     struct Node {
-        /// Nil if it may not be read.
+        /// Nil if the node is not readable.
         var stat: Stat?
-        /// The first by name; none before they were read, or where the node is closed.
+        /// The first children by name; empty if they have not been read or the node is closed.
         var children: [String] = []
-        /// How many more there are than ``children``.
+        /// The number of children not in ``children``.
         var hiddenCount = 0
 
         var childCount: Int { Int(stat?.numChildren ?? 0) }
@@ -20,13 +20,13 @@ struct OpenTree {
     struct Line {
         enum Content {
             case node(Node, isOpen: Bool)
-            /// So many children of the node are not shown.
+            /// The number of children that are not shown.
             case more(Int)
         }
 
-        /// Of the node, or of the one whose children are left out.
+        /// The node's path; for `more`, the parent's.
         let path: Path
-        /// Below the top.
+        /// The depth below the top.
         let level: Int
         let content: Content
     }
@@ -48,7 +48,7 @@ struct OpenTree {
         if !isOpen(path) { limits[path] = Self.pageCount }
     }
 
-    /// Opens a node, and all between it and the top.
+    /// Opens a node and all its ancestors up to the top.
     mutating func reveal(_ path: Path) {
         var next: Path? = path
         while let path = next, path.isWithin(top) {
@@ -57,7 +57,7 @@ struct OpenTree {
         }
     }
 
-    /// What is open below it is so again when it is opened.
+    /// Closes a node. Its open descendants reappear when it is reopened.
     mutating func close(_ path: Path) {
         limits[path] = nil
         setChildren(path, [])
@@ -68,15 +68,15 @@ struct OpenTree {
         if let limit = limits[path] { limits[path] = limit + Self.pageCount }
     }
 
-    // MARK: What was read
+    // MARK: Storing read results
 
-    /// - Parameter stat: nil if the node may not be read.
+    /// - Parameter stat: nil if the node is not readable.
     mutating func setNode(_ path: Path, _ stat: Stat?) {
-        // It may have been closed away since it was asked for.
+        // Its parent may have been closed since the request was sent.
         if isListed(path) { nodes[path, default: Node()].stat = stat }
     }
 
-    /// With all that was read below it.
+    /// Removes a node and its descendants.
     mutating func removeNode(_ path: Path) {
         var gone = [path]
         while let path = gone.popLast() {
@@ -84,14 +84,14 @@ struct OpenTree {
         }
     }
 
-    /// - Parameter names: all of them.
-    /// - Returns: those that are shown now and have to be read.
+    /// - Parameter names: all of the node's children.
+    /// - Returns: the newly visible children, which must be read.
     @discardableResult
     mutating func setChildren(_ path: Path, _ names: [String]) -> [Path] {
         guard let old = nodes[path]?.children else { return [] }
         var shown = Self.first(limits[path] ?? 0, of: names)
         if isOpen(path) {
-            // And those that are open themselves, wherever they stand.
+            // Also show open children that are beyond the limit.
             let open = limits.keys.filter { $0 != .root && $0.parent == path }.map(\.lastComponent)
             shown += Set(open).subtracting(shown).intersection(names).sorted(by: Shell.isOrdered)
         }
@@ -109,7 +109,7 @@ struct OpenTree {
         return index < siblings.count && siblings[index] == name
     }
 
-    /// As sorting and taking the first, but quick where there are many more.
+    /// Equivalent to sorting and taking a prefix, but faster for long lists.
     private static func first(_ count: Int, of names: [String]) -> [String] {
         var first: [String] = []
         for name in names {
@@ -141,7 +141,7 @@ struct OpenTree {
         return lines
     }
 
-    /// Nil if the node is gone since the list was read that it is on.
+    /// Nil if the node was deleted after its parent was listed.
     private func line(_ path: Path, level: Int) -> Line? {
         nodes[path].map {
             Line(path: path, level: level, content: .node($0, isOpen: isOpen(path)))
@@ -150,7 +150,7 @@ struct OpenTree {
 }
 
 extension OpenTree.Line {
-    /// What stands before the name, by which one sees that there is more inside.
+    /// The disclosure triangle before the name.
     var marker: String {
         switch content {
         case .more: "  "
@@ -169,7 +169,7 @@ extension OpenTree.Line {
         }
     }
 
-    /// What there is to say of a node besides its name.
+    /// The annotations shown after a node's name.
     var details: [String] {
         guard case .node(let node, let isOpen) = content else { return [] }
         guard let stat = node.stat else { return ["may not be read"] }
@@ -186,7 +186,7 @@ extension OpenTree.Line {
 }
 
 extension [String] {
-    /// Where the first stands for which this holds, as it does for all behind it.
+    /// The first index at which the predicate holds. It must hold for all later elements too.
     fileprivate func partitioningIndex(where holds: (String) -> Bool) -> Int {
         var range = startIndex..<endIndex
         while !range.isEmpty {

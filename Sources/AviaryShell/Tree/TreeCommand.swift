@@ -33,7 +33,7 @@ package struct TreeCommand: AsyncParsableCommand {
             failed.
             """)
 
-    /// As many lines as one looks through, where nobody says how deep to go.
+    /// The maximum number of lines if no depth is given.
     private static let roomLines = 500
 
     @OptionGroup var asker: AuthenticatedServers

@@ -1,9 +1,9 @@
 import AviaryClient
 
-/// Reads what is open of a tree, and nothing else.
+/// Reads only the open part of a tree.
 @ShellActor
 final class TreeReader {
-    /// How many questions are under way at once.
+    /// The maximum number of pipelined requests.
     private static let window = 256
 
     private enum Answer<Reply> {
@@ -13,18 +13,18 @@ final class TreeReader {
     }
 
     var tree: OpenTree
-    /// Asked for a watch on each node that is shown; nil if changes do not matter.
+    /// Watches each visible node; nil if changes are not followed.
     var watches: TreeWatches?
 
     init(_ tree: OpenTree) {
         self.tree = tree
     }
 
-    /// Reads nodes, the children of those that are open, and so on downwards.
+    /// Reads the nodes and, recursively, the children of those that are open.
     func read(_ paths: [Path], _ zk: ZooKeeper) async throws(ClientError) {
         var level = paths
         while !level.isEmpty {
-            // The server has the watches before it answers the questions.
+            // Set the watches before reading, so that no change is missed.
             try await watches?.add(level, zk)
             let stats = try await Self.ask(level, zk) { .exists($0) }
             for (path, answer) in zip(level, stats) {
@@ -41,7 +41,7 @@ final class TreeReader {
                 switch answer {
                 case .reply(let names): level += tree.setChildren(path, names)
                 case .gone: tree.removeNode(path)
-                // Servers before 3.9 let everybody see the stat.
+                // Servers before 3.9 return the stat without checking the ACL.
                 case .forbidden: tree.setNode(path, nil)
                 }
             }
@@ -49,7 +49,7 @@ final class TreeReader {
         watches?.keep { tree.nodes[$0] != nil || $0 == tree.top }
     }
 
-    /// Opens levels from the top down: `depth` of them, or as many as there is room for.
+    /// Opens `depth` levels from the top, or as many as fit in `roomLines`.
     func openLevels(_ depth: Int?, roomLines: Int, _ zk: ZooKeeper) async throws(ClientError) {
         var lineCount = 1
         var level = [tree.top]
@@ -72,7 +72,7 @@ final class TreeReader {
 
     private func childCount(_ path: Path) -> Int { tree.nodes[path]?.childCount ?? 0 }
 
-    /// The answers in the order of the paths.
+    /// Returns the replies in the order of the paths.
     private static func ask<Reply>(
         _ paths: [Path], _ zk: ZooKeeper, _ request: (Path) -> Request<Reply>
     ) async throws(ClientError) -> [Answer<Reply>] {

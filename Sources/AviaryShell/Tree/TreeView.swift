@@ -4,11 +4,11 @@ import AviarySystem
 import AviaryText
 import UnixSignals
 
-/// A tree on a terminal: keys open and close its nodes, and what changes is shown.
+/// An interactive tree on a terminal: keys open and close nodes, and changes appear live.
 @ShellActor
 final class TreeView {
     private static let help = "→ open  ← close  q end"
-    /// Between two looks at a tree that changes all the time.
+    /// The minimum interval between refreshes of a constantly changing tree.
     private static let shortestPause = Duration.milliseconds(40)
     private static let longestPause = Duration.seconds(1)
 
@@ -18,9 +18,9 @@ final class TreeView {
     private let input = StandardInput()
     private let jobs = BackgroundJobs()
     private let output = Output()
-    /// Set when the terminal is somebody else's again.
+    /// Set once the terminal has been restored.
     private var isOver = false
-    /// Why what is shown may be old.
+    /// Why the display may be stale.
     private var trouble: String?
 
     private var lines: [OpenTree.Line] = []
@@ -33,19 +33,19 @@ final class TreeView {
         self.reader = reader
     }
 
-    /// Returns when the user has seen enough.
-    /// - Parameter zk: the first session. When it expires, others follow.
+    /// Returns when the user quits.
+    /// - Parameter zk: the first session. New ones are opened if it expires.
     func run(_ zk: ZooKeeper) async {
-        // Before anything is changed that they would leave behind.
+        // Trap signals before changing the terminal, so that it is always restored.
         let signals = await UnixSignalsSequence(trapping: .sigwinch, .sigint, .sigterm, .sighup)
         terminal.enterRawMode()
-        // A screen of its own, without a cursor.
+        // Switch to the alternate screen, and hide the cursor.
         drawOnTerminal("\u{1b}[?1049h\u{1b}[?25l")
         await jobs.run { [self] in
             jobs.start { await self.obey(signals) }
             jobs.start { await self.follow(zk) }
             await obeyKeys()
-            // At once: to end a session takes longer where there is no server.
+            // Restore the terminal first: closing the session is slow if no server is reachable.
             leave()
         }
     }
@@ -63,7 +63,8 @@ final class TreeView {
                 continue
             }
             leave()
-            // Not by returning: a thread waits for a key. The session has nothing that must go with it.
+            // Exit directly, because a thread is blocked reading a key. The session owns nothing
+            // that needs cleanup.
             OwnProcess.exit(128 + signal.rawValue)
         }
     }
@@ -100,11 +101,11 @@ final class TreeView {
                 try await reader.read(due, zk)
             } catch {
                 if error.code != .connectionLost { return }
-                // The next question waits for the next connection.
+                // The retry waits for the next connection.
                 watches.mark(due)
             }
             draw()
-            // To list very many children is work for the server: a fifth of the time will do.
+            // Listing many children is expensive for the server, so read only a fifth of the time.
             let pause = (ContinuousClock.now - start) * 4
             do {
                 try await Task.sleep(for: min(max(pause, Self.shortestPause), Self.longestPause))
@@ -169,13 +170,13 @@ final class TreeView {
         case .node: reader.tree.open(line.path)
         case .more:
             reader.tree.extend(line.path)
-            // The others come below.
+            // Select the last shown child; the new ones appear below it.
             select(selected - 1)
         }
         reader.watches?.mark([line.path])
     }
 
-    /// What is closed already leads to its parent.
+    /// Closes the selected node, or selects its parent if it is already closed.
     private func close() {
         guard lines.indices.contains(selected) else { return }
         let line = lines[selected]
@@ -188,7 +189,7 @@ final class TreeView {
 
     // MARK: The screen
 
-    /// What was selected stays so. If it is gone, the next above it is that is still there.
+    /// Keeps the selection. If its line is gone, selects the nearest remaining line above.
     private func updateLines() {
         let old = lines
         lines = reader.tree.lines

@@ -1,13 +1,13 @@
 import AviaryClient
 
-/// Knows which of the nodes that are shown have to be read again: a watch on each tells.
+/// Watches each visible node, and tracks which ones must be read again.
 @ShellActor
 final class TreeWatches {
     private let jobs: BackgroundJobs
     private var watches: [Path: Watch] = [:]
     private var due: Set<Path> = []
     private let wake: AsyncStream<Void>.Continuation
-    /// Has an element when there is something to read.
+    /// Yields when there are nodes to read.
     let wakes: AsyncStream<Void>
 
     init(_ jobs: BackgroundJobs) {
@@ -34,14 +34,14 @@ final class TreeWatches {
                 do throws(ClientError) {
                     for try await _ in watch { self?.mark([path]) }
                 } catch {
-                    // Who reads it again is told that the session is over.
+                    // Rereading the node reports that the session has ended.
                     self?.mark([path])
                 }
             }
         }
     }
 
-    /// Ends the watches of other nodes.
+    /// Cancels the watches of nodes that are no longer visible.
     func keep(_ isShown: (Path) -> Bool) {
         for (path, watch) in watches where !isShown(path) {
             watch.cancel()

@@ -51,7 +51,7 @@ extension Command {
 }
 
 extension Shell {
-    /// Goes on where a node refuses, as zkCli.sh does, and says so on standard output.
+    /// Like zkCli.sh, continues past nodes that fail, and reports them on standard output.
     fileprivate func setAll(
         _ top: Path, _ acl: [ACL], _ version: Int32?
     ) async throws(ShellError) {

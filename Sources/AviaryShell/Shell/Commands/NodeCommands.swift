@@ -2,7 +2,7 @@ import AviaryClient
 import AviaryText
 
 extension Command {
-    /// What changes nodes one at a time.
+    /// Commands that modify a single node.
     static let nodeCommands = [create, set, delete]
 
     private static let longestTTL: Int64 = 0xff_ffff_ffff
@@ -65,7 +65,7 @@ extension Command {
         return (isSequential ? .persistentSequential : .persistent, nil)
     }
 
-    /// zkCli.sh says it twice.
+    /// zkCli.sh prints this error twice.
     @ShellActor
     private static func invalidACL(_ path: Path?, _ shell: Shell) -> ShellError {
         shell.console.error(ShellError.text(of: .invalidACL, path))
@@ -110,7 +110,7 @@ extension Command {
 }
 
 extension Shell {
-    /// A write whose stat zkCli.sh prints only with -s.
+    /// Prints a write's result. zkCli.sh prints the stat only with -s.
     func answerWrite(_ path: Path, _ stat: Stat, withStat: Bool) {
         if withStat || form != .plain { answer(.stat(path, stat)) }
     }

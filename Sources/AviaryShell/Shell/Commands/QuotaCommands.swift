@@ -156,7 +156,7 @@ private struct QuotaNodes {
         }
     }
 
-    /// A quota above or below would count the same nodes.
+    /// Rejects nested quotas, which would count the same nodes twice.
     private func refuseNesting() async throws(ShellError) {
         let quotaPath = Path(Self.top + path)
         if try await shell.ask(.exists(quotaPath)) != nil {
@@ -175,7 +175,7 @@ private struct QuotaNodes {
         }
     }
 
-    /// The quota, and the nodes above it that hold no other.
+    /// Deletes the quota's nodes, and any ancestors in the quota tree that become empty.
     func delete() async throws(ShellError) {
         for leaf in [limitsText, statisticsText] { try await deleteIfThere(Path(leaf)) }
         var node = Path(Self.top + path)

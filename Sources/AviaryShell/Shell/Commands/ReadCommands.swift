@@ -2,7 +2,7 @@ import AviaryClient
 import AviaryText
 
 extension Command {
-    /// What reads nodes one at a time.
+    /// Commands that read nodes.
     static let readCommands = [get, stat, ls, getAllChildrenNumber, getEphemerals]
 
     private static let watchOption = CommandOption("w", "tell, once, of the next change")
@@ -88,7 +88,7 @@ extension Command {
 }
 
 extension Shell {
-    /// `get path watch`, which zkCli.sh still takes.
+    /// Warns about the deprecated form `get path watch`, which zkCli.sh still accepts.
     func complainOfOldForm(_ invocation: Invocation, _ new: String) -> Bool {
         if invocation.arguments.count < 2 { return false }
         console.error(
@@ -120,7 +120,7 @@ extension Shell {
         return watched.value
     }
 
-    /// Of children; those that are gone by now are left out.
+    /// The stats of the children, skipping those that have been deleted.
     func stats(
         _ names: [String], below path: Path
     ) async throws(ShellError) -> [(name: String, stat: Stat)] {
@@ -132,7 +132,7 @@ extension Shell {
         return found
     }
 
-    /// ls -R: children before grandchildren, as zkCli.sh goes through a tree.
+    /// ls -R, in zkCli.sh's order: all of a node's children before its grandchildren.
     fileprivate func listAll(_ top: Path, watched: Bool) async throws(ShellError) {
         _ = try await data(top, watched: watched)
         printPath(top)

@@ -2,7 +2,7 @@ import AviaryClient
 import AviaryText
 
 extension Command {
-    /// What concerns the shell and its session, not the tree.
+    /// Commands for the shell itself and its session.
     static let sessionCommands = [close, connect, history, redo, quit, exit, help]
 
     private static let close = Command(

@@ -4,7 +4,7 @@ import AviarySystem
 import AviaryText
 
 extension Command {
-    /// Subtrees into files and back.
+    /// Commands that export and import subtrees.
     static let transferCommands = [export, importTree]
 
     private static let export = Command(
@@ -86,7 +86,7 @@ extension Shell {
                 try await replace(target, with: record)
                 continue
             }
-            // Carried out in this order: a parent before its children.
+            // Requests execute in order, so each parent exists before its children.
             pending.append(client.submit(record.creation(at: target)))
             if pending.count == 256 { try await finish(pending.removeFirst()) }
         }
@@ -131,7 +131,7 @@ extension Shell {
     }
 }
 
-/// A file as a whole.
+/// Reads and writes whole files.
 enum WholeFile {
     static func read(_ file: String) throws(ShellError) -> [UInt8] {
         do throws(Errno) {

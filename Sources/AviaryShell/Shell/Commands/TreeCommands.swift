@@ -2,7 +2,7 @@ import AviaryClient
 import AviaryText
 
 extension Command {
-    /// What works on a node and all below it.
+    /// Commands that operate on a subtree.
     static let treeCommands = [deleteall, tree, du, find]
 
     private static let deleteall = Command(
@@ -82,7 +82,7 @@ extension Command {
     }
 }
 
-/// What `find` looks for, of what needs no look at the data.
+/// The criteria of `find` that do not need the node's data.
 private struct NodeFilter {
     private let pattern: [Character]?
     private let isEphemeral: Bool
@@ -116,7 +116,8 @@ private struct NodeFilter {
 }
 
 extension Stat {
-    /// Owned by a session: not a container, nor a node with a time to live, which are marked there.
+    /// Whether a session owns the node. Containers and TTL nodes also use `ephemeralOwner`, as a
+    /// marker.
     var isEphemeral: Bool {
         let owner = UInt64(bitPattern: ephemeralOwner)
         return owner != 0 && owner != 1 << 63 && owner >> 56 != 0xff
@@ -130,7 +131,7 @@ enum Glob {
     ) -> Bool {
         var pattern = pattern
         var text = text
-        // Where to go back to: what follows the last star, and where it was tried.
+        // The backtracking point: the pattern after the last star, and the text it was tried at.
         var retry: (pattern: ArraySlice<Character>, text: ArraySlice<Character>)?
         while true {
             if pattern.first == "*" {
@@ -152,13 +153,13 @@ enum Glob {
     }
 }
 
-/// How much is below a node, itself included.
+/// The size of a subtree, including its root.
 struct Usage {
     let path: Path
     var nodes = 0
     var bytes: Int64 = 0
 
-    /// Of the nodes down to the depth, the largest first, and of the top, last.
+    /// The usage of each node down to `depth`, largest first, followed by the total.
     static func of(
         _ nodes: [(path: Path, stat: Stat)], below top: Path, depth: Int
     ) -> [Usage] {
@@ -186,7 +187,7 @@ struct Usage {
 }
 
 extension Shell {
-    /// As zkCli.sh does: the deepest first, in multis, several under way.
+    /// Like zkCli.sh, deletes the deepest nodes first, in pipelined multis.
     fileprivate func delete(_ paths: [Path], batch: Int) async throws(ShellError) {
         let reversed = Array(paths.reversed())
         let starts = stride(from: 0, to: reversed.count, by: batch).map { $0 }

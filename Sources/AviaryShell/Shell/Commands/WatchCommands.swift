@@ -46,7 +46,7 @@ extension Command {
         ]
         let (_, kind, kinds) =
             chosen.first { invocation.has($0.0) } ?? ("a", .any, ShellWatches.Kind.allCases)
-        // The client knows what is watched, as ZooKeeper's does.
+        // Check locally first, as ZooKeeper's client does.
         if !kinds.contains(where: { shell.watches.has($0, path) }) {
             throw ShellError(ShellError.text(of: .noWatcher, path))
         }
@@ -133,7 +133,7 @@ extension Shell {
 }
 
 extension WatchEvent.Kind {
-    /// For people; at most eight letters.
+    /// A label of at most eight letters.
     fileprivate var word: String {
         switch self {
         case .created: "created"

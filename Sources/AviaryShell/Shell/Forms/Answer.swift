@@ -1,12 +1,12 @@
 import AviaryClient
 
-/// How answers are printed.
+/// The output format.
 enum Form: Sendable {
     /// As zkCli.sh prints them.
     case plain
-    /// One JSON object a line.
+    /// One JSON object per line.
     case json
-    /// For people: columns, sizes, ISO times.
+    /// Human-readable: columns, sizes and ISO times.
     case table
 
     init?(option: String) {
@@ -19,22 +19,22 @@ enum Form: Sendable {
     }
 }
 
-/// What a command found out, before it is printed in one form or another.
+/// A command's result, independent of the output format.
 enum Answer {
-    /// It was done, and there is nothing to say.
+    /// Success, with nothing to print.
     case done
     case created(Path)
     /// - stat: whether zkCli.sh would print it.
     case data(Path, NodeData, stat: Bool, DataForm)
     case children(Path, NodeChildren, stat: Bool)
-    /// Children with what a table shows of them.
+    /// Children with their stats, for a table.
     case listing(Path, [(name: String, stat: Stat)])
     case stat(Path, Stat)
     case acl(Path, NodeACL, stat: Bool)
     case number(Path, StaticString, Int)
     case paths(StaticString, [Path])
     case identities([Identity])
-    /// A line, and its name in JSON.
+    /// A line of text, and its key in JSON.
     case text(String, StaticString)
 }
 

@@ -15,7 +15,8 @@ struct ExportedNode {
     let ttl: Int64?
     /// 0 if it is not known.
     let createdChildren: Int64
-    /// Whether `data` was taken for base64, and what it stands for is no text: it may have been text itself.
+    /// Whether `data` was decoded as base64 but the result is not UTF-8, so it may have been plain
+    /// text.
     let isDoubtful: Bool
 
     typealias Kind = ExportLine.Kind
@@ -39,11 +40,11 @@ struct ExportedNode {
 
     // MARK: From the tree
 
-    /// A node and all below it but ephemeral ones, parents first.
+    /// Reads a subtree, parents first, skipping ephemeral nodes.
     @ShellActor
     static func read(_ shell: Shell, _ top: Path) async throws(ShellError) -> [ExportLine] {
         let paths = try await TreeWalk.paths(shell, top).filter {
-            // The servers' own; they cannot be made again.
+            // The servers' own nodes cannot be imported.
             top != .root || !$0.isWithin("/zookeeper")
         }
         var acls: [Path: [ACL]] = [:]
@@ -69,8 +70,8 @@ struct ExportedNode {
         !file.contains(Array("\"format\":".utf8))
     }
 
-    /// - Parameter isOld: of the file that the line is from.
-    /// - Throws: what is wrong with the line.
+    /// - Parameter isOld: whether the line's file may be from version 0.1.
+    /// - Throws: an error that describes the malformed line.
     init(_ line: ArraySlice<UInt8>, isOld: Bool) throws(ShellError) {
         let members: Members
         do {

@@ -71,13 +71,13 @@ extension Shell {
         }
     }
 
-    /// By UTF-16, as Java sorts.
+    /// Compares by UTF-16 code units, as Java does.
     nonisolated static func isOrdered(_ left: String, _ right: String) -> Bool {
         left.utf16.lexicographicallyPrecedes(right.utf16)
     }
 }
 
-/// Sixteen bytes a line: their offset, in hexadecimal, and as ASCII.
+/// Sixteen bytes per line: the offset, the bytes in hexadecimal, and the bytes as ASCII.
 enum HexDump {
     static func text(_ bytes: [UInt8]) -> String {
         stride(from: 0, to: bytes.count, by: 16).map { start in
