@@ -8,15 +8,15 @@ import NIOHTTP1
 import NIOPosix
 import Zab
 
-/// Answers people and programs that watch the server, by HTTP. It has a thread of its own: it answers when those of
-/// clients are stuck, and delays nobody.
+/// The HTTP server for monitoring and administration. It has its own thread, so it responds even
+/// when the client event loops are stuck, and never delays them.
 package struct AdminServer: AdminService {
     private let group: MultiThreadedEventLoopGroup
     /// Runs the handlers, so that the event loop stays free for health checks.
     private let worker: NIOThreadPool
     private let channels: [any Channel]
     private let pendingAnswers: ConnectionCount?
-    /// Where it is, or why it is not.
+    /// Log messages that say where it listens, or why it does not.
     private let notes: [Logger.Message]
     private let logger: Logger
 
@@ -79,7 +79,7 @@ package struct AdminServer: AdminService {
 
     package func stop() async {
         for channel in channels { channel.close(promise: nil) }
-        // They complete on this event loop, which must outlive them.
+        // Pending responses complete on this event loop, which must outlive them.
         let deadline = ContinuousClock.now + Self.drainTimeout
         do {
             while pendingAnswers?.isEmpty == false, ContinuousClock.now < deadline {
@@ -96,7 +96,7 @@ package struct AdminServer: AdminService {
         HostText.isLoopback(canonical: HostText.canonical(host))
     }
 
-    /// - Returns: nothing if the port is taken and nobody has asked for it by name.
+    /// - Returns: no channels if the port is in use and was not configured explicitly.
     private static func open(
         _ host: String, _ port: Int, _ routes: AdminRoutes, _ tls: AdminTLS?,
         _ admin: AdminConfiguration, on group: MultiThreadedEventLoopGroup, _ worker: NIOThreadPool,
@@ -151,7 +151,7 @@ package struct AdminServer: AdminService {
                     if let tls {
                         try pipeline.addHandler(tls.detector(for: handler, routes.monitor))
                     }
-                    // A head between the two limits gets a response that says what is wrong.
+                    // A request head between the two limits gets an explanatory error response.
                     var decoding = NIOHTTPDecoderLimitConfiguration()
                     decoding.maxHeaderListSize = 2 * AdminRoutes.maximumHeadBytes
                     try pipeline.configureHTTPServerPipeline(

@@ -43,7 +43,7 @@ struct HealthProbes: Sendable {
 }
 
 extension ServerCore {
-    /// A member without a leader that has no data, and knows of none that it lost.
+    /// Whether this member is looking for a leader and has no data, without having lost any.
     fileprivate var isEmptyMember: Bool {
         role == .looking && dataCondition.standing != .damaged && tree.lastProcessedZxid <= .zero
     }

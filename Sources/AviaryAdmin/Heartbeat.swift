@@ -4,10 +4,10 @@ import AviarySystem
 import NIOCore
 import Synchronization
 
-/// Notes that the server's event loops still move, and that its lock can be had.
+/// Checks that the server's event loops are running and can acquire its lock.
 final class Heartbeat: Sendable {
     private static let interval = TimeAmount.seconds(2)
-    /// A server that has not moved for so long is best started again.
+    /// A server that has been stalled this long should be restarted.
     private static let limitMilliseconds: Int64 = 10_000
 
     /// When each loop was last alive, in monotonic milliseconds.

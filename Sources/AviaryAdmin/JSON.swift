@@ -1,6 +1,6 @@
 import AviaryText
 
-/// A value for the admin server's answers, laid out as Apache's are.
+/// A JSON value for the admin server's responses, formatted like Apache's.
 enum JSON: Sendable {
     case null
     case bool(Bool)
@@ -8,7 +8,7 @@ enum JSON: Sendable {
     case double(Double)
     case string(String)
     case array([JSON])
-    /// In this order.
+    /// Members keep their order.
     case object([(key: String, value: JSON)])
 
     static func number(_ value: some BinaryInteger) -> JSON { .integer(Int64(clamping: value)) }

@@ -3,7 +3,7 @@ import AviaryCore
 import AviaryServer
 import AviaryWire
 
-/// Copies of the server's lists, without the paths that a visitor could not find on the client port.
+/// Copies of the server's lists, without the paths that the visitor could not discover as a client.
 extension Monitor {
     func ephemerals(for principal: AdminPrincipal) -> [(session: SessionID, paths: [Path])] {
         read { $0.ephemerals }
@@ -24,7 +24,7 @@ extension Monitor {
         }.get()
     }
 
-    /// Some are labelled with top-level nodes, which only whoever may list `/` knows.
+    /// Hides metrics labelled with top-level node names from visitors who may not list `/`.
     func metricFilter(for principal: AdminPrincipal) -> (Metric) -> Bool {
         let mayListRoot = isVisible(.root, to: principal)
         return { mayListRoot || !$0.name.hasSuffix("_per_namespace") }

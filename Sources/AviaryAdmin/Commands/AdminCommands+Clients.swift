@@ -5,7 +5,7 @@ import Zab
 
 /// Connections, sessions and watches.
 extension AdminCommands {
-    /// - Parameter brief: as `stat` has them, and not as `cons`.
+    /// - Parameter brief: whether to use the short form of `stat` instead of that of `cons`.
     func connections(brief: Bool) -> Members {
         let views = monitor.read { $0.connectionViews }
         let list = { (isEncrypted: Bool) in
@@ -21,7 +21,7 @@ extension AdminCommands {
             (core.sessionDueTimes, core.learnerSessions)
         }
         var times: Members = due.map { at, sessions in ("\(at)", Self.list(sessions)) }
-        // A follower does not know when sessions end.
+        // A follower does not know when sessions expire.
         if let learnerSessions, !learnerSessions.isEmpty {
             times = [("0", Self.list(learnerSessions.map(\.id)))]
         }

@@ -14,18 +14,18 @@ import Zab
 struct AdminCommands: Sendable {
     typealias Members = [(key: String, value: JSON)]
 
-    /// What a command has to say, or why it has nothing.
+    /// A command's result or error.
     enum Answer {
         case members(Members)
         case error(String, Members = [])
-        /// Another thread has to be asked.
+        /// A result that another thread must supply.
         case later(@Sendable (any EventLoop) -> EventLoopFuture<Members>)
     }
 
     private struct Command: Sendable {
-        /// The first is what answers call it.
+        /// The command's name, as used in responses, followed by its aliases.
         let names: [String]
-        /// Whether it answers without a quorum too.
+        /// Whether the command is available without a quorum.
         var isAlwaysThere = false
         let run: @Sendable (AdminCommands, AdminRequest) -> Answer
 
@@ -118,7 +118,7 @@ struct AdminCommands: Sendable {
         return AdminResponse(contentType: "text/html; charset=utf-8", body: lines.joined())
     }
 
-    /// - Parameter name: as in the address, with its case.
+    /// - Parameter name: as written in the URL; case-sensitive.
     private func answer(to name: String, _ request: AdminRequest) -> AdminResponse {
         guard let command = Self.byName[name] else {
             return .command(name, error: "Unknown command: \(name)")

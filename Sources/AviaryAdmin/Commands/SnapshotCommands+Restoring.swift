@@ -9,10 +9,11 @@ import NIOHTTP1
 import NIOPosix
 import Zab
 
-/// Puts a snapshot in the place of a standalone server's tree.
+/// Replaces a standalone server's tree with a snapshot.
 ///
-/// Source: ZooKeeperServer.restoreFromSnapshot, ZooKeeper 3.9.5. Deviations: there the old tree is back after a
-/// restart, sessions go on, and the members of an ensemble can be given different trees.
+/// Source: ZooKeeperServer.restoreFromSnapshot, ZooKeeper 3.9.5. Deviations: in Apache the old tree
+/// returns after a restart, sessions survive, and the members of an ensemble can be given different
+/// trees.
 extension SnapshotCommands {
     var refusalToRestore: (HTTPResponseStatus, String)? {
         let configuration = configuration.configuration
@@ -53,9 +54,9 @@ extension SnapshotCommands {
         }
     }
 
-    /// Reads the snapshot, and orders the server to go on from it.
+    /// Loads the snapshot, and tells the server to switch to it.
     ///
-    /// - Returns: where its tree begins.
+    /// - Returns: the zxid that the restored tree starts at.
     private func begin(
         with upload: Upload, for principal: AdminPrincipal
     ) -> Result<Zxid, StorageError> {

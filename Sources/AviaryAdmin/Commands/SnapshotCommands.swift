@@ -10,12 +10,13 @@ import Synchronization
 
 /// Apache's commands `snapshot` and `restore`, for administrators only.
 ///
-/// Source: SnapshotCommand and RestoreCommand, ZooKeeper 3.9.5. Deviation: there, whoever reaches the port is one,
-/// unless the ACL of `/` was changed.
+/// Source: SnapshotCommand and RestoreCommand, ZooKeeper 3.9.5. Deviation: in Apache, anyone who
+/// can reach the port is an administrator, unless the ACL of `/` was changed.
 final class SnapshotCommands: Sendable {
-    /// Each keeps the tree as it was while it is sent.
+    /// Each download pins a snapshot of the tree in memory while it is sent.
     static let mostDownloads = 2
-    /// Until a snapshot is on the server's disk; browsers and curl wait as long as the connection may be silent.
+    /// How long to wait for a snapshot to reach the disk, in milliseconds. Bounded by how long
+    /// browsers and curl tolerate an idle connection.
     private static let longestWait: Int64 = 20_000
     private static let lookInterval = TimeAmount.milliseconds(100)
 
@@ -56,7 +57,7 @@ final class SnapshotCommands: Sendable {
             return Self.answer("snapshot", .tooManyRequests, nil)
         }
         monitor.audit(.snapshot, by: request.principal.caller, isSuccess: true)
-        // As Java reads it.
+        // Parsed as Java parses a boolean.
         let streams = request.value("streaming").map { $0.lowercased() == "true" } ?? true
         return streams ? download : .later { loop in self.takeSnapshot(on: loop) }
     }
@@ -82,7 +83,7 @@ final class SnapshotCommands: Sendable {
         [("last_zxid", "\(zxid)"), ("snapshot_size", "\(size)")]
     }
 
-    /// Has the server write one to its own disk.
+    /// Makes the server write a snapshot to its own disk.
     private func takeSnapshot(on loop: any EventLoop) -> EventLoopFuture<AdminResponse> {
         let wanted = monitor.read { $0.tree.lastProcessedZxid }
         return awaitDisk(on: loop) {
@@ -90,7 +91,8 @@ final class SnapshotCommands: Sendable {
                 return Self.answer(
                     "snapshot", .ok, nil, headers: Self.headers(newest.zxid, size: newest.size))
             }
-            // While another is being written, or after a failure, an order comes to nothing.
+            // Ask on every poll: the request is dropped while another snapshot is being written, or
+            // after a failure.
             self.monitor.orderSnapshot()
             return nil
         } late: {
@@ -100,7 +102,7 @@ final class SnapshotCommands: Sendable {
         }
     }
 
-    /// Looks again and again whether there is an answer, for which the disk has to do something.
+    /// Polls `answer` until the disk operation completes, or responds with `late` on timeout.
     func awaitDisk(
         on loop: any EventLoop, _ answer: @escaping @Sendable () -> AdminResponse?,
         late: @escaping @Sendable () -> AdminResponse

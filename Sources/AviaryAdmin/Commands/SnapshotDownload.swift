@@ -2,7 +2,7 @@ import AviaryStorage
 import NIOCore
 import NIOHTTP1
 
-/// Sends a snapshot as fast as the other side takes it. It lives on the connection's loop.
+/// Streams a snapshot with back-pressure. Confined to the connection's event loop.
 final class SnapshotDownload {
     private static let pieceByteCount = 64 << 10
 
@@ -14,7 +14,7 @@ final class SnapshotDownload {
         self.channel = channel
     }
 
-    /// Sends the next piece, and the others after it. With the last one the connection ends.
+    /// Sends the next chunk and schedules the rest. Closes the connection after the last one.
     func goOn() {
         var piece = ByteBuffer()
         piece.reserveCapacity(Self.pieceByteCount + 4096)
@@ -27,7 +27,8 @@ final class SnapshotDownload {
             }
         }
         written.assumeIsolated().whenSuccess {
-            // The other connections have their turn first. A task for now would run before their sockets are looked at.
+            // Yield to other connections. An immediate task would run before their sockets are
+            // polled.
             self.channel.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(20)) {
                 self.goOn()
             }

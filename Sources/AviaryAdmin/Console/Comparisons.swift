@@ -10,25 +10,27 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// Compares the tree at two moments for the console, or with another server's. Logs and snapshots are read one
-/// comparison at a time, by a thread that no client waits for; the page asks again until its answer is there.
+/// Compares the tree at two points in time, or with another server's, for the console. One
+/// comparison runs at a time, on a thread that no client depends on. The page polls until its
+/// result is ready.
 final class Comparisons: Sendable {
     private struct Question: Hashable, Sendable {
-        /// A transaction as in `0x1f`, or a time.
+        /// A zxid such as `0x1f`, or a time.
         let from: String
-        /// Empty: now.
+        /// Empty for the current tree.
         let to: String
     }
 
     private struct State {
         var isBusy = false
-        /// Each is given out once. `at` is in monotonic milliseconds.
+        /// Each result is returned once. `at` is in monotonic milliseconds.
         var answers: [(question: Question, answer: AdminResponse, at: Int64)] = []
     }
 
-    /// A page asks again at once; later the same question may have another answer.
+    /// How long a result is kept. A page polls again immediately, and later the same query may have
+    /// a different result.
     private static let longestWait: Int64 = 10_000
-    /// Larger trees would take the memory that clients need: there may be two at a time.
+    /// Up to two trees are loaded at once, so larger ones would take memory that clients need.
     private static let maximumTreeBytes = 96 << 20
     private static let bytesPerSecond = 64 << 20
 
@@ -71,7 +73,7 @@ final class Comparisons: Sendable {
         }
     }
 
-    /// The tree in a snapshot of another server, beside this server's at the same transaction.
+    /// Compares another server's snapshot with this server's tree at the same zxid.
     func compareUpload(_ request: AdminRequest) -> AdminResponse {
         guard let upload = request.upload else {
             return .error(
@@ -119,7 +121,7 @@ final class Comparisons: Sendable {
             of: other, at: last, and: try tree(at: .zxid(last)))
     }
 
-    /// Recovery stops at the limit anyway; this spares it the work.
+    /// Fails early; recovery would enforce the same limit.
     private func checkSize() throws(StorageError) {
         let bytes = monitor.read { $0.tree.estimatedMemoryBytes }
         if bytes > Self.maximumTreeBytes { throw .treeTooLarge }
@@ -197,12 +199,12 @@ private struct DifferenceList {
     private var items: [Item] = []
     private var counts: [Kind: Int] = [:]
 
-    /// A node of either tree; nil: it has none.
+    /// Compares a node in the two trees; nil means that it is absent from that tree.
     mutating func add(
         _ path: Path, _ one: TreeSnapshot.Node?, _ acls: ACLTable, _ other: TreeSnapshot.Node?,
         _ otherACLs: ACLTable
     ) {
-        // A node whose children alone have changed says nothing that these do not.
+        // Skip nodes where only the children changed, since those are listed themselves.
         let isAlike =
             one.map { [$0.stat.czxid, $0.stat.mzxid] }
             == other.map { [$0.stat.czxid, $0.stat.mzxid] }
@@ -232,7 +234,7 @@ private struct DifferenceList {
         return numbers + [("differences", .array(list))]
     }
 
-    /// The beginning of a node's data; null: there is no node, or no data.
+    /// A prefix of the node's data; null if the node or its data is absent.
     private static func data(of node: TreeSnapshot.Node?) -> JSON {
         guard let data = node?.data else { return .null }
         return .string("\(Base64.encode(Array(data.prefix(longestData))))")

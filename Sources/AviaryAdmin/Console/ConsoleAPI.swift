@@ -11,10 +11,10 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// What the console's pages ask for: JSON, with ids as text. Whoever reaches the port sees what a ZooKeeper client from
-/// there could read without logging in.
+/// The console's JSON API, with ids as strings. Anyone who can reach the port sees what an
+/// unauthenticated ZooKeeper client at the same address could read.
 struct ConsoleAPI: Sendable {
-    /// Longer data is cut off; clients have the whole.
+    /// Longer data is truncated; use a client to read all of it.
     private static let longestData = 64 << 10
     private static let longestPage = 500
 
@@ -31,7 +31,7 @@ struct ConsoleAPI: Sendable {
         subscribers = EventSubscribers(monitor)
     }
 
-    /// As an event each second.
+    /// The server's state, sent as an event every second.
     var state: JSON {
         let disk = monitor.diskStatistics
         let core = monitor.read { core in
@@ -206,7 +206,7 @@ struct ConsoleAPI: Sendable {
         }
     }
 
-    /// Also of a node that is gone.
+    /// A node's history, even if it has been deleted.
     func history(_ request: AdminRequest) -> AdminResponse {
         longRequest { readHistory(of: Path(request.value("path") ?? "/")) }
     }
@@ -247,7 +247,7 @@ struct ConsoleAPI: Sendable {
 
     // MARK: Clients
 
-    /// Who the clients are is for administrators.
+    /// Only administrators see the clients' authenticated identities.
     func sessions(for principal: AdminPrincipal) -> JSON {
         let views = monitor.read { $0.connectionViews }
         let ephemerals = monitor.ephemerals(for: principal)
@@ -321,7 +321,7 @@ struct ConsoleAPI: Sendable {
     }
 }
 
-/// Sorted lists of children, kept until they change: a large one is asked for page by page.
+/// Caches sorted child lists until they change, because large ones are fetched page by page.
 private final class ChildLists: Sendable {
     private struct List: Sendable {
         let path: Path
@@ -355,7 +355,7 @@ private final class ChildLists: Sendable {
 }
 
 extension Array {
-    /// The first index from which on a condition holds, in an array where it holds to the end.
+    /// The first index at which the predicate holds. It must hold for all later elements too.
     fileprivate func partitioningIndex(where holds: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
@@ -377,7 +377,7 @@ extension ByteString {
 }
 
 extension Identity {
-    /// Without the hash of a password.
+    /// The identity without its password hash.
     fileprivate var consoleText: String {
         "\(scheme):\(digestUser ?? id)"
     }

@@ -17,7 +17,7 @@ struct ConsoleAccounts: Sendable {
 
     private static let maximumNameBytes = 256
 
-    /// Who the request is from, as its login stands now.
+    /// The requester's account, with the current state of its login.
     func account(_ request: AdminRequest) -> AdminResponse {
         var principal = request.principal
         principal.login = logins.login(of: request, at: now)
@@ -53,7 +53,7 @@ struct ConsoleAccounts: Sendable {
         return .object([
             ("user", principal.login.map { .string($0.user) } ?? .null),
             ("certificate", request.certificate.map { .string($0) } ?? .null),
-            // With the scheme digest, any password makes a user.
+            // The digest scheme accepts any password, so it verifies nothing.
             ("verified", .bool(names.contains { $0.scheme != "digest" })),
             ("superuser", .bool(principal.identities.contains { $0.isSuperUser })),
             ("administrator", .bool(isAdministrator)), ("nodes", .number(nodeCount)),
@@ -65,7 +65,7 @@ struct ConsoleAccounts: Sendable {
         ])
     }
 
-    /// Passwords do not cross a network in clear.
+    /// Refuses logins that would send a password over the network in plaintext.
     private static func refusalToLogIn(_ request: AdminRequest) -> String? {
         let host = HostText.canonical("\(request.remote.host)")
         if request.isEncrypted || HostText.isLoopback(canonical: host) { return nil }
@@ -106,7 +106,7 @@ struct ConsoleAccounts: Sendable {
             request, logins.add(name, identities, certificate: name, isProven: true, at: now))
     }
 
-    /// Any password makes an identity of the scheme digest, and the right one of a SASL user one more.
+    /// Any password yields a digest identity. A SASL user's correct password adds a sasl identity.
     private func logIn(
         _ user: String, _ password: String, _ request: AdminRequest
     ) -> AdminResponse {

@@ -1,6 +1,6 @@
 import CConsole
 
-/// The files that the console consists of, which are in the program.
+/// The console's static files, which are embedded in the executable.
 enum ConsoleFile {
     private static let types = [
         "html": "text/html; charset=utf-8", "css": "text/css; charset=utf-8",

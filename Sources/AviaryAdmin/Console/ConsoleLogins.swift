@@ -4,21 +4,22 @@ import AviaryWire
 import NIOHTTP1
 import Synchronization
 
-/// Browsers that have logged in to the console, each known by the random text in its cookie. Nothing of this is on
-/// disk.
+/// The console's logins, each identified by a random token in a cookie. They are kept only in
+/// memory.
 final class ConsoleLogins: Sendable {
     struct Login: Sendable {
         let user: String
         let identities: [Identity]
-        /// The name in the certificate that the browser has logged in with; nil: it has given a password.
+        /// The subject of the certificate used to log in; nil for a password login.
         let certificate: String?
-        /// Whether its credentials are good for anything: any password makes a login.
+        /// Whether the credentials are verified or named in an ACL. Any password is enough to log
+        /// in.
         let isProven: Bool
-        /// In monotonic milliseconds, as all times here.
+        /// In monotonic milliseconds, like all times here.
         fileprivate(set) var usedAt: Int64
         fileprivate(set) var unlockedUntil: Int64 = 0
 
-        /// For how long the browser may still write.
+        /// How much longer the login stays unlocked for writing.
         func unlockedMilliseconds(at now: Int64) -> Int64 { max(0, unlockedUntil - now) }
 
         fileprivate var standing: Int {
@@ -27,14 +28,14 @@ final class ConsoleLogins: Sendable {
 
         fileprivate func isAlive(at now: Int64) -> Bool { now - usedAt < idleMilliseconds }
 
-        /// The cookie of a login by certificate is worth nothing on a connection without that certificate.
+        /// A certificate login's cookie is valid only on connections that present that certificate.
         fileprivate func isFor(_ request: AdminRequest) -> Bool {
             certificate == nil || certificate == request.certificate
         }
     }
 
-    /// Above the operators of a server. One more ends another: an unproven one if there is any, of the user with the
-    /// most, and of those the one that was used least recently.
+    /// More than a server has operators. At the limit, a new login evicts another: unproven ones
+    /// first, then those of the user with the most logins, then the least recently used.
     static let mostLogins = 100
     static let idleMilliseconds: Int64 = 3_600_000
     static let unlockedMilliseconds: Int64 = 600_000
@@ -76,7 +77,7 @@ final class ConsoleLogins: Sendable {
         return found?.isAlive(at: now) == true ? found : nil
     }
 
-    /// Somebody is at the browser; what its pages ask for by themselves does not count.
+    /// Records user activity. Background requests from pages do not count.
     func use(_ request: AdminRequest, at now: Int64) {
         change(request, at: now) { $0.usedAt = now }
     }
@@ -109,7 +110,8 @@ final class ConsoleLogins: Sendable {
 
     // MARK: The cookie
 
-    /// Browsers give the cookies of a host to all its ports, and tunnels to several servers are ports of one host.
+    /// Includes the port, because browsers share cookies across a host's ports, and tunnels to
+    /// several servers are ports of one host.
     static func cookieName(of request: AdminRequest) -> String {
         let host = request.headers.first(name: "Host") ?? ""
         let port = host.split(separator: ":", omittingEmptySubsequences: false).last ?? ""
@@ -127,7 +129,7 @@ final class ConsoleLogins: Sendable {
         return nil
     }
 
-    /// - Parameter token: empty: the browser is to forget it.
+    /// - Parameter token: empty to delete the cookie.
     static func cookie(_ token: String, for request: AdminRequest) -> (String, String) {
         let end = token.isEmpty ? "; Max-Age=0" : ""
         let secure = request.isEncrypted ? "; Secure" : ""

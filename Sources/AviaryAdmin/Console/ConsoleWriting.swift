@@ -5,10 +5,10 @@ import AviaryWire
 import NIOCore
 import NIOHTTP1
 
-/// What a browser changes, once it is unlocked: nodes, their ACLs, and sessions that it closes. All of it goes the way
-/// of any client's requests.
+/// The writes of an unlocked console login: changing nodes and ACLs, and closing sessions. They
+/// take the same path as any client's requests.
 struct ConsoleWriting: Sendable {
-    /// More are deleted by aviary shell, a few at a time.
+    /// Larger subtrees must be deleted with `aviary shell`, which works in batches.
     private static let mostDeleted = 10_000
 
     let monitor: Monitor
@@ -29,7 +29,7 @@ struct ConsoleWriting: Sendable {
     struct Request {
         struct Body: Decodable {
             let path: String?
-            /// The one that the browser has seen.
+            /// The version that the browser last saw.
             let version: Int32?
             let data: String?
             let acl: String?
@@ -43,7 +43,8 @@ struct ConsoleWriting: Sendable {
         var path: Path? { body.path.map { Path($0) } }
         var data: [UInt8]? { body.data.flatMap { Base64.decode($0) } }
 
-        /// One entry a line, as in `world:anyone:r`; nil: there is a mistake in it.
+        /// Parses one entry per line, as in `world:anyone:r`; nil if the list is empty or
+        /// malformed.
         var acl: [ACL]? {
             var hasMistake = false
             let lines = (body.acl ?? "").split(whereSeparator: \.isNewline)
@@ -95,7 +96,7 @@ struct ConsoleWriting: Sendable {
 
     // MARK: Deleting
 
-    /// The nodes below one, children before their parents.
+    /// A node's descendants, children before their parents.
     private func paths(below path: Path, _ principal: AdminPrincipal) -> Result<[Path], Refusal> {
         do throws(ZooKeeperError) {
             let branch = try monitor.branch(at: path, for: principal)
@@ -117,7 +118,7 @@ struct ConsoleWriting: Sendable {
         init(_ sentence: String) { self.sentence = sentence }
     }
 
-    /// How many nodes would go with one.
+    /// Counts the descendants that deleting a node would remove.
     func below(_ request: AdminRequest) -> AdminResponse {
         switch paths(below: Path(request.value("path") ?? "/"), request.principal) {
         case .success(let paths): .json(.object([("count", .number(paths.count))]))
@@ -125,7 +126,8 @@ struct ConsoleWriting: Sendable {
         }
     }
 
-    /// With what is below it, in one transaction, if its number is the one that the browser has said.
+    /// Deletes a subtree in one transaction, if it still has the number of descendants that the
+    /// browser expects.
     func delete(_ request: Request) -> AdminResponse? {
         guard let path = request.path, let version = request.body.version,
             let count = request.body.below

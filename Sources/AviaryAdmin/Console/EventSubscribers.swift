@@ -5,20 +5,21 @@ import NIOCore
 import NIOHTTP1
 import Synchronization
 
-/// The browsers that show the console, which hear of changes as they happen, by server-sent events.
+/// The browsers that receive live console updates through server-sent events.
 final class EventSubscribers: TreeObserver {
-    /// Streams at one time; browsers open one for each tab.
+    /// The maximum number of concurrent streams. Browsers open one per tab.
     private static let mostStreams = 32
-    /// Different changes of one message; writes that are more are only counted.
+    /// The maximum number of distinct changes per message; further ones are only counted.
     private static let mostChanges = 200
     /// A change with a longer path is only counted.
     private static let maximumPathBytes = 4096
     private static let gathering = TimeAmount.milliseconds(100)
-    /// After changes that were only counted: nobody reads so many one by one.
+    /// The longer batching interval after changes were skipped: nobody reads that many
+    /// individually.
     private static let longGathering = TimeAmount.milliseconds(500)
     private static let stateInterval = TimeAmount.seconds(1)
 
-    /// Which changes a browser may hear of.
+    /// Which changes a browser may see.
     enum Access: Sendable {
         case none
         case permitted(Reader)
@@ -41,20 +42,20 @@ final class EventSubscribers: TreeObserver {
 
     private struct Subscriber: Sendable {
         let channel: any Channel
-        /// Asked before each message, because a login may end while its stream lasts.
+        /// Checked before each message, because a login may expire while its stream is open.
         let currentAccess: @Sendable () -> Access
         /// As of the last message.
         var access: Access
-        /// Its changes that did not fit into the next message.
+        /// The number of its changes that did not fit into the next message.
         var skipped = 0
-        /// It did not take a message of changes, as it had not read the ones before.
+        /// Whether it missed a message of changes because it was not reading.
         var isBehind = false
     }
 
     private struct State {
         var subscribers: [ObjectIdentifier: Subscriber] = [:]
         var changes: [(change: Change, last: Zxid, count: Int)] = []
-        /// Where each of them is.
+        /// The index of each change in `changes`.
         var indices: [Change: Int] = [:]
         var isGathering = false
         var gathering = EventSubscribers.gathering
@@ -67,9 +68,9 @@ final class EventSubscribers: TreeObserver {
 
     // MARK: Streams
 
-    /// Makes a connection a stream of events.
+    /// Turns a connection into an event stream.
     ///
-    /// - Parameter current: the server's state as one line of JSON, asked for each second.
+    /// - Parameter current: the server's state as one line of JSON, called once per second.
     /// - Returns: false if there are too many.
     func add(
         _ channel: any Channel, access: @escaping @Sendable () -> Access,
@@ -98,7 +99,7 @@ final class EventSubscribers: TreeObserver {
         return true
     }
 
-    /// A browser that does not read gets nothing more until it has, and then hears that it has missed changes.
+    /// Drops events while a browser is not reading, and afterwards tells it that it missed changes.
     private func send(_ event: Event, to channel: any Channel) {
         let id = ObjectIdentifier(channel)
         guard channel.isWritable else {
@@ -117,7 +118,7 @@ final class EventSubscribers: TreeObserver {
 
     private struct Event: Sendable {
         let text: ByteBuffer
-        /// Whether no later event says the same.
+        /// Whether the event is not superseded by later ones.
         let isNeeded: Bool
 
         init(_ name: String, _ data: String, isNeeded: Bool = false) {
@@ -136,7 +137,7 @@ final class EventSubscribers: TreeObserver {
             guard let loop = state.subscribers.values.first?.channel.eventLoop else { return nil }
             let change = Change(type: type, path: path, audience: audience)
             if !state.subscribers.values.contains(where: { $0.access.includes(audience) }) {
-                // Nobody hears of it, but it has used up room that only the next message renews.
+                // Nobody may see this change, but it used up budget that only `publish` renews.
             } else if let index = state.indices[change] {
                 state.changes[index].last = zxid
                 state.changes[index].count += 1

@@ -7,12 +7,13 @@ import NIOCore
 import Synchronization
 import Zab
 
-/// Collects the doctor's facts about every member. The others are asked on their election ports: a
-/// member has no certificate for their client ports, and may not know where those are.
+/// Collects the doctor's facts about every member. Other members are queried on their election
+/// ports, because a member has no certificate for their client ports and may not know their
+/// addresses.
 final class MemberSurvey: Sendable {
     struct Result: Sendable {
         let facts: EnsembleFacts
-        /// The names of the serving members that answered every word.
+        /// The names of the serving members that answered every four-letter word.
         let examined: [String]
         /// When it was completed, in monotonic milliseconds.
         let time: Int64
@@ -24,9 +25,9 @@ final class MemberSurvey: Sendable {
         var rejections: [ServerID: (count: Int, time: Int64, status: MemberStatus)] = [:]
     }
 
-    /// However many browsers ask.
+    /// The minimum interval between surveys, however many browsers ask.
     private static let intervalMilliseconds: Int64 = 1000
-    /// An older survey is no baseline for rates.
+    /// An older survey is not used as a baseline for rates.
     private static let maximumAgeMilliseconds: Int64 = 60_000
     /// Apache's servers log an error for each request, so after a few they are asked less often.
     private static let rejectionsBeforeBackoff = 3

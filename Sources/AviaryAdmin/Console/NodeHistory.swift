@@ -2,7 +2,7 @@ import AviaryStorage
 import AviarySystem
 import AviaryWire
 
-/// What the transaction logs know of one node, the newest first.
+/// The changes to one node in the transaction logs, newest first.
 struct NodeHistory {
     enum Kind: String, Sendable {
         case created, deleted, written, secured
@@ -10,15 +10,15 @@ struct NodeHistory {
         case ended
     }
 
-    /// No older log is begun once this much is read.
+    /// No further log file is opened once this many bytes have been read.
     private static let mostBytes = 64 << 20
     private static let mostChanges = 100
 
     private(set) var changes: [(kind: Kind, header: TxnHeader)] = []
-    /// Whether everything was read that the logs still have.
+    /// Whether all available logs were read.
     private(set) var isWhole = true
 
-    /// - Parameter directory: of the logs.
+    /// - Parameter directory: the log directory.
     init(of path: Path, in directory: String) throws(StorageError) {
         let files = try PosixFiles(reading: directory)
         var left = Self.mostBytes

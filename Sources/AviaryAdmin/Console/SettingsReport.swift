@@ -4,7 +4,7 @@ import AviaryServer
 import AviaryWire
 import Zab
 
-/// What the console's page Settings shows: what the server goes by, and where that was written.
+/// The console's Settings page: the effective settings, and where each was set.
 struct SettingsReport {
     let monitor: Monitor
     private var configuration: ServerConfiguration { monitor.settings }
@@ -37,7 +37,7 @@ struct SettingsReport {
         ])
     }
 
-    /// Null: it stands elsewhere, where `source` says, or nowhere.
+    /// Null if the entry is not in the file: it comes from `source`, or is not set.
     private func line(of entry: PropertiesText.Entry?) -> JSON {
         guard let entry, entry.source == nil, configuration.file != nil else { return .null }
         return .number(entry.line)
@@ -56,7 +56,7 @@ struct SettingsReport {
         }.map { row($0.key, of: key, $0.value, $0) }
     }
 
-    /// The members as they are now: a reconfiguration may have changed them.
+    /// The current members, which a reconfiguration may have changed.
     private var memberLines: [JSON] {
         let ensemble = monitor.read { $0.ensemble }
         let lines = ensemble.map { "\($0.text)" } ?? ""
@@ -71,7 +71,7 @@ struct SettingsReport {
         }
     }
 
-    /// Keys that were written and change nothing. Their values are not shown: a secret may be among them.
+    /// Keys that are set but have no effect. Their values are hidden, since one may be a secret.
     private var ineffective: [JSON] {
         configuration.origins.entries.compactMap { entry in
             guard let reason = Self.reason(for: entry.key) else { return nil }
@@ -82,7 +82,7 @@ struct SettingsReport {
         }
     }
 
-    /// Why a key has no effect; nil: it has one.
+    /// Why a key has no effect; nil if it has one.
     private static func reason(for name: String) -> String? {
         guard let key = ConfigurationKey.named(name) else { return "it is not a key of zoo.cfg" }
         switch key.use {

@@ -6,11 +6,11 @@ import AviarySystem
 import NIOHTTP1
 import Zab
 
-/// What the console's page Storage shows: how fast the disk is, and what is on it.
+/// The console's Storage page: disk latency, and the stored files.
 struct StorageReport {
     /// The newest files; the others are only counted.
     private static let mostFiles = 100
-    /// A bar of the histogram ends before 1 ms, 2 ms, 4 ms and so on.
+    /// The number of histogram buckets, with upper bounds of 1 ms, 2 ms, 4 ms and so on.
     private static let barCount = 14
 
     let monitor: Monitor
@@ -51,7 +51,7 @@ struct StorageReport {
         let statistics = monitor.diskStatistics
         let times = statistics.syncTimes
         let ends = (0..<Self.barCount).map { Int64(1) << Int64($0) }
-        // Times are whole milliseconds: below 4 ms is up to 3.
+        // Times are whole milliseconds, so "below 4 ms" means at most 3.
         let counts = times.counts(upTo: ends.map { $0 - 1 })
         let bars = ends.indices.map { index -> JSON in
             let before = index > 0 ? counts[index - 1] : 0
@@ -72,7 +72,7 @@ struct StorageReport {
         let paths = [configuration.snapshotDirectory, configuration.logDirectory]
         let purges = configuration.autopurgeIntervalMilliseconds > 0
         let kept = configuration.autopurgeSnapRetainCount
-        // A purge follows a snapshot, which is one of those that it keeps.
+        // A purge runs after a new snapshot, which counts towards those retained.
         let all = try StoredFile.all(
             snapshots: try PosixFiles(reading: paths[0]), logs: try PosixFiles(reading: paths[1]),
             keeping: purges ? kept - 1 : kept)
@@ -92,7 +92,7 @@ struct StorageReport {
         ]
     }
 
-    /// In milliseconds since 1970; nil: the file has gone.
+    /// In milliseconds since 1970; nil if the file no longer exists.
     private static func modified(_ name: String, in directories: [String]) -> Int64? {
         directories.lazy.compactMap { try? Files.status(of: "\($0)/\(name)").modified * 1000 }.first
     }

@@ -15,7 +15,7 @@ struct TreeExport {
     private var ephemeral = 0
     private var maskedACLs = 0
 
-    /// Takes long, and no lock.
+    /// Slow, but holds no lock.
     static func response(of branch: ServerCore.Branch) -> AdminResponse {
         var export = TreeExport(branch: branch)
         let unreadable = branch.walk { export.add($1, at: $0) }

@@ -8,7 +8,7 @@ struct TreeSearch: Sendable {
     private static let maximumTextBytes = 256
     private static let maximumMatches = 200
     private static let maximumMilliseconds: Int64 = 10_000
-    /// Of the data before and after a match.
+    /// How many bytes of data to show before and after a match.
     private static let contextBytes = 40
 
     private let wanted: [UInt8]
@@ -20,7 +20,7 @@ struct TreeSearch: Sendable {
         wanted = text.utf8.map(Self.lowercased)
     }
 
-    /// Takes long, and no lock.
+    /// Slow, but holds no lock.
     func response(in branch: ServerCore.Branch) -> AdminResponse {
         let deadline = Clock.now.monotonicMilliseconds + Self.maximumMilliseconds
         var matches: [(path: Path, excerpt: String?)] = []

@@ -11,14 +11,14 @@ final class AdminHandler: ChannelDuplexHandler {
     typealias OutboundIn = HTTPServerResponsePart
 
     private enum State {
-        /// Left with the head of a request.
+        /// Waiting for a request head.
         case idle
-        /// Left with the end of its body, or when that is too large.
+        /// Receiving the body, until it ends or exceeds the limit.
         case receiving(AdminRoute)
-        /// The refusal is sent. The body is dropped, since a client that is still sending would miss the refusal
-        /// if the connection closed. Left with its end.
+        /// An error response has been sent, and the rest of the body is discarded. Closing instead
+        /// would make a client that is still sending miss the response.
         case discarding
-        /// Left when the client has taken the response.
+        /// Waiting for the response to be written.
         case responding
     }
 
@@ -45,9 +45,9 @@ final class AdminHandler: ChannelDuplexHandler {
 
     var isAdministrators: Bool { request?.principal.isAdministrator ?? false }
 
-    /// The connection is encrypted.
+    /// Marks the connection as encrypted.
     ///
-    /// - Parameter name: of the other side's certificate, if it has shown one.
+    /// - Parameter name: the subject of the client's certificate, if it presented one.
     func secured(certificate name: String?) {
         isEncrypted = true
         certificate = name
@@ -73,13 +73,13 @@ final class AdminHandler: ChannelDuplexHandler {
         context.close(promise: nil)
     }
 
-    /// A stream lasts as long as it makes progress.
+    /// A stream's deadline is extended as long as it makes progress.
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         if case .body = unwrapOutboundIn(data) { restartDeadline() }
         context.write(data, promise: promise)
     }
 
-    /// For a whole request to arrive, or a whole response to leave.
+    /// The deadline for receiving a whole request, or sending a whole response.
     private func restartDeadline() {
         deadline?.cancel()
         deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: limits.timeout) { [self] in
@@ -184,12 +184,14 @@ final class AdminHandler: ChannelDuplexHandler {
             answer.assumeIsolated().whenSuccess(send)
         case _ where !channel.isActive: break
         case nil:
-            // Whoever has the response may send the next snapshot at once.
+            // End the upload first: the client may send the next one as soon as it has the
+            // response.
             request?.upload?.end()
             request?.body = []
             let fits = limits.reserve(response.body.utf8.count, for: self)
             write(fits ? response : .busy).assumeIsolated().whenSuccess { [self] in
-                // Other connections have their turn first; a task for now would run before their sockets are read.
+                // Yield to other connections. An immediate task would run before their sockets are
+                // read.
                 channel.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(20)) {
                     self.finish()
                 }
@@ -217,9 +219,9 @@ final class AdminHandler: ChannelDuplexHandler {
         return channel.writeAndFlush(HTTPServerResponsePart.body(.byteBuffer(body)))
     }
 
-    /// The connection ends with a stream.
+    /// Starts a streamed response, after which the connection is closed.
     ///
-    /// - Returns: whether the body is wanted.
+    /// - Returns: whether to send the body; false for HEAD.
     private func beginStream(_ response: AdminResponse, byteCount: Int?) -> Bool {
         let head = response.head(version, byteCount: byteCount, isKeptAlive: false)
         let written = channel.writeAndFlush(HTTPServerResponsePart.head(head))
@@ -228,8 +230,8 @@ final class AdminHandler: ChannelDuplexHandler {
         return false
     }
 
-    /// NIO reads the next request once a response has its end. Writing that only after the rest has left is the
-    /// back-pressure.
+    /// NIO reads the next request once a response has ended. Writing the end only after the body is
+    /// flushed provides back-pressure.
     private func finish() {
         let isKeptAlive = isKeptAlive
         state = isKeptAlive ? .idle : .responding

@@ -3,11 +3,11 @@ import AviaryWire
 import NIOCore
 import NIOPosix
 
-/// What all connections of one HTTP port may cost together. It lives on their event loop.
+/// Resource limits shared by all connections of one HTTP port. Confined to their event loop.
 final class AdminLimits {
-    /// One more closes another, so that a health check always gets in.
+    /// At the limit, a new connection evicts another, so that a health check always gets in.
     static let maximumConnections = 128
-    /// Of large bodies on their way in or out. One alone may be larger.
+    /// The total size of large request and response bodies. A single body may exceed it.
     private static let maximumBufferedBytes = 64 << 20
     /// A body up to this size is always allowed.
     private static let smallBytes = 512 << 10
@@ -15,7 +15,7 @@ final class AdminLimits {
     let timeout: TimeAmount
     let downloads = ConnectionCount(limit: SnapshotCommands.mostDownloads)
     private let worker: NIOThreadPool
-    /// The one whose last request is oldest comes first.
+    /// Ordered by last request, oldest first.
     private var connections: [AdminHandler] = []
     /// Requests that wait for the worker, one for each connection at most.
     private var waiting: [(owner: AdminHandler, start: () -> EventLoopFuture<Void>)] = []

@@ -7,22 +7,22 @@ import FoundationEssentials
 import NIOCore
 import NIOHTTP1
 
-/// A request to the admin server, whole.
+/// A complete request to the admin server.
 struct AdminRequest: Sendable {
     let method: HTTPMethod
-    /// Without what follows a question mark, and not decoded: Apache compares it so.
+    /// The path without the query. Not percent-decoded, because Apache matches it that way.
     let path: String
     let query: [(name: String, value: String)]
     let headers: HTTPHeaders
     var remote = RemoteAddress(host: "", port: 0)
     var isEncrypted = false
-    /// The name in the certificate that the other side has shown.
+    /// The subject of the client's certificate.
     var certificate: String?
-    /// Empty where none is expected.
+    /// Empty if the route expects no body.
     var body: [UInt8] = []
     /// A body that is a snapshot.
     var upload: Upload?
-    /// Who asks, as the routes have found out.
+    /// The requester, as authenticated by `AdminRoutes`.
     var principal: AdminPrincipal
 
     init(_ head: HTTPRequestHead) {
@@ -43,7 +43,7 @@ struct AdminRequest: Sendable {
         }
     }
 
-    /// Of the body; 0 if the request does not say.
+    /// The Content-Length; 0 if it is absent.
     var announcedBytes: Int { headers.first(name: "Content-Length").map { Int($0) ?? .max } ?? 0 }
 
     /// Nil if the body is not JSON of this form.
@@ -53,7 +53,7 @@ struct AdminRequest: Sendable {
 
     func value(_ name: String) -> String? { query.first { $0.name == name }?.value }
 
-    /// What stands for other characters in an address: `%5B%5D`, and a plus for a blank.
+    /// Decodes percent escapes such as `%5B%5D`, and `+` as a space.
     private static func decoded(_ text: Substring) -> String {
         var bytes: [UInt8] = []
         var rest = Array(text.utf8)[...]
@@ -71,14 +71,14 @@ struct AdminRequest: Sendable {
     }
 }
 
-/// A refusal is thrown.
+/// An HTTP response. It conforms to `Error` so that a refusal can be thrown.
 struct AdminResponse: Error {
-    /// What is answered in place of a body of text.
+    /// Alternatives to a text body.
     enum Stream: Sendable {
         /// Server-sent events, as long as the connection lasts; the closure takes it over.
         case events(@Sendable (any Channel) -> Void)
         case snapshot(SnapshotContent, byteCount: Int)
-        /// Another answer, which takes its time.
+        /// A deferred response.
         case answer(@Sendable (any EventLoop) -> EventLoopFuture<AdminResponse>)
     }
 
@@ -96,7 +96,7 @@ struct AdminResponse: Error {
         AdminResponse(status: status, contentType: "application/json", body: value.text)
     }
 
-    /// As each of Apache's commands ends.
+    /// A response with the trailing `command` and `error` members of Apache's commands.
     static func command(
         _ name: String, _ members: [(key: String, value: JSON)] = [], error: String?,
         status: HTTPResponseStatus = .ok
@@ -105,7 +105,7 @@ struct AdminResponse: Error {
         return json(.object(members + end), status: status)
     }
 
-    /// Why something cannot be done, as a sentence for the console.
+    /// An error response, with a sentence for the console to show.
     static func error(_ sentence: String, _ status: HTTPResponseStatus) -> AdminResponse {
         json(.object([("error", .string(sentence))]), status: status)
     }
@@ -129,22 +129,23 @@ struct AdminResponse: Error {
     static let busy = error(
         "The server is busy with other requests. Try again.", .serviceUnavailable)
 
-    /// With the headers that every response has.
+    /// The response head, including the headers common to all responses.
     ///
-    /// - Parameter byteCount: nil: the body ends with the connection.
+    /// - Parameter byteCount: nil if the body ends when the connection closes.
     func head(_ version: HTTPVersion, byteCount: Int?, isKeptAlive: Bool) -> HTTPResponseHead {
         var all = HTTPHeaders(headers + Self.protection)
         all.add(name: "Content-Type", value: contentType)
         all.add(name: "Date", value: Timestamp(milliseconds: Clock.wallMilliseconds).httpText)
         if let byteCount { all.add(name: "Content-Length", value: "\(byteCount)") }
         if !isKeptAlive { all.add(name: "Connection", value: "close") }
-        // Not "digest", which browsers would take for HTTP's own scheme.
+        // Not "digest", which browsers would mistake for HTTP's own scheme.
         if status == .unauthorized { all.add(name: "WWW-Authenticate", value: "ZooKeeper") }
         return HTTPResponseHead(
             version: byteCount == nil ? version : .http1_1, status: status, headers: all)
     }
 
-    /// Whatever a page is made of comes from this server, and nothing of it is taken for a script.
+    /// Security headers: pages load resources only from this server, and data is never run as
+    /// script.
     private static let protection = [
         ("X-Content-Type-Options", "nosniff"), ("Referrer-Policy", "no-referrer"),
         ("Cache-Control", "no-store"),

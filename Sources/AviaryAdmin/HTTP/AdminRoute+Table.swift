@@ -2,7 +2,7 @@ import AviaryConfiguration
 import AviaryServer
 import NIOHTTP1
 
-/// Everything that is served by HTTP, and to whom.
+/// The routing table: every HTTP endpoint, and who may call it.
 extension AdminRoute {
     static func metrics(_ monitor: Monitor) -> AdminRoute {
         Self(.GET, "/metrics", .anyone) { request in
@@ -68,12 +68,12 @@ extension AdminRoute {
         ]
     }
 
-    /// Apache's, below `admin.commandURL`.
+    /// Apache's commands, under `admin.commandURL`.
     static func commands(_ monitor: Monitor, at root: String) -> [AdminRoute] {
         let (commands, copies) = (
             AdminCommands(monitor: monitor, root: root), SnapshotCommands(monitor)
         )
-        // A snapshot is not received only to be refused.
+        // Do not accept an upload if the restore will be refused anyway.
         let upload: Body = copies.refusalToRestore == nil ? .snapshot : .none
         return [
             Self(.GET, "\(root)/snapshot", .administrator, command: "snapshot", copies.snapshot),

@@ -1,42 +1,42 @@
 import NIOHTTP1
 
-/// One row of the admin server's table.
+/// One entry of the admin server's routing table.
 struct AdminRoute: Sendable {
     /// Who may call it.
     enum Role: String, Sendable {
         /// Anybody. It is answered on the event loop, so that no other request can delay it.
         case probe
         case anyone
-        /// Whoever could send requests on the client port. ACLs apply.
+        /// Anyone who could send requests on the client port. ACLs apply.
         case reader
         /// A login that is unlocked for writing. ACLs apply.
         case writer
-        /// The superuser, or a user whom the ACL of `/` names with all permissions.
+        /// The superuser, or a user to whom the ACL of `/` grants all permissions.
         case administrator
-        /// Both of the last two.
+        /// An administrator whose login is unlocked for writing.
         case writingAdministrator
     }
 
     enum Body: Sendable, Hashable {
-        /// One that is sent anyway is dropped.
+        /// Any body that is sent is discarded.
         case none
         case json(maximumBytes: Int)
-        /// Goes to a file.
+        /// Streamed to a file.
         case snapshot
 
-        /// A name and a password.
+        /// Enough for a name and a password.
         static let small = json(maximumBytes: 16 << 10)
-        /// A node's data takes a third more as JSON.
+        /// Enough for a node's data, which base64 expands by a third.
         static let large = json(maximumBytes: 4 << 20)
     }
 
     /// GET includes HEAD.
     let method: HTTPMethod
-    /// With `*` at the end, every path that begins with it.
+    /// A trailing `*` matches every path with that prefix.
     let path: String
     let role: Role
     let body: Body
-    /// The name of one of Apache's commands, whose refusals have that form.
+    /// For one of Apache's commands, its name. Refusals then use Apache's response format.
     let command: String?
     let handler: @Sendable (AdminRequest) -> AdminResponse
 

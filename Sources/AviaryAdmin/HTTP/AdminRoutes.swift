@@ -5,10 +5,10 @@ import AviarySystem
 import AviaryWire
 package import NIOHTTP1
 
-/// Finds a request's row in the table, and enforces it. It knows no socket.
+/// Finds a request's route and enforces its access rules. Performs no socket I/O.
 struct AdminRoutes: Sendable {
     let monitor: Monitor
-    /// Where Apache's commands are; nil: only metrics and health checks are served.
+    /// The path of Apache's commands; nil if only metrics and health checks are served.
     let commandPath: String?
     let table: [AdminRoute]
     /// Responses that other threads are still working on.
@@ -17,7 +17,7 @@ struct AdminRoutes: Sendable {
     private let authenticator: Authenticator
     private let uploads: UploadPlace
 
-    /// The address and all headers of a request.
+    /// The limit for a request's URL and headers.
     static let maximumHeadBytes = 16 << 10
 
     init(monitor: Monitor, heartbeat: Heartbeat, browserGuard: BrowserGuard, commandPath: String?) {
@@ -33,7 +33,8 @@ struct AdminRoutes: Sendable {
         table = [.metrics(monitor)] + AdminRoute.probes(monitor, heartbeat) + (others ?? [])
     }
 
-    /// Decides by the head alone, before the body costs anything. Sets who is asking, and where a snapshot goes.
+    /// Authorizes a request from its head, before the body is read. Sets its principal and upload
+    /// file.
     ///
     /// - Throws: the response, if no handler is to run.
     func admit(_ request: inout AdminRequest) throws(AdminResponse) -> AdminRoute {
@@ -60,7 +61,7 @@ struct AdminRoutes: Sendable {
         return route
     }
 
-    /// Both steps at once, for a request that has its body.
+    /// Admits and handles a request whose body is complete.
     func response(to request: AdminRequest) -> AdminResponse {
         var request = request
         do throws(AdminResponse) {

@@ -10,13 +10,15 @@ import NIOCore
 struct AdminTLS: Sendable {
     private let context: TLSContext
     private let isForced: Bool
-    /// Whether a certificate's name is a ZooKeeper identity. The scrapers' CA vouches for none.
+    /// Whether a certificate's subject is a ZooKeeper identity. False for metrics scrapers, whose
+    /// CA is not trusted for that.
     private var identifiesClients = true
     private var expectation = TLSExpectation(roles: [.client])
 
-    /// Nil: the port has none.
+    /// Nil if the port does not use TLS.
     ///
-    /// Deviation: with the members' keys Apache trusts only their CA. Here the clients' superuser gets in too.
+    /// Deviation: with the members' keys Apache trusts only their CA. Here the superuser's client
+    /// certificate is accepted too.
     init?(
         _ configuration: ServerConfiguration, clients: TLSContext?, on loop: any EventLoop,
         _ logger: Logger
@@ -49,7 +51,7 @@ struct AdminTLS: Sendable {
 
     var protocols: String { isForced ? "HTTPS" : "HTTP and HTTPS" }
 
-    /// To be put in front of the handlers for HTTP.
+    /// A handler that detects TLS, to be added before the HTTP handlers.
     func detector(for handler: AdminHandler, _ monitor: Monitor) -> FirstByte {
         FirstByte { byte, channel in
             guard byte == FirstByte.ofTLS else {

@@ -5,14 +5,14 @@ import AviarySystem
 import AviaryWire
 import NIOHTTP1
 
-/// Who a request to the admin server is from.
+/// The authenticated sender of a request to the admin server.
 struct AdminPrincipal: Sendable {
     let remote: RemoteAddress
-    /// Those that follow from the request: the address, a certificate, and the header `Authorization`.
+    /// The identities from the request itself: its address, certificate and `Authorization` header.
     fileprivate(set) var own: [Identity]
-    /// Of a browser.
+    /// The console login, if there is one.
     var login: ConsoleLogins.Login?
-    /// What the request says of itself is no identity here.
+    /// Whether the `Authorization` header was rejected.
     var isRefused = false
     fileprivate(set) var isAdministrator = false
 
@@ -21,13 +21,14 @@ struct AdminPrincipal: Sendable {
         own = [Identity(scheme: "ip", id: remote.host)]
     }
 
-    /// With those of the login, which may be the certificate's again.
+    /// The request's and the login's identities, without duplicates.
     var identities: [Identity] { own.adding(login?.identities ?? []) }
 
-    /// Whether anything but the address is known.
+    /// Whether there is an identity besides the address.
     var isNamed: Bool { identities.count > 1 }
 
-    /// Where clients have to log in before they ask for anything, so do visitors. Nil: they need not, or have.
+    /// Why the visitor may not see nodes: if clients must authenticate, so must visitors. Nil if
+    /// access is allowed.
     func refusalOfNodes(by monitor: Monitor) -> String? {
         let schemes = monitor.read { core in core.missingSchemes(of: identities) }
         if schemes.isEmpty { return nil }
@@ -36,7 +37,7 @@ struct AdminPrincipal: Sendable {
             "Clients of this server have to log in by \(names). To see nodes, do so too, or log in as the superuser."
     }
 
-    /// Nil: the visitor may unlock writing.
+    /// Why the visitor may not unlock writing; nil if that is allowed.
     func refusalToUnlock(_ settings: AdminConfiguration) -> (String, HTTPResponseStatus)? {
         if settings.isConsoleReadOnly {
             return ("Nothing can be changed here: console.readOnly is set.", .forbidden)
@@ -47,8 +48,8 @@ struct AdminPrincipal: Sendable {
     var caller: Caller { Caller(remote: remote, identities: identities) }
 }
 
-/// The one place that tells who a request to the admin server is from: by Apache's header `Authorization`, by a
-/// certificate, or by the cookie of the console.
+/// Authenticates every request to the admin server, by Apache's `Authorization` header, a client
+/// certificate, or the console's cookie.
 struct Authenticator: Sendable {
     let monitor: Monitor
     let logins: ConsoleLogins
@@ -66,12 +67,12 @@ struct Authenticator: Sendable {
             principal.own += own ?? []
         }
         let now = Clock.now.monotonicMilliseconds
-        // What pages ask for by themselves is no sign of anybody.
+        // Background requests from pages do not count as user activity.
         if request.method == .POST || request.path == "/api/login" { logins.use(request, at: now) }
         return refreshed(principal, of: request)
     }
 
-    /// With the login and the rights that it has now. Those of a stream's request may change.
+    /// The principal with its current login and rights, which can change while a stream is open.
     func refreshed(_ principal: AdminPrincipal, of request: AdminRequest) -> AdminPrincipal {
         var principal = principal
         principal.login = logins.login(of: request, at: Clock.now.monotonicMilliseconds)
@@ -88,7 +89,7 @@ struct Authenticator: Sendable {
         -> [Identity]?
     {
         let parts = header.split(separator: " ", maxSplits: 1)
-        // Other schemes are a proxy's, or a password without one; neither belongs in the log.
+        // Any other scheme is a proxy's, or a bare password; neither should be logged.
         guard let scheme = parts.first.map({ ByteString($0) }),
             ["digest", "ip", "x509", "ensemble"].contains(scheme)
         else { return nil }

@@ -1,14 +1,14 @@
 import NIOHTTP1
 
-/// Keeps other pages that an operator has open in a browser from the admin server: an open port on localhost can
-/// be reached by any of them. Programs for monitoring send none of what is looked at here.
+/// Protects against cross-site requests, since any page in an operator's browser can reach a port
+/// on localhost. Monitoring tools send none of the browser headers that are checked here.
 struct BrowserGuard: Sendable {
-    /// Whether the server listens to this machine only.
+    /// Whether the server listens only on loopback.
     let isLocal: Bool
 
-    /// Why a request is refused; nil: it may go on.
+    /// Why a request is refused; nil if it is allowed.
     func refusal(of request: AdminRequest) -> String? {
-        // A name that leads here for a moment only would make another page's requests look like its own.
+        // Prevents DNS rebinding, which would make another site's requests look same-origin.
         if isLocal, let host = request.headers.first(name: "Host"), !Self.isLocal(host) {
             return
                 "this server listens on this machine only, and \(host) is none of its names; call it "
@@ -23,8 +23,8 @@ struct BrowserGuard: Sendable {
         return isForeign ? "cross-site requests are not allowed" : nil
     }
 
-    /// Why a request that changes something is refused. A form cannot send JSON, and the scripts of other pages have
-    /// to ask first whether they may, which this server answers to nobody.
+    /// Why a write is refused. A form cannot send JSON, and another site's scripts need a CORS
+    /// preflight, which this server never grants.
     func refusal(ofWrite request: AdminRequest) -> String? {
         let type = request.headers.first(name: "Content-Type") ?? ""
         guard type.lowercased().hasPrefix("application/json") else {
@@ -33,9 +33,9 @@ struct BrowserGuard: Sendable {
         return refusal(ofOrigin: request)
     }
 
-    /// Why a request is refused that a page may have sent without having to ask first.
+    /// Checks the origin of a request that a page can send without a preflight.
     func refusal(ofOrigin request: AdminRequest) -> String? {
-        // Browsers say whether it is the same site only where they trust the connection.
+        // Browsers send Sec-Fetch-Site only to secure origins, so fall back to Origin.
         guard !request.headers.contains(name: "Sec-Fetch-Site"),
             let origin = request.headers.first(name: "Origin")
         else { return nil }
@@ -44,7 +44,7 @@ struct BrowserGuard: Sendable {
         return isOwn ? nil : "Cross-origin writes are not allowed."
     }
 
-    /// - Parameter host: with a port, or without.
+    /// - Parameter host: with or without a port.
     private static func isLocal(_ host: String) -> Bool {
         let name: Substring
         if host.first == "[" {

@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// How many connections there are, of as many as there may be.
+/// A counter of concurrent connections or requests, with a limit.
 final class ConnectionCount: Sendable {
     private let limit: Int
     private let count = Mutex(0)
@@ -12,7 +12,7 @@ final class ConnectionCount: Sendable {
 
     var isEmpty: Bool { count.withLock { $0 == 0 } }
 
-    /// False: there are too many.
+    /// Takes a slot until `end` completes. Returns false if the limit has been reached.
     func enter(until end: EventLoopFuture<Void>) -> Bool {
         let isAdmitted = count.withLock { count in
             if count >= limit { return false }

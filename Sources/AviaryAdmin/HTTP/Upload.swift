@@ -3,15 +3,15 @@ import AviarySystem
 import NIOCore
 import Synchronization
 
-/// The large body of a request, a snapshot, in a file. There is one at a time, until its request is answered.
+/// An uploaded snapshot, stored in a file until its request is answered. Only one exists at a time.
 final class Upload: Sendable {
-    /// Snapshots take less, also of trees that fill the memory of large machines.
+    /// Larger than any snapshot, even of a tree that fills a large machine's memory.
     private static let mostBytes = 64 << 30
 
     private struct State: ~Copyable, Sendable {
         var files: PosixFiles
         var size = 0
-        /// Why not all of it is there.
+        /// Why the upload is incomplete.
         var error: StorageError?
         var isOver = false
     }
@@ -20,7 +20,7 @@ final class Upload: Sendable {
     private let directory: String
     private let place: UploadPlace
 
-    /// - Parameter compression: of the snapshot, which its first bytes tell.
+    /// - Parameter compression: the snapshot's compression, detected from its first bytes.
     private static func name(_ compression: SnapshotCompression) -> String {
         "snapshot.0" + compression.suffix
     }
@@ -38,7 +38,7 @@ final class Upload: Sendable {
 
     deinit { end() }
 
-    /// Makes room for the next; nothing of this one is needed any more.
+    /// Deletes the upload, and allows the next one.
     func end() {
         let isFirst = state.withLock { state in
             defer { state.isOver = true }
@@ -68,13 +68,13 @@ final class Upload: Sendable {
                 state.size += bytes.readableBytes
             } catch {
                 state.error = error
-                // The room may be what the log needs.
+                // Free the disk space, which the log may need.
                 try? state.files.remove(Self.name(.none))
             }
         }
     }
 
-    /// A directory with nothing but the snapshot.
+    /// A directory that contains only the snapshot.
     func files() throws(StorageError) -> ReadOnlyFiles<PosixFiles> {
         try state.withLock { state throws(StorageError) in
             if let error = state.error { throw error }
@@ -90,7 +90,7 @@ final class Upload: Sendable {
     }
 }
 
-/// Where uploads go, one at a time.
+/// The directory for uploads, which admits one at a time.
 final class UploadPlace: Sendable {
     fileprivate let directory: String
     private let isTaken = Mutex(false)
@@ -101,10 +101,10 @@ final class UploadPlace: Sendable {
 
     private static func directory(below dataDir: String) -> String { "\(dataDir)/upload" }
 
-    /// A server that was killed has left its last one. To be called before there can be another.
+    /// Removes an upload left by a server that was killed. Call before accepting uploads.
     static func clear(below dataDir: String) { Upload.clear(directory(below: dataDir)) }
 
-    /// Nil: there is one, or none can be written.
+    /// Nil if another upload is in progress, or the file cannot be created.
     func begin() -> Upload? {
         let isFree = isTaken.withLock { isTaken in
             defer { isTaken = true }
