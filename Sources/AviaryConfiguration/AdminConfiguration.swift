@@ -1,17 +1,17 @@
 import AviaryTLS
 
-/// The keys about what a server answers by HTTP.
+/// The settings of the admin and metrics HTTP servers.
 package struct AdminConfiguration: Sendable, Hashable {
     package var isEnabled = true
-    /// Nil: this machine only.
+    /// Nil for loopback only.
     ///
     /// Deviation: Apache listens on all addresses.
     package var address: String?
-    /// Nil: 8080, if nobody else has it.
+    /// Nil for 8080, if that port is free.
     package var port: Int?
     package var commandPath = "/commands"
     package var idleMilliseconds = 30_000
-    /// Whether connections with TLS are taken besides those without.
+    /// Whether the port accepts TLS as well as plaintext.
     package var portUnification = false
     package var forcesHTTPS = false
     package var needsClientCertificate = false
@@ -19,18 +19,19 @@ package struct AdminConfiguration: Sendable, Hashable {
     package var takesSnapshots = true
     /// Whether `aviary backup` may download a snapshot from the TLS client port.
     package var servesBackups = true
-    /// Between two snapshots.
+    /// The minimum interval between snapshots.
     ///
-    /// Deviation: Apache's manual says 5 minutes, and its server takes the milliseconds for microseconds.
+    /// Deviation: Apache's manual says 5 minutes, and its server treats the milliseconds as
+    /// microseconds.
     package var rateLimitMilliseconds = 300
     package var isConsoleReadOnly = false
     package var exposesPaths = false
-    /// `metricsProvider.className`, of which one serves metrics on a port of their own.
+    /// `metricsProvider.className`. The Prometheus provider serves metrics on a separate port.
     package var metricsProvider: String?
     package var metricsHost = "0.0.0.0"
-    /// -1: there is none, as with only `httpsPort`.
+    /// -1 disables the port, as when only `httpsPort` is set.
     package var metricsPort = 7000
-    /// -1: there is none. If it equals `metricsPort`, that port serves both HTTP and HTTPS.
+    /// -1 disables the port. If it equals `metricsPort`, that port serves both HTTP and HTTPS.
     package var metricsSecurePort = -1
     package var metricsNeedsClientCertificate = true
     package var metricsWantsClientCertificate = true

@@ -1,22 +1,23 @@
 import AviaryDigests
 import AviaryWire
 
-/// The settings of Java's client: `-client-configuration` of zkCli.sh names a file with them, and
-/// `CLIENT_JVMFLAGS` has them as `-Dzookeeper.KEY=VALUE`. Kafka's client file spells them a little differently.
+/// The Java client's settings, from the file named by zkCli.sh's `-client-configuration` or from
+/// `-Dzookeeper.KEY=VALUE` flags in `CLIENT_JVMFLAGS`. Kafka's client file spells them slightly
+/// differently.
 ///
 /// Source: ZKClientConfig, ZooKeeper 3.9.5.
 package struct ClientProperties {
-    /// The variable of the environment.
+    /// The environment variable.
     package static let variable = "CLIENT_JVMFLAGS"
 
-    /// By their names in lower case, without `zookeeper.`.
+    /// Keyed by lowercase name, without `zookeeper.`.
     private var values: [String: String] = [:]
     private let file: String
     private let isFromFile: Bool
 
     /// - Parameters:
-    ///   - text: of the file `file`, which counts before the flags; nil: there is none.
-    ///   - flags: of the environment.
+    ///   - text: the contents of `file`, which override the flags; nil if there is no file.
+    ///   - flags: the JVM flags from the environment.
     package init(_ text: String?, file: String, flags: String = "") throws(ConfigurationError) {
         self.file = text == nil ? Self.variable : file
         isFromFile = text != nil
@@ -34,7 +35,7 @@ package struct ClientProperties {
         values[name.lowercased()].flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// - Throws: if that is unclear, rather than fall back to plaintext.
+    /// - Throws: if the settings are ambiguous, rather than falling back to plaintext.
     package func isSecure() throws(ConfigurationError) -> Bool {
         let switches = ["client.secure", "ssl.client.enable"].compactMap { key in
             self[key].map { (key: key, value: $0.lowercased().filter { $0 != "\"" && $0 != "'" }) }

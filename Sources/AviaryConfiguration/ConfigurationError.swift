@@ -3,7 +3,7 @@ import AviaryWire
 /// Why a configuration cannot be used, and what to write instead.
 package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
     package var file: String
-    /// Counted from 1; nil: the file as a whole.
+    /// One-based; nil for the file as a whole.
     package var line: Int?
     package var reason: String
 
@@ -13,7 +13,7 @@ package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
         self.reason = reason
     }
 
-    /// - Parameter reason: reads on from the entry.
+    /// - Parameter reason: continues a sentence that starts with the entry.
     init(file: String, _ entry: PropertiesText.Entry, _ reason: String) {
         let given = entry.value.isEmpty ? entry.key : entry.redacted
         let isInFile = entry.source == nil
@@ -28,17 +28,18 @@ package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
     }
 }
 
-/// What an operator should know about a configuration that can be used.
+/// A warning about a configuration that is still usable.
 package struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible {
     package var file: String
-    /// Counted from 1; nil: the key stands elsewhere, where `file` says.
+    /// One-based; nil if the key comes from another source, which `file` names.
     package var line: Int?
     package var key: String
-    /// Reads on from the key: "has no effect: …".
+    /// Continues a sentence that starts with the key: "has no effect: …".
     package var message: String
-    /// It is good to know, and nothing to mend.
+    /// Whether this is only informational.
     package var isNote = false
-    /// Logged as a warning, but `config check` passes: the key may be there in preparation.
+    /// Logged as a warning, but `config check` passes: the key may have been set ahead of a planned
+    /// change.
     package var isAdvisory = false
 
     package var description: String {

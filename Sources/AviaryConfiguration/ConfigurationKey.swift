@@ -1,33 +1,33 @@
 /// A key that a `zoo.cfg` may have, and what Aviary does with it: a row of docs/configuration.md.
 ///
-/// A new key is a row in one of the lists in `Keys/`, and the field that its value goes to.
+/// To add a key, add a row to one of the lists in `Keys/`, and a field for its value.
 package struct ConfigurationKey: Sendable {
     package enum Use: Sendable {
         case setting(Setting)
-        /// Nothing, unless the value asks for what Aviary does anyway. The reason completes
-        /// "has no effect: ".
+        /// Ignored with a warning, unless the value matches what Aviary does anyway. The reason
+        /// completes "has no effect: ".
         case none(String, unless: String? = nil)
-        /// Nothing that anybody has to know.
+        /// Ignored silently.
         case silent
-        /// The server does not start, unless the value asks for what Aviary does anyway. The reason
-        /// reads on from the key and its value.
+        /// Prevents startup, unless the value matches what Aviary does anyway. The reason continues
+        /// a sentence that starts with the key and its value.
         case refused(String, unless: String? = nil)
-        /// One key of a family, such as `server.1`; read by a part of its own.
+        /// A family of keys, such as `server.1`, that is parsed separately.
         case family
     }
 
-    /// The end `.*` stands for all keys that begin with what is before the star.
+    /// A trailing `.*` matches all keys with that prefix.
     package let name: String
     package let use: Use
-    /// What the key is for, in a sentence of the manual.
+    /// The key's description in the manual.
     package let meaning: String
-    /// What stands in the manual's column of defaults; nil: the setting's own.
+    /// The default shown in the manual; nil for the setting's actual default.
     let defaultText: String?
-    /// A value to show to an operator who gave none; nil: the default, or none is fine.
+    /// An example value for messages; nil if the default will do or no value is needed.
     let example: String?
     /// Where Aviary differs from Apache, for the manual.
     let note: String?
-    /// What stands for the star of a family: in the manual, and in an example.
+    /// What replaces a family's `*` in the manual and in examples.
     var wildcard = (pattern: "N", example: "1")
 
     init(
@@ -57,14 +57,14 @@ package struct ConfigurationKey: Sendable {
     }
 }
 
-/// Lets a list of keys be written one a line, each of which the compiler can look at by itself.
+/// Lets keys be listed one per line, so that the compiler type-checks each separately.
 @resultBuilder
 enum KeyList {
     static func buildBlock(_ keys: ConfigurationKey...) -> [ConfigurationKey] { keys }
 }
 
 extension ConfigurationKey {
-    /// The lists of the manual.
+    /// The sections of the manual.
     package static let sections: [(title: String, keys: [ConfigurationKey])] = [
         ("Data and disk", files), ("Clients", clients), ("Limits and throttles", limits),
         ("Nodes", nodes), ("The ensemble", ensemble), ("Elections and synchronization", quorum),
@@ -78,15 +78,14 @@ extension ConfigurationKey {
         uniqueKeysWithValues: sections.flatMap(\.keys).map { ($0.name, $0) })
     private static let families = byName.keys.filter { $0.hasSuffix("*") }
 
-    /// The row for a key as it stands in a file, with or without Java's prefix `zookeeper.`.
+    /// The row for a key name, matched exactly or by family.
     package static func named(_ key: String) -> ConfigurationKey? {
         if let found = byName[key] { return found }
         let family = families.first { key.hasPrefix($0.dropLast()) }
         return family.flatMap { byName[$0] }
     }
 
-    /// The key's name without the prefix of Java's properties, and without what Apache calls it
-    /// elsewhere.
+    /// The key's name without the `zookeeper.` prefix, and with Apache's aliases resolved.
     package static func canonicalName(of key: String) -> String {
         let prefix = "zookeeper."
         let name = key.hasPrefix(prefix) ? String(key.dropFirst(prefix.count)) : key
@@ -94,7 +93,7 @@ extension ConfigurationKey {
         return named(name) == nil ? key : name
     }
 
-    /// The key that `name` is but for its case.
+    /// The key that matches `name` if case is ignored.
     static func name(meantBy name: String) -> String? {
         let name = canonicalName(of: name).lowercased()
         return byName.keys.first { $0.lowercased() == name }

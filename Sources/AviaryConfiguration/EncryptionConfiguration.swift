@@ -4,7 +4,7 @@ package import AviaryTLS
 import AviaryWire
 import Zab
 
-/// Whose connections a set of `ssl.` keys is for.
+/// The connections that a set of `ssl.` keys applies to.
 package enum TLSSide: Sendable, Hashable {
     case clients
     case members
@@ -13,7 +13,7 @@ package enum TLSSide: Sendable, Hashable {
     /// The sides of ZooKeeper's own protocols, which have the same keys.
     package static let zooKeeper = [clients, members]
 
-    /// How the keys begin in a `zoo.cfg`.
+    /// The prefix of this side's keys in `zoo.cfg`.
     package var prefix: String {
         switch self {
         case .clients: "ssl."
@@ -23,26 +23,26 @@ package enum TLSSide: Sendable, Hashable {
     }
 }
 
-/// The keys about encrypted connections.
+/// The TLS settings.
 package struct EncryptionConfiguration: Sendable, Hashable {
     /// The port that `aviary init` and the manual use for TLS.
     package static let usualSecurePort = 2281
 
-    /// The port for clients with TLS; -1: there is none. 0: the system chooses one.
+    /// The TLS client port. -1 disables it, and 0 lets the system choose.
     package var secureClientPort = -1
-    /// A host name or address; nil: all addresses.
+    /// A host name or address; nil for all addresses.
     package var secureClientPortAddress: String?
-    /// Whether `clientPort` takes connections with TLS too.
+    /// Whether `clientPort` also accepts TLS.
     package var clientPortUnification = false
-    /// Whether members call each other with TLS.
+    /// Whether members connect to each other with TLS.
     package var sslQuorum = false
-    /// Whether members are let in with TLS and without.
+    /// Whether the ports between members accept both TLS and plaintext.
     package var portUnification = false
-    /// Handshakes of clients that may be under way; below 1: any number.
+    /// The maximum number of concurrent client handshakes; unlimited below 1.
     package var outstandingHandshakeLimit = 256
-    /// As written; nil: the default, which is without effect here.
+    /// The raw value; nil for the default, which has no effect here.
     package var fipsMode: String?
-    /// `plaintext=accepted`: somebody has decided that clients need no encryption.
+    /// `plaintext=accepted` records that unencrypted clients are intended.
     package var plaintext: String?
     package var allowsUnlistedServers = false
     package var memberSASL = MemberSASLKeys()
@@ -70,7 +70,7 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     package var isUsedByClients: Bool { secureClientPort >= 0 || clientPortUnification }
     package var isUsedByMembers: Bool { sslQuorum || portUnification }
 
-    /// Why members could not authenticate to each other; nil: they can, or need not.
+    /// Why members could not authenticate to each other; nil if they can, or need not.
     ///
     /// Source: QuorumPeerConfig.parseProperties, ZooKeeper 3.9.5, and DIGEST-MD5 in SecurityUtils.
     func mistakeInMemberSASL(jaasFile: String?, readFile: TextFileReader) -> String? {
@@ -102,11 +102,11 @@ package struct EncryptionConfiguration: Sendable, Hashable {
 
 /// The keys about SASL between members (`quorum.auth.`).
 package struct MemberSASLKeys: Sendable, Hashable {
-    /// Whether callers may authenticate.
+    /// Whether connecting peers may authenticate.
     package var isEnabled = false
-    /// Whether this server authenticates when it calls.
+    /// Whether this server authenticates when it connects.
     package var learnerRequires = false
-    /// Whether callers have to authenticate.
+    /// Whether connecting peers must authenticate.
     package var serverRequires = false
     /// The sections of the JAAS file.
     package var learnerSection = "QuorumLearner"
@@ -122,7 +122,7 @@ package struct MemberSASLKeys: Sendable, Hashable {
     }
 }
 
-/// The `ssl.` keys of one side, as a `zoo.cfg` has them.
+/// One side's `ssl.` keys, as written in `zoo.cfg`.
 package struct TLSKeys: Sendable, Hashable {
     package var keyStoreLocation: String?
     package var keyLocation: String?
@@ -133,16 +133,16 @@ package struct TLSKeys: Sendable, Hashable {
     package var trustStorePasswordPath: String?
     /// One of Java's names, as in `TLSv1.3`.
     package var protocolName: String?
-    /// Several, with commas.
+    /// A comma-separated list.
     package var enabledProtocols: String?
-    /// Java's names, with commas.
+    /// Java's names, comma-separated.
     package var cipherSuites: String?
     package var clientAuth = TLSSettings.ClientCertificate.need.rawValue
     package var hostnameVerification = true
     package var clientHostnameVerification = false
     package var allowReverseDnsLookup = false
     package var crlFile: String?
-    /// How long the other side may take to begin; below 1: 5000.
+    /// How long the peer may take to start its handshake; values below 1 select 5000.
     package var detectionTimeoutMilliseconds = Self.defaultDetectionTime
 
     /// In milliseconds.
@@ -152,8 +152,8 @@ package struct TLSKeys: Sendable, Hashable {
 }
 
 extension ServerConfiguration {
-    /// What to say to an operator whose clients are not encrypted, though others than this machine's may reach
-    /// the port; nil: nothing.
+    /// A warning if the plaintext client port is reachable from other hosts and clients do not use
+    /// TLS; otherwise nil.
     package var plaintextWarning: String? {
         let address = HostText.canonical((clientPortAddress ?? "0.0.0.0").withoutBrackets)
         guard clientPort >= 0, !HostText.isLoopback(canonical: address),
@@ -165,10 +165,10 @@ extension ServerConfiguration {
             + "connect; aviary init --help says how to add TLS beside it; plaintext=accepted ends this warning"
     }
 
-    /// What the keys of one side come to. The files are not looked into.
+    /// Resolves one side's keys into settings, without reading the files.
     ///
-    /// - Parameter exists: whether there is a file of this path. A relative one is taken from the working
-    ///   directory, or else from beside the `zoo.cfg`.
+    /// - Parameter exists: whether a file exists. A relative path is resolved against the working
+    ///   directory, or else the directory of `zoo.cfg`.
     package func tlsSettings(
         _ side: TLSSide, exists: (String) -> Bool
     ) throws(ConfigurationError) -> TLSSettings {
@@ -198,8 +198,8 @@ extension ServerConfiguration {
         return settings
     }
 
-    /// Source: X509Util.getDefaultProtocol and SSLContextAndOptions.getEnabledProtocols, ZooKeeper 3.9.5;
-    /// between members TLS 1.2 stays besides `protocol`.
+    /// Source: X509Util.getDefaultProtocol and SSLContextAndOptions.getEnabledProtocols, ZooKeeper
+    /// 3.9.5; between members, TLS 1.2 stays enabled in addition to `protocol`.
     private func versions(
         _ keys: TLSKeys, _ side: TLSSide
     ) throws(ConfigurationError) -> Set<TLSSettings.Version> {

@@ -21,7 +21,7 @@ package enum FourLetterWordWhitelist: Sendable, Hashable {
         }
     }
 
-    /// As a file has it.
+    /// The value as written in `zoo.cfg`.
     var text: String {
         switch self {
         case .all: "*"

@@ -1,4 +1,4 @@
-/// Why a server did not start, or had to end.
+/// Why a server failed to start, or had to stop.
 package struct LaunchError: Error, Sendable {
     /// What happened and what to do about it, in one line.
     package let message: String

@@ -1,8 +1,7 @@
 package import AviaryWire
 package import Zab
 
-/// Where the other members reach one of them. A member with several networks has several addresses
-/// for each port.
+/// The addresses at which other members reach a member. A multi-homed member has several per port.
 package struct PeerAddress: Hashable, Sendable {
     /// A host name or address, and a port. Names are resolved anew each time they are used.
     package struct Endpoint: Hashable, Sendable, CustomStringConvertible {
@@ -14,7 +13,7 @@ package struct PeerAddress: Hashable, Sendable {
             self.port = port
         }
 
-        /// Reads `host:port`, the host of an IPv6 address in brackets; nil for anything else.
+        /// Parses `host:port`, with an IPv6 address in brackets; nil for anything else.
         package init?(_ text: ByteString) {
             let text = text.description
             guard let colon = text.lastIndex(of: ":"),
@@ -31,7 +30,7 @@ package struct PeerAddress: Hashable, Sendable {
             host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
         }
 
-        /// Whether it names no machine, only "all addresses" of whoever says it.
+        /// Whether the host is a wildcard address, which identifies no machine.
         package var isWildcard: Bool {
             host == "0.0.0.0" || host == "::" || host == "0:0:0:0:0:0:0:0"
         }
@@ -53,8 +52,8 @@ package struct PeerAddress: Hashable, Sendable {
 }
 
 extension Membership {
-    /// The members' addresses, completed from addresses that were known before. A wildcard says where to listen, not whom to
-    /// call, and a removed server keeps listening where it was.
+    /// The members' addresses, completed from previously known ones. A wildcard says where to
+    /// listen but not where to connect, and a removed server keeps listening on its old address.
     package func peerAddresses(observerMasterPort: Int, known: [PeerAddress]) -> [PeerAddress] {
         let listed = peerAddresses(observerMasterPort: observerMasterPort).map { address in
             guard let before = known.first(where: { $0.id == address.id }),
@@ -68,9 +67,10 @@ extension Membership {
         return listed + known.filter { $0.id == server && !listed.contains { $0.id == server } }
     }
 
-    /// Where the members are that are decided, and those that are proposed.
+    /// The addresses of the committed and the proposed members.
     ///
-    /// - Parameter masterPort: where observers connect, in place of the leader's port; 0: nowhere else.
+    /// - Parameter masterPort: the port that observers connect to instead of the quorum port; 0 for
+    ///   none.
     package func peerAddresses(observerMasterPort masterPort: Int = 0) -> [PeerAddress] {
         let new = (proposed?.members ?? []).filter { committed.member($0.id) == nil }
         return (committed.members + new).map { member in

@@ -1,42 +1,43 @@
 import AviaryWire
 package import NIOCore
 
-/// How the sockets between servers behave, and how much a peer or a stranger may cost.
+/// Socket settings between servers, and resource limits for peers and unidentified connections.
 package struct PeerLinkSettings: Hashable, Sendable {
-    /// How long a connection may take to be made (`zookeeper.cnxTimeout`).
+    /// The connect timeout (`zookeeper.cnxTimeout`).
     package var connectTimeout = TimeAmount.milliseconds(5000)
-    /// How long a connection to the election port may take to say whose it is
+    /// How long a connection to the election port may take to identify itself
     /// (`zookeeper.quorumCnxnTimeoutMs`).
     package var electionHandshakeTimeout = TimeAmount.milliseconds(10_000)
-    /// How long a learner may take to introduce itself (`initLimit` ticks).
+    /// How long a learner may take to identify itself (`initLimit` ticks).
     package var initTime = TimeAmount.milliseconds(20_000)
-    /// How long a vote may stay unacknowledged by TCP before its link is dialled again (`leaderTimeout`).
+    /// How long a vote may stay unacknowledged by TCP before its link is reconnected
+    /// (`leaderTimeout`).
     package var silenceLimit = TimeAmount.milliseconds(1500)
     /// Listens on every address of the machine, not only on the member's own
     /// (`quorumListenOnAllIPs`).
     package var listensOnAllAddresses = false
-    /// Tells the others all addresses, in a form that servers before 3.6 refuse
-    /// (`multiAddress.enabled`).
+    /// Advertises all addresses, in a form that servers before 3.6 reject (`multiAddress.enabled`).
     package var sendsAllAddresses = false
-    /// The longest data in a packet that is accepted; from `jute.maxbuffer`.
+    /// The maximum size of a packet's data, derived from `jute.maxbuffer`.
     package var maximumPacketLength = QuorumPacketDecoder.defaultMaximumLength
-    /// On the election port (`zookeeper.tcpKeepAlive`).
+    /// Enables TCP keepalive on the election port (`zookeeper.tcpKeepAlive`).
     package var tcpKeepAlive = false
-    /// Whether a tree that is received may have nodes with a time to live.
+    /// Whether a received snapshot may contain TTL nodes.
     package var extendedTypes = false
-    /// Where observers connect, in place of the leader's port (`observerMasterPort`); 0: nowhere else.
+    /// The port that observers connect to instead of the quorum port (`observerMasterPort`); 0 for
+    /// none.
     package var observerMasterPort = 0
 
-    /// Connections to one port that have not introduced themselves.
+    /// The maximum number of unidentified connections per port.
     package var maximumStrangers = 256
-    /// Servers with an election link that are not members.
+    /// The maximum number of non-members with an election connection.
     package var maximumOutsiders = 32
-    /// Connections of learners.
+    /// The maximum number of learner connections.
     package var maximumLearners = 1024
-    /// How long a learner waits for this server to learn that it leads.
+    /// How long a learner's connection is held while this server does not yet know that it leads.
     package var parkingTime = TimeAmount.seconds(1)
     /// How long a server with a larger id has to connect back before it is asked again.
     package var connectBackTime = TimeAmount.seconds(1)
-    /// What may wait to be sent on one link of the quorum port; beyond this it is closed.
+    /// The send queue limit of a quorum connection, beyond which it is closed.
     package var maximumQueuedBytes = 256 << 20
 }

@@ -2,7 +2,7 @@
 package enum SecretSetting {
     package static let placeholder = "(hidden)"
 
-    /// Goes by the name alone, so that unknown and miscapitalized keys are covered too.
+    /// Matches on the name alone, so that unknown and miscapitalized keys are covered too.
     package static func matches(_ key: some StringProtocol) -> Bool {
         let key = key.lowercased()
         if key.hasSuffix("passwordpath") || key.hasPrefix("connection_throttle") { return false }

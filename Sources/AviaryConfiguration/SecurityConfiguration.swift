@@ -2,24 +2,24 @@ import AviaryCore
 package import AviaryDigests
 import AviaryWire
 
-/// The keys about who a client is and what that allows.
+/// The authentication and authorization settings.
 package struct SecurityConfiguration: Sendable, Hashable {
-    /// Whether clients may say who they are with the scheme `digest`.
+    /// Whether clients may authenticate with the `digest` scheme.
     package var digestEnabled = true
     package var digestAlgorithm = DigestAlgorithm.sha1
-    /// `user:hash` of the superuser, as the digest scheme makes it; nil: there is none.
+    /// The superuser's `user:hash` in the digest scheme's format; nil if there is none.
     package var superDigest: Secret<String>?
     /// A JAAS file with the users of SASL DIGEST-MD5, or a keytab for Kerberos (`java.security.auth.login.config`).
     package var jaasFile: String?
     /// The section of the JAAS file (`sasl.serverconfig`).
     package var jaasSection = "Server"
-    /// A file with the users of SASL DIGEST-MD5, `user:password` a line. Aviary's own key.
+    /// A file with the users of SASL DIGEST-MD5, one `user:password` per line. Aviary's own key.
     package var saslUsersFile: String?
     /// SASL users who bypass all checks: `superUser`, and `superUser.` with anything after it.
     package var superUsers: [String] = []
     /// The password of the SASL user `super` (`SASLAuthenticationProvider.superPassword`).
     package var saslSuperPassword: Secret<String>?
-    /// The name in a certificate, as Java writes it, that bypasses all checks.
+    /// The certificate subject, in Java's format, that bypasses all checks.
     package var x509SuperUser: String?
     package var kerberos = KerberosKeys()
     package var initialTree = InitialTree()
@@ -27,11 +27,11 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package var allowSaslFailedClients = false
     package var sessionRequireClientSASLAuth = false
     package var enforceAuthEnabled = false
-    /// `enforce.auth.schemes`, a comma between two.
+    /// `enforce.auth.schemes`, comma-separated.
     package var enforceAuthSchemes: String?
-    /// A comma between two.
+    /// Comma-separated.
     package var ensembleAuthName: String?
-    /// What `authProvider.N` names and Aviary knows.
+    /// The supported providers named by `authProvider.N`.
     package var providers: Set<Provider> = []
 
     package init() {}
@@ -39,13 +39,13 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package enum Provider: String, Sendable, Hashable, CaseIterable {
         case sasl = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
         case ensemble = "org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider"
-        /// The last three are always there.
+        /// The last three are built in.
         case x509 = "org.apache.zookeeper.server.auth.X509AuthenticationProvider"
         case digest = "org.apache.zookeeper.server.auth.DigestAuthenticationProvider"
         case ip = "org.apache.zookeeper.server.auth.IPAuthenticationProvider"
     }
 
-    /// Which schemes a client must have one of; empty: it need not say who it is.
+    /// A client must authenticate with one of these schemes; empty if authentication is optional.
     ///
     /// Source: AuthenticationHelper.initConfigurations, ZooKeeper 3.9.5.
     var requiredSchemes: [ByteString] {
@@ -53,7 +53,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
         return enforceAuthEnabled ? namedSchemes.map { ByteString($0) } : []
     }
 
-    /// Why the required schemes cannot be used; nil: they can.
+    /// Why the required schemes cannot be used; nil if they can.
     ///
     /// Source: AuthenticationHelper.validateConfiguredProviders, ZooKeeper 3.9.5.
     var mistakeInRequiredSchemes: String? {
@@ -82,7 +82,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
         return nil
     }
 
-    /// Why nobody could log in as the superuser; nil: the hash may be one.
+    /// Why nobody could log in as the superuser; nil if the hash is well-formed.
     var mistakeInSuperDigest: String? {
         guard let superDigest else { return nil }
         let hash = superDigest.exposed.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""
@@ -92,10 +92,10 @@ package struct SecurityConfiguration: Sendable, Hashable {
             + "printf super:PASSWORD | openssl dgst -\(digestAlgorithm.openSSLName) -binary | base64"
     }
 
-    /// Nobody could do what is asked of everyone.
+    /// Whether SASL is required but has no users, so that no client could authenticate.
     var shutsEveryoneOut: Bool { requiredSchemes == ["sasl"] && !hasSASL }
 
-    /// Whether a server without SASL would not be what is asked for.
+    /// Whether the configuration implies that SASL should be available.
     package var asksForSASL: Bool {
         providers.contains(.sasl) || requiredSchemes.contains("sasl") || jaasSection != "Server"
     }
@@ -127,7 +127,7 @@ package enum DigestAlgorithm: String, Sendable, Hashable, CaseIterable {
 
     var openSSLName: String { rawValue.lowercased().replacing("sha-", with: "sha") }
 
-    /// Java also takes `SHA-1` and `SHA`, and does not mind the case.
+    /// Java also accepts `SHA-1` and `SHA`, and ignores case.
     init?(javaName name: String) {
         let name = name.uppercased()
         if name == "SHA" || name == "SHA-1" {

@@ -5,15 +5,15 @@ import AviaryWire
 import NIOCore
 package import Zab
 
-/// The settings of the parts, with what follows from more than one key.
+/// The components' settings, including values derived from several keys.
 extension ServerConfiguration {
-    /// For the log, the snapshots, the loops and what an administrator looks at.
+    /// File descriptors reserved for the log, snapshots, event loops and admin connections.
     private static let reservedDescriptors = 64
 
-    /// - Parameter fileLimit: how many descriptors there may be. Some are kept for the data.
+    /// - Parameter fileLimit: the process's file descriptor limit, part of which is reserved.
     package func coreSettings(fileLimit: Int) -> ServerSettings {
         var settings = core
-        // A server on its own knows all sessions there are. Source: ZooKeeperServer.createSessionTracker,
+        // A standalone server has no local sessions. Source: ZooKeeperServer.createSessionTracker,
         // which only LearnerZooKeeperServer and LeaderZooKeeperServer override, 3.9.5.
         if ensemble == nil {
             settings.localSessions = false
@@ -29,8 +29,7 @@ extension ServerConfiguration {
         return settings
     }
 
-    /// What the member that is configured knows of itself and its ensemble. A standalone server is
-    /// an ensemble of one.
+    /// This member's quorum settings. A standalone server is an ensemble of one.
     package func quorumSettings() -> QuorumSettings {
         var settings = quorum
         settings.server = core.server
@@ -57,15 +56,15 @@ extension ServerConfiguration {
         return settings
     }
 
-    /// Whether somebody can show a certificate: clients, or those who ask by HTTP.
+    /// Whether clients or admin server users can present a certificate.
     package var takesCertificates: Bool {
         encryption.isUsedByClients || (adminKeys != nil && admin.needsClientCertificate)
     }
 
-    /// Whose keys the admin server has; nil: it does without TLS.
+    /// Which side's keys the admin server uses; nil if it does not use TLS.
     ///
-    /// Source: JettyAdminServer, ZooKeeper 3.9.5, which takes the members'. Deviation: where only clients have some,
-    /// as on a standalone server, it takes those.
+    /// Source: JettyAdminServer, ZooKeeper 3.9.5, which uses the members' keys. Deviation: if only
+    /// the client side has keys, as on a standalone server, those are used.
     package var adminKeys: TLSSide? {
         guard admin.isEnabled, admin.forcesHTTPS || admin.portUnification else { return nil }
         let isForClients =
@@ -78,7 +77,7 @@ extension ServerConfiguration {
         PeerAddress.Endpoint(clientPortAddress ?? "0.0.0.0", port)
     }
 
-    /// With read-only mode also the word by which a client of a read-only server looks for a better one.
+    /// The whitelist, plus `isro` in read-only mode, which clients use to find a read-write server.
     package var answeredWords: FourLetterWordWhitelist {
         guard core.readOnlyMode, case .words(let words) = fourLetterWords else {
             return fourLetterWords
@@ -88,7 +87,7 @@ extension ServerConfiguration {
 }
 
 extension ServerConfiguration {
-    /// The directories of the files themselves.
+    /// The `version-2` directories that hold the files.
     package var snapshotDirectory: String { "\(dataDir)/\(Recovery.versionDirectory)" }
     package var logDirectory: String { "\(dataLogDir)/\(Recovery.versionDirectory)" }
 

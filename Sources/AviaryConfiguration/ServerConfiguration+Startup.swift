@@ -4,10 +4,10 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// What a configuration means for the start on its data, in the server and in the offline tools.
+/// The recovery and startup settings, shared by the server and the offline tools.
 extension ServerConfiguration {
-    /// The operator's word that an empty database is meant to be one. It lies in `dataLogDir`, beside `version-2`,
-    /// which may be a symbolic link.
+    /// The operator's marker that an empty database is intended. It is in `dataLogDir`, beside
+    /// `version-2`, which may be a symbolic link.
     ///
     /// Source: FileTxnSnapLog.restore, ZooKeeper 3.9.5.
     package var initializeFile: String { "\(dataLogDir)/\(Recovery.initializeFile)" }
@@ -48,7 +48,8 @@ extension ServerConfiguration {
         }
     }
 
-    /// A `zoo.cfg` with one voter means a standalone server, which would write beside the ensemble.
+    /// Refuses to start standalone on an ensemble's data, which would diverge from the ensemble. A
+    /// `zoo.cfg` with one voter means standalone.
     package func checkStandaloneStart(on stored: StoredMembership?) throws(StorageError) {
         guard let stored, stored.latest.voters.count > 1, stored.latest.version.counter > 0,
             let listedEnsemble, stored.sharesAddress(with: listedEnsemble),

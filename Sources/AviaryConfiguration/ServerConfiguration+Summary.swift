@@ -4,9 +4,9 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// What `aviary config check` says of a configuration.
+/// The output of `aviary config check`.
 extension ServerConfiguration {
-    /// What a start would make of it, in a few lines.
+    /// A few lines on how the server would start.
     package var summary: String {
         """
         \(role)
@@ -38,7 +38,7 @@ extension ServerConfiguration {
         return "data in \(dataDir)\(log)" + (isNew ? "; there is none yet" : "")
     }
 
-    /// The settings that differ from the defaults, as a `zoo.cfg` has them. Secrets are left out.
+    /// The settings that differ from the defaults, as written in `zoo.cfg`. Secrets are redacted.
     package var changedSettings: [(key: String, value: String)] {
         ConfigurationKey.sections.flatMap(\.keys).compactMap { key in
             guard let (value, isDefault) = shownValue(of: key), !isDefault else { return nil }
@@ -46,7 +46,8 @@ extension ServerConfiguration {
         }
     }
 
-    /// The value of a setting as a `zoo.cfg` has it, unless it is a secret; nil: the key has none.
+    /// A setting's value as written in `zoo.cfg`, with secrets redacted; nil if the key is not a
+    /// setting.
     package func shownValue(of key: ConfigurationKey) -> (text: String, isDefault: Bool)? {
         guard let setting = key.setting else { return nil }
         var defaults = ServerConfiguration(dataDir: "", clientPort: -1)

@@ -3,17 +3,17 @@ package import AviaryStorage
 import AviaryWire
 package import Zab
 
-/// Everything that a server is told before it starts.
+/// A server's complete startup configuration.
 ///
-/// What a part of the server goes by is in that part's own settings: `core`, `quorum` and `links`.
-/// Defaults are ZooKeeper's. A value made by `ZooCfg` is within the ranges of its `ConfigurationKey`.
+/// Each component has its own settings: `core`, `quorum` and `links`. Defaults are ZooKeeper's.
+/// Values parsed by `ZooCfg` are within the range of their `ConfigurationKey`.
 package struct ServerConfiguration: Sendable, Hashable {
     // MARK: Files
 
-    /// The `zoo.cfg`, which a reconfiguration rewrites; nil: there is none.
+    /// The `zoo.cfg`, which a reconfiguration rewrites; nil if there is none.
     package var file: String?
     package var origins = SettingOrigins()
-    /// Holds `version-2/` with the snapshots; without a slash at the end, unless it is `/`.
+    /// Holds `version-2/` with the snapshots; has no trailing slash, unless it is `/`.
     package var dataDir: String
     /// Holds `version-2/` with the transaction log; `dataDir` unless it is set.
     package var dataLogDir: String
@@ -24,53 +24,55 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var snapshotTrustEmpty = false
     package var snapshotCompression = SnapshotCompression.none
     package var autopurgeSnapRetainCount = 3
-    /// 0: nothing is purged.
+    /// 0 disables purging.
     ///
-    /// Deviation: ZooKeeper purges nothing unless it is told to, and every so many hours.
+    /// Deviation: ZooKeeper purges only if configured to, and then at this interval. Aviary purges
+    /// after each snapshot.
     package var autopurgeIntervalMilliseconds: Int64 = 3_600_000
     /// Whether a member without data may vote.
     package var databaseAutocreate = true
-    /// Whether a data directory that does not exist is made.
+    /// Whether to create a missing data directory.
     package var dataDirAutocreate = true
 
     // MARK: Clients
 
     /// 0 to 65535; -1: clients connect with TLS only.
     ///
-    /// Deviation: at 0 the system chooses a port; ZooKeeper takes 0 for "not set".
+    /// Deviation: 0 lets the system choose a port; ZooKeeper treats it as "not set".
     package var clientPort: Int
     /// A host name or address; nil: all interfaces.
     package var clientPortAddress: String?
-    /// The path of a Unix socket for clients on this machine; nil: there is none.
+    /// The path of a Unix socket for clients on this machine; nil for none.
     package var clientSocket: String?
-    /// Below 1: as many as the system likes.
+    /// Values below 1 select the default of 8192.
     package var clientPortListenBacklog = -1
     package var fourLetterWords = FourLetterWordWhitelist.words([])
 
     // MARK: The ensemble
 
-    /// The members, this one among them; nil: the server is standalone.
+    /// The members, including this one; nil for a standalone server.
     package var ensemble: EnsembleConfiguration?
-    /// Members that were proposed, and neither decided nor withdrawn.
+    /// A proposed membership that has been neither committed nor withdrawn.
     package var proposedEnsemble: EnsembleConfiguration?
-    /// The members in the files, where `ensemble` has others: the stored ones, or none if it is standalone.
+    /// The members listed in the files, if `ensemble` differs: it holds the stored membership, or
+    /// is nil for a standalone server.
     package var listedEnsemble: EnsembleConfiguration?
     package var discardedMembership: String?
-    /// Whether one voter alone is a standalone server.
+    /// Whether a single voter runs as a standalone server.
     package var standaloneEnabled = true
-    /// The file with the members; nil: they are in `zoo.cfg`.
+    /// The file that lists the members; nil if they are in `zoo.cfg`.
     package var dynamicConfigFile: String?
-    /// What the operator believes this server to be; the list of members decides.
+    /// The configured `peerType`. The member list takes precedence.
     package var peerType: PeerType?
-    /// How often the election port is tried before giving up, a second apart; 0: without end.
+    /// The number of attempts to bind the election port, a second apart; 0 retries forever.
     package var electionPortBindRetry = 3
     /// -1: `syncLimit` ticks.
     package var quorumCnxnTimeoutMilliseconds = -1
-    /// How large, against a snapshot, the logs may be that a lagging member is sent; 0: without
-    /// limit; below 0: it is sent none. At most 1.
+    /// The maximum size of the log sent to a lagging member, as a fraction of the snapshot size (at
+    /// most 1). 0 means no limit, and a negative value never sends the log.
     package var snapshotSizeFactor = Self.defaultSnapshotSizeFactor
 
-    // MARK: Settings of the parts
+    // MARK: Component settings
 
     /// Its `server` is the number in `myid`; a standalone server puts 1 into its session ids, as in
     /// ZooKeeper.
@@ -81,10 +83,10 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var security = SecurityConfiguration()
     package var encryption = EncryptionConfiguration()
     package var admin = AdminConfiguration()
-    /// Where the audit log goes; nil: to the server's log.
+    /// The audit log's file; nil for the server's log.
     package var auditFile: String?
 
-    /// ZooKeeper's defaults for everything but what has none.
+    /// Uses ZooKeeper's defaults for all other settings.
     package init(dataDir: String, clientPort: Int, clientPortAddress: String? = nil) {
         self.dataDir = dataDir
         self.dataLogDir = dataDir
@@ -92,7 +94,7 @@ package struct ServerConfiguration: Sendable, Hashable {
         self.clientPortAddress = clientPortAddress
     }
 
-    /// What a server does that was given no file: port 2181, for this machine only.
+    /// The configuration without a file: port 2181, on loopback only.
     package static let `default` = ServerConfiguration(
         dataDir: "./aviary-data", clientPort: 2181, clientPortAddress: "127.0.0.1")
 

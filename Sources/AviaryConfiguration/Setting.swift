@@ -3,25 +3,25 @@ package import AviaryDigests
 import AviaryStorage
 import NIOCore
 
-/// Where the value of a key goes, and which values it may have.
+/// The field that a key sets, and the values it accepts.
 package enum Setting: Sendable {
     package typealias Field<Value> = any WritableKeyPath<ServerConfiguration, Value> & Sendable
 
     case integer(NumberField, in: ClosedRange<Int>, of: String)
     /// A number that is raised, with a warning, if it is too low.
     case raisedInteger(NumberField, atLeast: Int, of: String)
-    /// Hours, or a number with a unit. The field has milliseconds, and 0 for less.
+    /// Hours, or a number with a unit. Stored in milliseconds; negative values become 0.
     case interval(Field<Int64>)
     case fraction(Field<Double>)
     case boolean(Field<Bool>)
-    /// ZooKeeper reads some switches as `yes` and `no`, and takes `true` for no.
+    /// ZooKeeper parses some flags as `yes` and `no`, and treats `true` as no.
     case yesOrNo(Field<Bool>)
     case text(Field<String>)
     case optionalText(Field<String?>)
     /// May be empty.
     case secret(Field<Secret<String>?>)
     case directory(Field<String>)
-    /// One of a few words, in any case.
+    /// One of a fixed set of words, ignoring case.
     case oneOf(Field<String>, [String])
     case whitelist
     case digestAlgorithm
@@ -32,11 +32,11 @@ package enum Setting: Sendable {
 
     static let natural = 0...Int(Int32.max)
     static let positive = 1...Int(Int32.max)
-    /// Below it stands -1 for "as if it were not set", or "no limit".
+    /// Also allows -1, meaning "not set" or "no limit".
     static let naturalOrMinusOne = -1...Int(Int32.max)
     static let port = 0...65_535
     static let portOrMinusOne = -1...65_535
-    /// The default of maxSessionTimeout must still be a wire timeout.
+    /// The default maxSessionTimeout must fit in the protocol's 32-bit timeout.
     static let tickTime = 1...Int(Int32.max) / ServerConfiguration.maxTicks
 
     /// Milliseconds whose default depends on other keys.
@@ -62,7 +62,7 @@ package enum Setting: Sendable {
         .integer(NumberField(field), in: range, of: unit)
     }
 
-    /// A limit that is none below 1.
+    /// A limit for which values below 1 mean unlimited.
     static func limit<Value: FixedWidthInteger & Sendable>(
         _ field: Field<Value>, unit: Value = 1,
         of name: String
@@ -78,7 +78,7 @@ package enum Setting: Sendable {
         .raisedInteger(NumberField(field), atLeast: least, of: unit)
     }
 
-    /// What a number counts, for the manual.
+    /// The number's unit, for the manual.
     package var unit: String? {
         switch self {
         case .integer(_, _, "a port"): nil
@@ -88,7 +88,7 @@ package enum Setting: Sendable {
         }
     }
 
-    /// The value in a configuration, as a file would have it; empty: none is set.
+    /// The value as it would be written in a file; empty if it is not set.
     func text(in configuration: ServerConfiguration) -> String {
         switch self {
         case .integer(let field, _, _), .raisedInteger(let field, _, _):
@@ -110,7 +110,7 @@ package enum Setting: Sendable {
     }
 }
 
-/// Where a whole number goes, whatever its type and unit there.
+/// Accessors for an integer field of any type and unit.
 package struct NumberField: Sendable {
     let get: @Sendable (ServerConfiguration) -> Int
     let set: @Sendable (inout ServerConfiguration, Int) -> Void
@@ -124,8 +124,8 @@ package struct NumberField: Sendable {
     }
 
     /// - Parameters:
-    ///   - unit: how much one of the file's number is in the field.
-    ///   - least: what lower numbers mean.
+    ///   - unit: the multiplier from the file's unit to the field's.
+    ///   - least: lower values are clamped to this.
     init<Value: FixedWidthInteger & Sendable>(
         _ field: Setting.Field<Value>, unit: Value = 1,
         atLeast least: Int = .min

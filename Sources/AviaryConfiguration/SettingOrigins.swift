@@ -1,11 +1,11 @@
-/// The entries that a configuration was made of, of each key the one that counts.
+/// The effective entry for each key that a configuration was built from.
 package struct SettingOrigins: Sendable {
     package var entries: [PropertiesText.Entry] = []
 
     package subscript(key: String) -> PropertiesText.Entry? { entries.first { $0.key == key } }
 }
 
-/// Configurations with the same settings are the same, wherever these were written.
+/// Origins do not affect the equality of configurations.
 extension SettingOrigins: Hashable {
     package static func == (_: SettingOrigins, _: SettingOrigins) -> Bool { true }
 

@@ -2,14 +2,14 @@ package import AviarySystem
 
 /// Reads the text of a `zoo.cfg`.
 ///
-/// Later entries replace earlier ones. What ZooKeeper takes from the Java command line only
-/// (`jute.maxbuffer`) may stand in the file too. Source: QuorumPeerConfig.parseProperties,
-/// ZooKeeper 3.9.5.
+/// Later entries replace earlier ones. Settings that ZooKeeper reads only from JVM flags, such as
+/// `jute.maxbuffer`, may also be in the file. Source: QuorumPeerConfig.parseProperties, ZooKeeper
+/// 3.9.5.
 ///
-/// Deviation: ZooKeeper falls back to the default where a system property is not a number, and
-/// keeps quiet about keys it does not know; here the first is refused, the second warned about.
+/// Deviation: ZooKeeper uses the default if a system property is not a number, and silently ignores
+/// unknown keys. Aviary rejects the former and warns about the latter.
 package enum ZooCfg {
-    /// The variables of the environment that hold options for Java.
+    /// The environment variables that hold JVM options.
     package static let variables = JavaOptions.variables
     /// Java itself reads this variable. Its settings are reported, and not applied.
     package static let ignoredVariable = "JAVA_TOOL_OPTIONS"
@@ -17,12 +17,13 @@ package enum ZooCfg {
     /// Reads no file itself.
     ///
     /// - Parameters:
-    ///   - file: what messages call the text.
-    ///   - environment: may hold `JVMFLAGS` and the like, whose settings count where the file has none.
-    ///   - options: settings of the command line, which count in any case.
-    ///   - exists: whether there is a file or directory of this path.
-    ///   - readFile: gives the text of a file that this one leads to: that of `dynamicConfigFile`,
-    ///     and `myid` of a member.
+    ///   - file: the file name to use in messages.
+    ///   - environment: may hold `JVMFLAGS` and the like, whose settings apply unless the file
+    ///     overrides them.
+    ///   - options: command-line settings, which override all others.
+    ///   - exists: whether a file or directory exists.
+    ///   - readFile: reads a file that this one refers to: `dynamicConfigFile`, or a member's
+    ///     `myid`.
     package static func parse(
         _ text: String, file: String, environment: [String: String] = [:],
         options: [(option: String, key: String, value: String)] = [],
@@ -43,14 +44,14 @@ package enum ZooCfg {
         return (reading.configuration, reading.warnings)
     }
 
-    /// The text that stands for a file where there is none: port 2181, for this machine only.
+    /// The text used when there is no file: port 2181, on loopback only.
     package static let defaultText = """
         dataDir=./aviary-data
         clientPort=2181
         clientPortAddress=127.0.0.1
         """
 
-    /// The keys and values of any text in the syntax of Java's properties; of one key the last.
+    /// Parses any Java properties text. The last value of a key wins.
     package static func values(
         of text: String, file: String
     ) throws(ConfigurationError) -> [String: String] {

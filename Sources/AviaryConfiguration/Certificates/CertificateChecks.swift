@@ -3,17 +3,18 @@ package import AviaryTLS
 import AviaryWire
 import Zab
 
-/// What one port's certificates have to satisfy. Start, reload and `aviary certificates check` share it.
+/// The requirements on one port's certificates, shared by startup, reload and
+/// `aviary certificates check`.
 package struct CertificateChecks: Sendable {
     private let side: TLSSide
     private let isQuorum: Bool
     private let names: [String]
-    /// Nil unless the quorum port is open to whoever has a trusted certificate; else the setting that opens it.
+    /// The setting that opens the quorum port to any trusted certificate; nil if none does.
     private let opening: String?
     private let clients: TLSContext?
     private let hasSASL: Bool
 
-    /// - Parameter clients: of the client port, when the members' keys are checked.
+    /// - Parameter clients: the client port's context, when checking the members' keys.
     package init(
         _ configuration: ServerConfiguration, _ side: TLSSide, clients: TLSContext? = nil,
         isAdminPort: Bool = false
@@ -54,7 +55,7 @@ package struct CertificateChecks: Sendable {
         ]
     }
 
-    /// New files are refused if more is wrong with them than with those in use.
+    /// Rejects new files if they have more errors than those in use.
     package func checkReload(from old: TLSContext, to new: TLSContext) throws(TLSFileError) {
         let before = findings(of: old).filter { $0.weight == .wrong }
         let after = findings(of: new).filter { $0.weight == .wrong }
@@ -63,7 +64,7 @@ package struct CertificateChecks: Sendable {
         }
     }
 
-    /// What lets others than members into the quorum port.
+    /// Findings about settings that let non-members into the quorum port.
     private func exposure(of context: TLSContext) -> [TLSFinding] {
         let mode = context.settings.clientCertificate
         if mode != .need {
@@ -85,7 +86,7 @@ package struct CertificateChecks: Sendable {
 }
 
 extension TLSContext {
-    /// A CA that the members trust and that issues to others too.
+    /// A CA that the members trust and that also issues certificates to non-members.
     package func authorityOfOthers(_ clients: TLSContext?) -> String? {
         settings.trustStore == nil ? "every public CA" : clients.flatMap(authority(sharedWith:))
     }

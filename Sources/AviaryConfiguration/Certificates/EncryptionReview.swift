@@ -4,7 +4,7 @@ import AviaryWire
 import Logging
 import Zab
 
-/// What `aviary certificates check` says of a configuration.
+/// The findings of `aviary certificates check` for a configuration.
 package struct EncryptionReview: Sendable {
     package struct Finding: Sendable, Hashable {
         package let side: TLSSide
@@ -38,7 +38,7 @@ package struct EncryptionReview: Sendable {
 
     // MARK: Files
 
-    /// - Returns: nil if this side has no TLS, or none that works.
+    /// - Returns: nil if this side does not use TLS, or its files cannot be loaded.
     private mutating func review(_ side: TLSSide, clients: TLSContext? = nil) -> TLSContext? {
         let encryption = configuration.encryption
         let isUsed = side == .clients ? encryption.isUsedByClients : encryption.isUsedByMembers
@@ -83,7 +83,7 @@ package struct EncryptionReview: Sendable {
             ? "\(encryption.secureClientPort)" : "\(configuration.clientPort)"
     }
 
-    /// Some keys are there, and nothing makes use of them.
+    /// Reports a side that does not use TLS, which is an error if it has a key store.
     private mutating func addMissingUse(_ side: TLSSide) {
         let key = "\(side.prefix)keyStore.location"
         let use = side == .clients ? "secureClientPort=2281" : "sslQuorum=true"

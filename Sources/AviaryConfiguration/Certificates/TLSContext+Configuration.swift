@@ -3,7 +3,7 @@ package import AviaryTLS
 package import Logging
 
 extension TLSContext {
-    /// Reads the files of one side's keys; whatever is wrong with them ends the start.
+    /// Loads one side's TLS files. Any error aborts startup.
     package convenience init(
         _ configuration: ServerConfiguration, _ side: TLSSide, as roles: Set<TLSRole>,
         _ logger: Logger, adjust: (inout TLSSettings) -> Void = { _ in }

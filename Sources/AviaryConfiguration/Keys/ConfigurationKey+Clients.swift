@@ -1,6 +1,6 @@
 import AviaryCore
 
-/// How clients connect, and how much they may ask for.
+/// Client connections and their limits.
 extension ConfigurationKey {
     @KeyList static var clients: [ConfigurationKey] {
         ConfigurationKey(

@@ -1,6 +1,6 @@
 import AviaryCore
 
-/// Where the data is, and what the tree may hold.
+/// Data directories, and limits on the tree.
 extension ConfigurationKey {
     @KeyList static var files: [ConfigurationKey] {
         ConfigurationKey(

@@ -1,6 +1,6 @@
 import AviaryTLS
 
-/// What travels encrypted, and who members are to each other.
+/// TLS, and authentication between members.
 extension ConfigurationKey {
     static let encryption =
         ports + TLSSide.zooKeeper.flatMap { sharedKeys(of: $0) + checks(of: $0) } + oneSided
@@ -149,7 +149,7 @@ extension ConfigurationKey {
             "\(prefix)sslProvider", .silent, "The Java library for TLS.")
     }
 
-    /// Apache has these for both sides, and here each has an effect on one.
+    /// Apache has these keys for both sides; here each takes effect on only one.
     @KeyList private static var oneSided: [ConfigurationKey] {
         ConfigurationKey(
             "ssl.hostnameVerification", .none("it is a setting of clients", unless: "true"),

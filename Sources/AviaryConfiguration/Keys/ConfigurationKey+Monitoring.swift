@@ -1,6 +1,6 @@
 import AviaryCore
 
-/// What is there for people and programs that watch a server.
+/// Monitoring and administration.
 extension ConfigurationKey {
     @KeyList static var monitoring: [ConfigurationKey] {
         ConfigurationKey(

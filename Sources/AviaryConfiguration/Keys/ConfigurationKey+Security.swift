@@ -1,6 +1,6 @@
 import AviaryCore
 
-/// Who a client is, and what that allows.
+/// Client authentication and authorization.
 extension ConfigurationKey {
     @KeyList static var security: [ConfigurationKey] {
         ConfigurationKey(

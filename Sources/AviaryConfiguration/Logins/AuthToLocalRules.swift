@@ -3,11 +3,11 @@ import Synchronization
 
 /// The rules of `security.auth_to_local`, which turn a principal into a short name.
 ///
-/// Source: KerberosName, ZooKeeper 3.9.5. Deviation: Apache finds a mistake in a rule only when a client
-/// logs in.
+/// Source: KerberosName, ZooKeeper 3.9.5. Deviation: Apache finds an invalid rule only when a
+/// client logs in.
 package struct AuthToLocalRules: Sendable {
     package struct Mistake: Error, Hashable {
-        /// Follows the key.
+        /// Continues a sentence that starts with the key.
         package let reason: String
     }
 

@@ -1,4 +1,4 @@
-/// The words, quoted texts and signs of a JAAS file, without its comments.
+/// Tokenizes a JAAS file into words, quoted strings and punctuation, skipping comments.
 struct JAASTokens {
     struct Token {
         var text: String

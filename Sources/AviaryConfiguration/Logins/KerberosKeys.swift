@@ -1,6 +1,6 @@
-/// The keys about Kerberos. They have an effect only if the JAAS file has a `Krb5LoginModule`.
+/// The Kerberos settings. They have an effect only if the JAAS file has a `Krb5LoginModule`.
 package struct KerberosKeys: Sendable, Hashable {
-    /// The path of `krb5.conf` (`java.security.krb5.conf`); nil: the system's.
+    /// The path of `krb5.conf` (`java.security.krb5.conf`); nil for the system's.
     package var configurationFile: String?
     /// `requireKerberosConfig`.
     package var requiresDefaultRealm = false
@@ -9,7 +9,7 @@ package struct KerberosKeys: Sendable, Hashable {
     package var removesHost = false
     package var removesRealm = false
 
-    /// The service that members ask each other for.
+    /// The service principal that members request tickets for.
     package var memberPrincipal = "zkquorum/localhost"
     package var canonicalizesHostNames = false
     package var requiresSameService = false

@@ -19,7 +19,7 @@ package struct LoginModule {
         return nil
     }
 
-    /// Up to and with the `};` of a section.
+    /// Reads through the section's closing `};`.
     private static func readModules(
         _ tokens: inout JAASTokens
     ) throws(ConfigurationError) -> [LoginModule] {
@@ -30,7 +30,7 @@ package struct LoginModule {
                 return modules
             }
             var module = LoginModule(name: first.text)
-            // The control flag: whether the module is required is nothing to a server.
+            // Skip the control flag, such as `required`, which is irrelevant to a server.
             _ = try tokens.next()
             while let option = try tokens.next(), option.text != ";" || option.isQuoted {
                 try tokens.expect("=")

@@ -3,8 +3,8 @@ import Zab
 
 /// Reads the lines that name the members of an ensemble, from a `zoo.cfg` or a dynamic file.
 ///
-/// Deviation: ZooKeeper takes two members with one address, groups with servers that are not
-/// there or do not vote, and a group of no weight at all; here they are refused.
+/// Deviation: ZooKeeper accepts two members with the same address, groups with unknown or
+/// non-voting servers, and a group with zero total weight. Aviary rejects them.
 package struct EnsembleReader {
     let file: String
     /// `multiAddress.enabled`.
@@ -30,7 +30,7 @@ package struct EnsembleReader {
         ["server.", "group.", "weight."].contains { key.hasPrefix($0) }
     }
 
-    /// - Parameter entries: with keys that `reads` accepts, trimmed.
+    /// - Parameter entries: trimmed entries whose keys `reads` accepts.
     mutating func read(
         _ entries: [PropertiesText.Entry], version: Zxid
     ) throws(ConfigurationError) -> EnsembleConfiguration {
@@ -153,7 +153,7 @@ package struct EnsembleReader {
         weightEntries.append((server, entry))
     }
 
-    /// Every voter is in one group, and nobody else is in any.
+    /// Checks that every voter is in exactly one group, and that groups contain only voters.
     private func checkGroups() throws(ConfigurationError) {
         guard let last = groupEntries.last?.entry else { return }
         var homes: [ServerID: PropertiesText.Entry] = [:]

@@ -1,9 +1,9 @@
-/// Settings for Apache's server that stand on the Java command line, as `-Dzookeeper.KEY=VALUE`, and
-/// reach it through the environment.
+/// Settings for Apache's server that are passed as `-Dzookeeper.KEY=VALUE` JVM flags in environment
+/// variables.
 ///
 /// Source: zkServer.sh and zkEnv.sh, ZooKeeper 3.9.5; kafka-run-class.sh.
 enum JavaOptions {
-    /// What the scripts put on the command line, in their order.
+    /// The variables that the scripts put on the command line, in the same order.
     static let variables = ["SERVER_JVMFLAGS", "JVMFLAGS", "KAFKA_OPTS"]
 
     static func entries(
@@ -18,7 +18,7 @@ enum JavaOptions {
         }
     }
 
-    /// What a command line for Java sets with `-D`.
+    /// The `-D` properties in a list of JVM flags.
     static func properties(in flags: String) -> [(name: String, value: String)] {
         words(of: flags).compactMap { word in
             guard word.hasPrefix("-D") else { return nil }
@@ -27,7 +27,7 @@ enum JavaOptions {
         }
     }
 
-    /// The key of `zoo.cfg` for a Java property; nil: the property is not for the server's settings.
+    /// The `zoo.cfg` key for a Java property; nil if the property is not a server setting.
     private static func key(of property: String) -> String? {
         let prefix = "zookeeper."
         if property.hasPrefix(prefix) {
@@ -38,7 +38,7 @@ enum JavaOptions {
         return withoutPrefix.contains { property.hasPrefix($0) } ? property : nil
     }
 
-    /// What Apache reads without `zookeeper.` in front.
+    /// The properties that Apache reads without the `zookeeper.` prefix.
     private static let withoutPrefix = [
         "jute.maxbuffer", "readonlymode.enabled", "znode.container.",
         "java.security.auth.login.config", "java.security.krb5.conf", "fsync.warningthresholdms",
@@ -46,7 +46,7 @@ enum JavaOptions {
     private static let logging = [
         "log.", "log4j", "root.logger", "console.", "tracelog.", "jmx.", "auditlog.",
     ]
-    /// What has no effect in Apache's server either unless it stands in the file.
+    /// The keys that Apache also reads only from the file.
     ///
     /// Source: QuorumPeerConfig.parseProperties, ZooKeeper 3.9.5.
     private static let onlyInFile: Set<String> = [
@@ -59,7 +59,7 @@ enum JavaOptions {
         "portUnification",
     ]
 
-    /// Cuts at blanks that are not in quotes, and takes the quotes off.
+    /// Splits at unquoted whitespace, and removes the quotes.
     private static func words(of text: String) -> [String] {
         var words: [String] = []
         var word = ""

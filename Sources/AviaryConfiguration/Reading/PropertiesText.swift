@@ -4,14 +4,14 @@
 /// end of a line continues it; `\t`, `\n`, `\r`, `\f` and `\uXXXX` are escapes, and a backslash
 /// before anything else is dropped. Source: `java.util.Properties.load`, Java 17.
 ///
-/// Deviation: Java takes each byte for a Latin-1 character; here the text is Unicode already.
+/// Deviation: Java reads each byte as a Latin-1 character; here the text is already decoded.
 package enum PropertiesText {
     package struct Entry: Hashable, Sendable {
         package var key: String
         package var value: String
-        /// Where the entry begins, counted from 1.
+        /// The one-based line on which the entry starts.
         package var line: Int
-        /// What to call the place, if it is not the file that is read.
+        /// The name of the entry's source, if it is not the file being read.
         package var source: String?
     }
 
@@ -20,7 +20,7 @@ package enum PropertiesText {
         var reason: String
     }
 
-    /// All entries in the order of the text, a key that occurs twice included twice.
+    /// All entries in order, including duplicates.
     static func entries(of text: String) throws(SyntaxError) -> [Entry] {
         var entries: [Entry] = []
         for line in logicalLines(of: text) {
@@ -35,7 +35,8 @@ package enum PropertiesText {
         rewriting(text) { key, lines in key.map(isLeftOut) == true ? "" : lines }
     }
 
-    /// - Parameter rewrite: gets the lines of each entry with its key, and every other line with none.
+    /// - Parameter rewrite: receives each entry's key and lines, and every other line with a nil
+    ///   key.
     package static func rewriting(_ text: String, _ rewrite: (String?, String) -> String) -> String
     {
         let units = Array(text.utf16)
@@ -57,7 +58,7 @@ package enum PropertiesText {
     private struct LogicalLine {
         var units: [UInt16] = []
         var number: Int
-        /// Of natural lines.
+        /// The number of natural lines.
         var count = 0
     }
 
@@ -84,7 +85,7 @@ package enum PropertiesText {
         return finished.filter { !$0.units.isEmpty }
     }
 
-    /// The text cut at `\n`, `\r` or `\r\n`.
+    /// Splits the text at `\n`, `\r` or `\r\n`.
     private static func naturalLines(of units: [UInt16]) -> [ArraySlice<UInt16>] {
         var lines: [ArraySlice<UInt16>] = []
         var start = 0
@@ -103,7 +104,7 @@ package enum PropertiesText {
     }
 }
 
-/// Takes one logical line apart.
+/// Parses one logical line.
 private struct EntryReader {
     let units: [UInt16]
     let line: Int
@@ -129,7 +130,7 @@ private struct EntryReader {
         while position < units.count && Unit.isBlank(units[position]) { position += 1 }
     }
 
-    /// The text up to the first unit that `ends` accepts and no backslash protects.
+    /// Decodes up to the first unescaped unit that `ends` accepts.
     private mutating func decoded(
         upTo ends: (UInt16) -> Bool
     ) throws(PropertiesText.SyntaxError) -> String {

@@ -1,7 +1,7 @@
 import AviaryTLS
 import AviaryWire
 
-/// What `ssl.` keys say that leads to nothing.
+/// Warnings about `ssl.` keys that have no effect.
 extension ZooCfgReading {
     mutating func finishEncryption() {
         let encryption = configuration.encryption

@@ -3,9 +3,9 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// Which members there are, and which of them this server is.
+/// Reads the membership, and determines which member this server is.
 extension ZooCfgReading {
-    /// Decides whether the server is standalone, and where it listens to clients.
+    /// Decides whether the server is standalone, and where it listens for clients.
     mutating func finishEnsemble(readFile: TextFileReader) throws(ConfigurationError) {
         try checkIntervals()
         let (members, file) = try members(readFile: readFile)
@@ -40,7 +40,7 @@ extension ZooCfgReading {
 
     // MARK: The list of members
 
-    /// - Returns: what is listed, be it nobody, and the file that lists it.
+    /// - Returns: the listed members, possibly none, and the file that lists them.
     private mutating func members(
         readFile: TextFileReader
     ) throws(ConfigurationError) -> (EnsembleConfiguration, file: String) {
@@ -80,7 +80,7 @@ extension ZooCfgReading {
         }
     }
 
-    /// The last line of several about one member counts, as in a file that a container's script
+    /// Keeps the last of several lines for one member, as in a file that a container's script
     /// appends to at each start.
     mutating func withoutRepetitions(
         _ entries: [PropertiesText.Entry], in file: String
@@ -120,10 +120,10 @@ extension ZooCfgReading {
         throw ConfigurationError(file: path, entry, advice)
     }
 
-    /// What follows the last dot of the name, if it is hexadecimal; else zero.
+    /// The hexadecimal suffix after the last dot of the file name, or zero.
     ///
-    /// It counts without `reconfigEnabled` too: a leader turns members away whose version is above
-    /// its own. Source: QuorumPeerConfig.getVersionFromFilename, ZooKeeper 3.9.5.
+    /// The version matters even without `reconfigEnabled`: a leader rejects members whose version
+    /// is higher than its own. Source: QuorumPeerConfig.getVersionFromFilename, ZooKeeper 3.9.5.
     private static func version(inName path: String) -> Zxid {
         let name = path.split(separator: "/").last ?? ""
         guard let dot = name.lastIndex(of: ".") else { return .zero }
@@ -132,7 +132,7 @@ extension ZooCfgReading {
         return Int64(digits, radix: 16).map { Zxid($0) } ?? .zero
     }
 
-    /// A change of members that was proposed binds a server even if it has not been decided.
+    /// A proposed reconfiguration binds a server even if it has not been committed.
     private func proposedMembers(
         readFile: TextFileReader
     ) throws(ConfigurationError) -> EnsembleConfiguration? {
@@ -200,7 +200,7 @@ extension ZooCfgReading {
         }
     }
 
-    /// A standalone server has the defaults where nothing is set.
+    /// Applies the default limits that a standalone server uses when they are not set.
     private mutating func restoreLimits() {
         let defaults = ServerConfiguration.default.quorum
         if configuration.quorum.initLimit == 0 {
@@ -290,12 +290,12 @@ extension ZooCfgReading {
         }
     }
 
-    // MARK: Where clients connect
+    // MARK: Client addresses
 
-    /// What `zoo.cfg` and the list of members say must not contradict.
+    /// Checks that `zoo.cfg` and the member's own line agree.
     ///
-    /// Source: QuorumPeerConfig.setupClientPort, ZooKeeper 3.9.5.
-    /// Deviation: names are not looked up, so that two that differ are only warned about.
+    /// Source: QuorumPeerConfig.setupClientPort, ZooKeeper 3.9.5. Deviation: names are not
+    /// resolved, so differing names cause only a warning.
     private mutating func check(
         _ key: String, _ port: Int, _ address: String?,
         against listed: EnsembleConfiguration.ClientAddress?, of own: EnsembleConfiguration.Member

@@ -2,7 +2,7 @@ import AviaryDigests
 import AviaryStorage
 import AviaryWire
 
-/// Puts the values of single keys where they belong.
+/// Applies the value of a single key.
 extension ZooCfgReading {
     mutating func apply(
         _ setting: Setting, _ entry: PropertiesText.Entry, example: String
@@ -76,7 +76,7 @@ extension ZooCfgReading {
         return max(0, milliseconds)
     }
 
-    /// A word that is not one is never answered, and the probe that asks for it fails.
+    /// Warns about unknown words, because a health probe that uses one would fail.
     private mutating func takeWhitelist(_ entry: PropertiesText.Entry) {
         let whitelist = FourLetterWordWhitelist(commaSeparated: entry.value)
         configuration.fourLetterWords = whitelist
@@ -113,8 +113,8 @@ extension ZooCfgReading {
         return ServerConfiguration.defaultSnapshotSizeFactor
     }
 
-    /// Why a path may not be the directory that is meant; nil: there is no doubt. Apache makes
-    /// these directories without a word, and an empty server starts in place of the old data.
+    /// Why a path is probably not the intended directory; nil if it looks right. Apache silently
+    /// creates such directories, and starts empty instead of with the old data.
     private static func doubt(aboutPath path: String) -> String? {
         let remedy: String
         if path.contains(" #") || path.contains("\t#") {

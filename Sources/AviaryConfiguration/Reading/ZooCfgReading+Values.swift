@@ -51,7 +51,7 @@ extension ZooCfgReading {
                 message: message, isNote: isNote))
     }
 
-    /// - Parameter key: names the line too, if it has one.
+    /// - Parameter key: also supplies the line number, if it is set in the file.
     mutating func warn(_ key: String, _ message: String, line: Int? = nil) {
         warnings.append(
             ConfigurationWarning(
@@ -60,7 +60,7 @@ extension ZooCfgReading {
 }
 
 extension Int {
-    /// What Java's `Integer.decode` reads, but for octal numbers.
+    /// Parses like Java's `Integer.decode`, except for octal numbers.
     init?(javaNumber text: String) {
         let digits = text.hasPrefix("0x") || text.hasPrefix("0X") ? text.dropFirst(2) : nil
         guard let digits else {
@@ -73,7 +73,7 @@ extension Int {
 }
 
 extension String {
-    /// The text without what Java's `String.trim` takes off: blanks and control characters.
+    /// Trims like Java's `String.trim`, removing spaces and control characters.
     package var trimmed: String {
         let scalars = unicodeScalars
         guard let first = scalars.firstIndex(where: { $0.value > 0x20 }),

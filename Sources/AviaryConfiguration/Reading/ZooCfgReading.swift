@@ -3,13 +3,13 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// A configuration in the making. Until it is finished, -1 stands for "not set", as in ZooKeeper, and 0
-/// in the limits of an ensemble.
+/// A configuration being parsed. Until it is finished, -1 means "not set", as in ZooKeeper; for
+/// `initLimit` and `syncLimit`, 0 does.
 struct ZooCfgReading {
     let file: String
     var configuration: ServerConfiguration
     var warnings: [ConfigurationWarning] = []
-    /// Where each key of the file that counts stands.
+    /// The line of each key's effective entry in the file.
     var lines: [String: Int] = [:]
     /// The lines about members.
     var memberEntries: [PropertiesText.Entry] = []
@@ -24,7 +24,7 @@ struct ZooCfgReading {
         configuration.quorum.syncLimit = 0
     }
 
-    /// Of several entries with one key, the last counts.
+    /// If a key occurs more than once, the last entry wins.
     mutating func take(_ entries: [PropertiesText.Entry]) throws(ConfigurationError) {
         memberEntries = withoutRepetitions(
             entries.filter { EnsembleReader.reads($0.key) }, in: file)
@@ -46,7 +46,7 @@ struct ZooCfgReading {
             entries: others.filter { last[$0.key] == $0 }.map(\.withoutSecret) + memberEntries)
         for entry in others where last[entry.key] == entry {
             try take(entry)
-            // An unknown key does not count, and may be a misspelled one with a password.
+            // An unknown key does not apply, and may be a misspelled one that holds a password.
             let isKnown = ConfigurationKey.named(entry.key) != nil
             if isKnown, entry.source.map(JavaOptions.variables.contains) == true {
                 warn(entry, "applies, since no zoo.cfg overrides it", isNote: true)
@@ -77,7 +77,7 @@ struct ZooCfgReading {
         }
     }
 
-    /// Templates leave `clientPortAddress=` empty; Apache takes that for the default.
+    /// Templates leave `clientPortAddress=` empty; Apache treats that as the default.
     private mutating func mayBeEmpty(
         _ entry: PropertiesText.Entry, _ key: ConfigurationKey
     ) throws(ConfigurationError) -> Bool {
@@ -101,7 +101,7 @@ struct ZooCfgReading {
     }
 }
 
-// MARK: - What depends on more than one key
+// MARK: - Settings that depend on several keys
 
 extension ZooCfgReading {
     mutating func finish(
