@@ -25,7 +25,8 @@ public struct ClientConfiguration: Sendable {
     public var credentials: [AuthCredential] = []
     /// Authenticates with SASL DIGEST-MD5 on every connection, before any request.
     public var sasl: SASLCredential?
-    /// Logs in with Kerberos on every connection, before any request. Excludes ``sasl``.
+    /// Logs in with Kerberos on every connection, before any request. Cannot be combined with
+    /// ``sasl``.
     public var kerberos: KerberosCredential?
     /// The ACL of every node that is created without one, by requests and by recipes, including their parents.
     public var defaultACL = ACL.openToAll

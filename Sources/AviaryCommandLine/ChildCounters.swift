@@ -4,8 +4,8 @@ import AviaryText
 /// Advances the counters of parents whose children were copied in, so that new sequential nodes do not
 /// collide with the copies.
 ///
-/// A sequential node's number is how many nodes were ever created below its parent. No request sets that
-/// count: it grows by one with each node that is created, also if it is deleted at once.
+/// A sequential node's number is how many nodes were ever created below its parent. No request sets
+/// that count: it grows by one with each node that is created, even if it is deleted at once.
 package struct ChildCounters: Sendable {
     /// The server has refused the creations and deletions that advance a counter.
     package struct Failure: Error {
@@ -16,7 +16,7 @@ package struct ChildCounters: Sendable {
 
     /// More steps would take many minutes and fill the servers' logs.
     private static let maximumSteps: Int64 = 10_000_000
-    /// Servers take a request of one megabyte by default.
+    /// Well below the servers' default request limit of 1 MB.
     private static let requestByteCount = 64 << 10
     /// Requests in flight.
     private static let window = 16

@@ -100,7 +100,7 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     }
 }
 
-/// The keys about SASL between members (`quorum.auth.`).
+/// The settings for SASL between members (`quorum.auth.`).
 package struct MemberSASLKeys: Sendable, Hashable {
     /// Whether connecting peers may authenticate.
     package var isEnabled = false

@@ -181,7 +181,7 @@ extension GSSLibrary {
     private func check(_ major: UInt32, _ minor: UInt32) throws(KerberosError) {
         let errorBits: UInt32 = 0xFFFF_0000
         if major & errorBits == 0 { return }
-        // The mechanism's code has the better text, unless it only says that it has no error.
+        // Prefer the mechanism's more specific message, unless it reports no error.
         let detail = minor == 0 ? "" : text(of: minor, kind: 2)
         let isEmpty = ["", "Success", "Unknown error"].contains(detail)
         throw KerberosError(isEmpty ? text(of: major, kind: 1) : detail)

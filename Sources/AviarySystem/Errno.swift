@@ -17,7 +17,7 @@ package struct Errno: Error, Hashable, CustomStringConvertible {
 
     package var description: String { unsafe String(cString: strerror(code)) }
 
-    /// Makes a system call, again if a signal interrupts it, and throws if its result is negative.
+    /// Makes a system call, retrying on EINTR, and throws if the result is negative.
     @discardableResult
     static func check<Result: SignedInteger>(_ call: () -> Result) throws(Errno) -> Result {
         while true {

@@ -1,9 +1,9 @@
 import Glibc
 
-/// A port that stays free for one server, also while that server is down.
+/// A port that stays free for one server, even while that server is down.
 ///
-/// A socket that is bound and does not listen holds it. The kernel then gives the port to no other process or
-/// outgoing connection, yet lets a listener with `SO_REUSEADDR` bind it.
+/// A bound socket that does not listen holds the port. The kernel then assigns it to no other
+/// process or outgoing connection, but lets a listener with `SO_REUSEADDR` bind it.
 package final class ReservedPort: Sendable {
     package let number: Int
     private let descriptor: CInt

@@ -107,6 +107,6 @@ extension EnsembleView {
 }
 
 extension String {
-    /// A finding may begin with a server's name.
+    /// Capitalizes only the first character, because a finding may start with a server's name.
     fileprivate var asSentence: String { prefix(1).uppercased() + dropFirst() }
 }

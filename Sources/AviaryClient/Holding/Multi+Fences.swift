@@ -16,7 +16,7 @@ extension Multi {
         check(node.path, version: -1)
     }
 
-    /// The operations to send now.
+    /// The operations, with the fences that are no longer held set to fail.
     package var fencedOperations: [MultiRequest.Operation] {
         var multi = self
         for fence in fences where !fence.isHeld() { multi.close(fence) }

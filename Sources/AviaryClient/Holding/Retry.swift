@@ -3,7 +3,7 @@ package import AviaryWire
 /// The retry policy of one operation: which errors are transient, and how long to back off.
 package struct Retry {
     package enum Scope: Sendable {
-        /// A single call, which reports a request timeout and a read-only server.
+        /// A single call, for which a request timeout or a read-only server is an error.
         case request
         /// Waits, watches and held resources, which retry after those errors too.
         case background

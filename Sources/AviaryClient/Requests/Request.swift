@@ -12,7 +12,7 @@ public struct Request<Reply: Sendable>: Sendable {
     let decode: @Sendable (inout JuteReader, ReplyContext) throws(WireError) -> Reply
     /// Validates a decoded reply.
     var complaint: (@Sendable (Reply) -> ReplyComplaint?)?
-    /// Whether the watch keeps the first of a node's consecutive changes, besides the last.
+    /// Whether coalescing keeps the first of a node's consecutive changes as well as the last.
     package var keepsFirstZxid = false
 
     init(

@@ -10,8 +10,8 @@ import AviaryKerberos
 /// The client loads MIT's `libgssapi_krb5.so.2` when it is created, so this works on Linux only. See
 /// <doc:LoggingInWithKerberos>.
 public struct KerberosCredential: Hashable, Sendable {
-    /// The servers' principal. `_HOST` stands for a server's name as the connect string has it, in lower
-    /// case and without a DNS lookup.
+    /// The servers' principal. `_HOST` stands for a server's name as written in the connect string,
+    /// in lower case and without a DNS lookup.
     public var serverPrincipal = "zookeeper/_HOST"
     let source: KerberosTickets.Source
 

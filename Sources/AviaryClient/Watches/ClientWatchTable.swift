@@ -95,7 +95,7 @@ package struct ClientWatchTable<Watcher: Sendable>: Sendable {
         }
         let kind = place.list.kind
         if isWanted(kind, at: path) { return nil }
-        // Servers before 3.9 know only the kind "any" for persistent watches.
+        // Servers before 3.9 can remove persistent watches only with the type "any".
         let others: [WatchKind] = [.children, .data, .persistent, .persistentRecursive]
         let isLast = !others.contains { isWanted($0, at: path) }
         let type = !place.list.isOneShot && isLast ? WatchKind.any : kind

@@ -12,8 +12,8 @@ import DequeModule
 /// The sequence ends when the session is closed, and throws when it expires. Iterators of one watch
 /// share its events.
 ///
-/// A `do` around `for try await` needs a `catch` for all errors, as in <doc:GettingStarted>: without one the
-/// compiler of Swift 6.3 crashes.
+/// A `do` around `for try await` needs a `catch` for all errors, as in <doc:GettingStarted>:
+/// without one the Swift 6.3 compiler crashes.
 public struct Watch: AsyncSequence, Sendable {
     public typealias Element = WatchEvent
     public typealias Failure = ClientError

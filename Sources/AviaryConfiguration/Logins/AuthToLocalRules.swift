@@ -151,7 +151,7 @@ private struct Template: Sendable {
         }
     }
 
-    /// A number takes as many digits as still name a group.
+    /// A group number consumes digits as long as it still names an existing group.
     private static func readGroup(_ rest: inout Scalars, _ groups: [String?]) -> Int? {
         if rest.skip("{") {
             return rest.take(through: "}").flatMap { groups.firstIndex(of: String($0)) }
@@ -187,7 +187,7 @@ private final class Pattern: Sendable {
         let text = String(text)
         do {
             regex = Mutex(try Self.compile(text))
-            // Only a match lists the groups.
+            // `Regex` exposes its groups only through a match, so match an empty alternative.
             groups = try Self.compile("|" + text).firstMatch(in: "")?.output.map(\.name) ?? [nil]
         } catch {
             throw .init(reason: "\(text) is not a supported regular expression: \(error)".onOneLine)
@@ -195,7 +195,7 @@ private final class Pattern: Sendable {
     }
 
     private static func compile(_ text: String) throws -> sending Regex<AnyRegexOutput> {
-        // Swift reads these names as Unicode properties.
+        // Swift would read these POSIX class names as Unicode properties.
         let posix = [
             ("Lower", "a-z"), ("Upper", "A-Z"), ("Alpha", "a-zA-Z"), ("Digit", "0-9"),
             ("Alnum", "a-zA-Z0-9"),

@@ -25,7 +25,7 @@ package struct EnsembleReader {
             allowsSeveralAddresses: allowsSeveralAddresses, extendedTypes: extendedTypes)
     }
 
-    /// Whether a line with this key is about members.
+    /// Whether the key is a `server.`, `group.` or `weight.` line.
     package static func reads(_ key: String) -> Bool {
         ["server.", "group.", "weight."].contains { key.hasPrefix($0) }
     }

@@ -35,7 +35,7 @@ extension ZooCfgReading {
 
     private static let maximumTenantNameLength = 64
 
-    /// It becomes part of the keys of `mntr`.
+    /// The name is restricted because it becomes part of `mntr` keys.
     private static func isTenantName(_ name: Substring) -> Bool {
         (1...maximumTenantNameLength).contains(name.count)
             && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }

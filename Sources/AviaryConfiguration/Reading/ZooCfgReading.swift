@@ -11,7 +11,7 @@ struct ZooCfgReading {
     var warnings: [ConfigurationWarning] = []
     /// The line of each key's effective entry in the file.
     var lines: [String: Int] = [:]
-    /// The lines about members.
+    /// The `server.`, `group.` and `weight.` entries.
     var memberEntries: [PropertiesText.Entry] = []
 
     init(file: String) {

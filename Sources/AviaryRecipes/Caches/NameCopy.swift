@@ -11,7 +11,7 @@ struct NameCopy: Sendable {
     let path: Path
     private let zk: ZooKeeper
     private var events: TreeEvents
-    /// Paths, because strings with different bytes can be equal.
+    /// Stored as paths, because Swift strings with different bytes can compare equal.
     private(set) var children: Set<Path> = []
     /// Whether the last changes came from a full listing.
     private(set) var hasReloaded = false

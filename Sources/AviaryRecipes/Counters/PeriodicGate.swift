@@ -1,7 +1,6 @@
 public import AviaryClient
 
-/// Lets one of many processes pass in each period, for work that must be done once a day, for
-/// example.
+/// Lets only one of many processes run a task in each period, such as once a day.
 ///
 /// Layout: a node whose modification time shows when a process last passed. Writes: one for each
 /// period, and one for each process and period to read the leader's clock. Notifications: none.
@@ -24,7 +23,7 @@ public struct PeriodicGate: Sendable {
         case closed(Duration)
     }
 
-    /// Passes if a period has elapsed since the last passage, by the leader's clock.
+    /// Passes the gate if a period has elapsed since it was last passed, by the leader's clock.
     ///
     /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection was lost during the write. In
     ///   that case it is possible that no process does the work in this period.

@@ -6,7 +6,8 @@ public enum MemberNames: Sendable {
     case id
     /// `<hex>-<id>`, as kazoo's `ShallowParty`. The data is the member's own; kazoo leaves it empty.
     case shallowParty
-    /// `<hex>__party__`, as kazoo's `Party`. The data is the id, and members have no other.
+    /// `<hex>__party__`, as kazoo's `Party`. The data is the id, so members cannot have data of
+    /// their own.
     case party
 
     private static let partyMark = "__party__"

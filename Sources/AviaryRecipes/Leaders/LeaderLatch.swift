@@ -11,8 +11,8 @@ public import AviaryClient
 ///
 /// <doc:Leaders> describes its nodes, its writes, and the recipes that it competes with.
 public struct LeaderLatch: Sendable {
-    /// The recipe of Curator or kazoo that it competes with. Use one layout per path: they do not
-    /// see each other.
+    /// The Curator or kazoo recipe to interoperate with. Use one layout per path: different layouts
+    /// do not exclude each other.
     public enum Layout: Sendable {
         /// `LeaderLatch`.
         case latch
@@ -119,7 +119,7 @@ private struct LeaderSearch {
                 }
             } catch {
                 guard error.refusal == .noNode else { throw error }
-                // The leader's node is gone, or the path.
+                // Either the leader's node or the parent was deleted.
                 let parent = try await zk.readRetrying(.existsAndWatch(path))
                 if parent.value == nil { return (nil, parent.watch) }
             }

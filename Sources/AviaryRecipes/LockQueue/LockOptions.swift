@@ -37,6 +37,7 @@ public enum LockLayout: Sendable {
     case curator
     /// kazoo and go-zookeeper.
     case kazoo
-    /// All of them unchanged, through two nodes. Curator and kazoo still do not see each other.
+    /// All of those clients, unmodified, by creating two nodes. Curator and kazoo still do not
+    /// exclude each other.
     case both
 }

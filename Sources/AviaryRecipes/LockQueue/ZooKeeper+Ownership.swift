@@ -62,7 +62,7 @@ extension ZooKeeper {
                         stat.czxid == czxid ?? stat.czxid
                     else { return }
                     czxid = stat.czxid
-                    // A delete that waits for the next connection would rely on an old check.
+                    // A delete queued until the next connection would rely on a stale check.
                     guard state.isConnected else { throw ClientError(.connectionLost) }
                     try await submit(.delete(path, version: stat.version), scope: .cleanup).value
                 }

@@ -34,7 +34,7 @@ public struct ReadWriteLock: Sendable {
     /// Runs `body` exclusively. Timeouts, cancellation and errors are those of
     /// ``Lock/withLock(timeout:_:)``.
     ///
-    /// - Throws: also the client's `.invalidArgument`, at once, within the body of a reader.
+    /// - Throws: also `.invalidArgument`, immediately, if called while holding the read lock.
     public func withWriteLock<Result: Sendable>(
         timeout: Duration? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result

@@ -115,7 +115,8 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
                 let item = cache.backlog.withLock({ $0.item(at: index) })
             {
                 if !taken.contains(item.lastComponent) {
-                    // A newer node has the same name if the server removed the empty queue meanwhile.
+                    // Skip a newer node with the same name, which occurs if the empty queue was
+                    // removed and recreated.
                     guard let node = try await zk.readNodes([item]).first,
                         node.stat.czxid <= listed.pzxid
                     else {

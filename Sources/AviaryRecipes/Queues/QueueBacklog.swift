@@ -9,7 +9,7 @@ struct QueueBacklog: Sendable {
     private(set) var items: Deque<Path> = []
     /// The parent's stat at the listing.
     private(set) var listed: Stat?
-    /// Whether a newer item can come before these.
+    /// Whether items have priorities, so that a newer one can sort before these.
     private(set) var hasPriorities = false
 
     /// How many items may turn out to be gone before a new listing is cheaper.

@@ -57,7 +57,7 @@ public struct BlockLeases: Sendable {
     }
 
     private func find(in blocks: Range<Int>) async throws -> Int {
-        // Most blocks are usually unused, so a guess saves the listing.
+        // Most blocks are usually unused, so a random guess avoids a listing.
         if let guess = blocks.randomElement(), try await zk.stats(of: [path / "\(guess)"]) == [nil]
         {
             return guess

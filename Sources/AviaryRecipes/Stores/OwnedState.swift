@@ -113,7 +113,7 @@ public struct OwnedState: Sendable {
 
     /// Removes the state that this session has set, if there is any.
     ///
-    /// - Parameter value: which one, of a key with several.
+    /// - Parameter value: the value to remove, for a key with several.
     /// - Throws: ``RecipeError/nameTaken(_:)`` if another session has set it, or the client's
     ///   error.
     public func remove(

@@ -16,7 +16,7 @@ extension ZooKeeper {
 }
 
 extension Watch {
-    /// - Throws: `.cancelled`, or why the session is over.
+    /// - Throws: `.cancelled`, or the reason why the session ended.
     @discardableResult
     func nextEvent() async throws(ClientError) -> WatchEvent {
         var events = makeAsyncIterator()

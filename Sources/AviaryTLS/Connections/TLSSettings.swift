@@ -16,7 +16,7 @@ package struct TLSSettings: Sendable, Hashable {
     }
 
     package var keyStore: StoreFile?
-    /// Nil: the system's CAs, or none in a context that only accepts connections.
+    /// Nil selects the system's CAs, or no CAs in a server-only context.
     package var trustStore: StoreFile?
     package var revocationFile: String?
     package var versions: Set<Version> = [.tls12, .tls13]

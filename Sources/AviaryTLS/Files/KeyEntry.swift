@@ -27,7 +27,8 @@ struct KeyEntry: Sendable {
 }
 
 extension NIOSSLPrivateKey {
-    /// Nil: the password is wrong, or the key is damaged. NIOSSL's own reader traps on a password outside ASCII.
+    /// Nil if the password is wrong, or the key is damaged. NIOSSL's own reader traps on a password
+    /// outside ASCII.
     static func read(pem: String, password: String) -> NIOSSLPrivateKey? {
         var der = [UInt8](repeating: 0, count: pem.utf8.count + 1024)
         let count = unsafe aviary_decode_key(pem, password, &der, der.count)

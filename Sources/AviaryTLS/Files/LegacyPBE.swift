@@ -26,7 +26,7 @@ struct LegacyPBE {
         self.keyLength = keyLength
     }
 
-    /// Nil: the password is wrong, or the bytes are damaged.
+    /// Nil if the password is wrong, or the bytes are damaged.
     func decrypt(_ bytes: [UInt8], _ password: String) -> [UInt8]? {
         let key = derive(keyLength, purpose: 1, password)
         let vector = derive(8, purpose: 2, password)

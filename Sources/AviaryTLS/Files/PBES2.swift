@@ -36,7 +36,7 @@ struct PBES2 {
         initialVector = scheme[1].octets
     }
 
-    /// Nil: the password is wrong, or the bytes are damaged.
+    /// Nil if the password is wrong, or the bytes are damaged.
     func decrypt(_ bytes: [UInt8], _ password: String) -> [UInt8]? {
         do {
             let key = try KDF.Insecure.PBKDF2.deriveKey(

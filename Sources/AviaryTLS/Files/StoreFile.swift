@@ -16,7 +16,8 @@ package struct StoreFile: Sendable, Hashable {
     ///
     /// Source: SecretUtils.readSecret, ZooKeeper 3.9.5, which strips one trailing newline.
     package var passwordPath: String?
-    /// Another PEM file, with the private key; nil: it is in this one, or in `NAME.key` beside `NAME.crt`.
+    /// A separate PEM file with the private key. If nil, the key is in this file, or in `NAME.key`
+    /// beside `NAME.crt`.
     package var keyPath: String?
     /// In-memory contents to use instead of the file; `path` is then only a label for messages.
     package var content: Secret<[UInt8]>?

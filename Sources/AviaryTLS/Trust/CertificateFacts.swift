@@ -4,7 +4,7 @@
     import Foundation
 #endif
 
-/// Which side of a connection a certificate is for.
+/// The role that a certificate is used for.
 package enum TLSRole: Sendable, Hashable, CaseIterable {
     case client
     case server

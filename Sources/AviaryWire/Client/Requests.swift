@@ -2,7 +2,7 @@ package import NIOCore
 
 /// exists, getData, getChildren and getChildren2. The path is borrowed from the frame.
 package struct ReadRequest: ~Escapable {
-    /// Empty for a null path, which names the root like an empty one.
+    /// A null path is rejected; an empty one names the root.
     package let path: RawSpan
     package let watch: Bool
 

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// setWatches, and with the persistent lists setWatches2.
+/// The body of setWatches, or of setWatches2 if it has the persistent lists.
 package struct SetWatchesRequest: WireRecord, Hashable {
     package struct Persistent: Hashable, Sendable {
         package var plain: [Path]

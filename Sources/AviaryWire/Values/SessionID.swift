@@ -21,8 +21,8 @@ public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible
         left.rawValue < right.rawValue
     }
 
-    /// What dictionaries call instead of `hash(into:)`. Every write looks its session up, and since servers choose the
-    /// ids, that needs no SipHash.
+    /// Dictionaries call this instead of `hash(into:)`. Every write looks up its session, and
+    /// SipHash is unnecessary because servers choose the ids.
     public func _rawHashValue(seed: Int) -> Int {
         let product = UInt64(truncatingIfNeeded: rawValue ^ Int64(seed)).multipliedFullWidth(
             by: 0x9E37_79B9_7F4A_7C15)
