@@ -4,8 +4,8 @@ import AviaryText
 /// Advances the counters of parents whose children were copied in, so that new sequential nodes do not
 /// collide with the copies.
 ///
-/// A sequential node's number is how many nodes were ever created below its parent. No request sets that
-/// count: it grows by one with each node that is created, also if it is deleted at once.
+/// A sequential node's number is how many nodes were ever created below its parent. No request sets
+/// that count: it grows by one with each node that is created, even if it is deleted at once.
 package struct ChildCounters: Sendable {
     /// The server has refused the creations and deletions that advance a counter.
     package struct Failure: Error {
@@ -16,7 +16,7 @@ package struct ChildCounters: Sendable {
 
     /// More steps would take many minutes and fill the servers' logs.
     private static let maximumSteps: Int64 = 10_000_000
-    /// Servers take a request of one megabyte by default.
+    /// Well below the servers' default request limit of 1 MB.
     private static let requestByteCount = 64 << 10
     /// Requests in flight.
     private static let window = 16
@@ -27,7 +27,7 @@ package struct ChildCounters: Sendable {
 
     /// - Parameter createdChildren: the original's count of children ever created; 0 if it is unknown.
     package mutating func add(_ path: Path, createdChildren: Int64, isContainer: Bool) {
-        // The server deletes a container that has had children and has none.
+        // Skip containers: the server deletes an empty container once it has had a child.
         if !isContainer { want(createdChildren, below: path) }
         if let number = path.sequenceNumber, let parent = path.parent {
             want(number + 1, below: parent)
@@ -89,8 +89,8 @@ package struct ChildCounters: Sendable {
 }
 
 extension Stat {
-    /// How many nodes were ever created below this one. What clients see as `cversion` is twice that,
-    /// less the children there are.
+    /// The number of children ever created. The `cversion` that clients see is twice that, minus
+    /// the current number of children.
     package var createdChildren: Int64 { Int64(UInt32(bitPattern: cversion &+ numChildren) / 2) }
 }
 

@@ -30,7 +30,8 @@ extension GSSLibrary {
         return credential
     }
 
-    /// - Returns: the caller's principal, and the token for mutual authentication if it asked for one.
+    /// - Returns: the initiator's principal, and the token for mutual authentication if it asked
+    ///   for one.
     func accept(
         _ token: [UInt8], as credential: Handle, context: inout Handle
     ) throws(KerberosError) -> (principal: String, reply: [UInt8]) {
@@ -50,7 +51,7 @@ extension GSSLibrary {
         return (principal, reply.token)
     }
 
-    /// One step of the caller, with mutual authentication. Waits for the KDC unless the credential's
+    /// One initiator step, with mutual authentication. Waits for the KDC unless the credential's
     /// cache has a ticket for the service.
     func initiate(
         _ token: [UInt8], as credential: Handle, to service: String, context: inout Handle
@@ -180,7 +181,7 @@ extension GSSLibrary {
     private func check(_ major: UInt32, _ minor: UInt32) throws(KerberosError) {
         let errorBits: UInt32 = 0xFFFF_0000
         if major & errorBits == 0 { return }
-        // The mechanism's code has the better text, unless it only says that it has no error.
+        // Prefer the mechanism's more specific message, unless it reports no error.
         let detail = minor == 0 ? "" : text(of: minor, kind: 2)
         let isEmpty = ["", "Success", "Unknown error"].contains(detail)
         throw KerberosError(isEmpty ? text(of: major, kind: 1) : detail)

@@ -1,7 +1,6 @@
 public import AviaryClient
 
-/// Lets one of many processes pass in each period, for work that must be done once a day, for
-/// example.
+/// Lets only one of many processes run a task in each period, such as once a day.
 ///
 /// Layout: a node whose modification time shows when a process last passed. Writes: one for each
 /// period, and one for each process and period to read the leader's clock. Notifications: none.
@@ -20,14 +19,14 @@ public struct PeriodicGate: Sendable {
     public enum Passage: Hashable, Sendable {
         /// This process may do the work. No other passes for one period.
         case passed
-        /// Another process has passed; the time until the next may pass.
+        /// Another process has passed. The value is the time until the gate opens again.
         case closed(Duration)
     }
 
-    /// Passes if a period has elapsed since the last passage, by the leader's clock.
+    /// Passes the gate if a period has elapsed since it was last passed, by the leader's clock.
     ///
-    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection broke meanwhile. In that case
-    ///   perhaps no process does the work in this period.
+    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection was lost during the write. In
+    ///   that case it is possible that no process does the work in this period.
     public func pass() async throws -> Passage {
         var retry = Retry(zk)
         while true {

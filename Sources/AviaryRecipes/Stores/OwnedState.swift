@@ -60,7 +60,7 @@ public struct OwnedState: Sendable {
         return failFast
     }
 
-    // MARK: saying
+    // MARK: writing
 
     /// Sets or changes the state of an object.
     ///
@@ -87,7 +87,7 @@ public struct OwnedState: Sendable {
         }
     }
 
-    /// - Returns: false if another has the key, and keeps it.
+    /// - Returns: false if another session owns the key and the policy forbids replacing it.
     private func write(
         _ data: [UInt8], to path: Path, _ key: StateKey, _ object: Path?
     ) async throws(ClientError) -> Bool {
@@ -113,7 +113,7 @@ public struct OwnedState: Sendable {
 
     /// Removes the state that this session has set, if there is any.
     ///
-    /// - Parameter value: which one, of a key with several.
+    /// - Parameter value: the value to remove, for a key with several.
     /// - Throws: ``RecipeError/nameTaken(_:)`` if another session has set it, or the client's
     ///   error.
     public func remove(
@@ -129,7 +129,7 @@ public struct OwnedState: Sendable {
         try await session.release(path, czxid: stat.czxid)
     }
 
-    // MARK: hearing
+    // MARK: reading
 
     /// The state of an object, in this namespace or another.
     public func value(

@@ -16,7 +16,7 @@ extension ZooKeeper {
 }
 
 extension Watch {
-    /// - Throws: `.cancelled`, or why the session is over.
+    /// - Throws: `.cancelled`, or the reason why the session ended.
     @discardableResult
     func nextEvent() async throws(ClientError) -> WatchEvent {
         var events = makeAsyncIterator()
@@ -31,6 +31,6 @@ extension Stat {
 }
 
 extension ClientError {
-    /// Why a watch has ended that did not throw: the task was cancelled, or the session closed.
+    /// The error for a watch that ended normally: the task was cancelled or the session closed.
     static var ofEnd: ClientError { ClientError(Task.isCancelled ? .cancelled : .closed) }
 }

@@ -1,16 +1,16 @@
 import CCertificates
 import NIOSSL
 
-/// A private key, and the certificates that say whose it is: its own first, then each one's issuer.
+/// A private key and its certificate chain, leaf first.
 struct KeyEntry: Sendable {
     let chain: [TLSCertificate]
     let key: NIOSSLPrivateKey
-    /// What Apache could not read about it, with the way out; nil: it can.
+    /// Why Apache could not read this key, and the fix; nil if it could.
     var apacheNote: String?
 
     var certificate: TLSCertificate { chain[0] }
 
-    /// Nil if none of the certificates is the key's.
+    /// Nil if no certificate matches the key.
     init?(_ key: NIOSSLPrivateKey, among certificates: [TLSCertificate]) {
         guard let own = certificates.first(where: key.fits) else { return nil }
         var chain = [own]
@@ -27,7 +27,8 @@ struct KeyEntry: Sendable {
 }
 
 extension NIOSSLPrivateKey {
-    /// Nil: the password is wrong, or the key is damaged. NIOSSL's own reader traps on a password outside ASCII.
+    /// Nil if the password is wrong, or the key is damaged. NIOSSL's own reader traps on a password
+    /// outside ASCII.
     static func read(pem: String, password: String) -> NIOSSLPrivateKey? {
         var der = [UInt8](repeating: 0, count: pem.utf8.count + 1024)
         let count = unsafe aviary_decode_key(pem, password, &der, der.count)
@@ -35,7 +36,7 @@ extension NIOSSLPrivateKey {
             ? nil : try? NIOSSLPrivateKey(bytes: Array(der.prefix(count)), format: .der)
     }
 
-    /// Whether a certificate is for this key: the library looks when it is given both.
+    /// Whether the certificate matches this key, which the library checks when it builds a context.
     fileprivate func fits(_ certificate: TLSCertificate) -> Bool {
         guard let certificate = try? NIOSSLCertificate(certificate) else { return false }
         let both = TLSConfiguration.makeServerConfiguration(

@@ -26,7 +26,7 @@ struct LegacyPBE {
         self.keyLength = keyLength
     }
 
-    /// Nil: the password is wrong, or the bytes are damaged.
+    /// Nil if the password is wrong, or the bytes are damaged.
     func decrypt(_ bytes: [UInt8], _ password: String) -> [UInt8]? {
         let key = derive(keyLength, purpose: 1, password)
         let vector = derive(8, purpose: 2, password)
@@ -57,7 +57,7 @@ struct LegacyPBE {
         return Array(output.prefix(count))
     }
 
-    /// Repeated up to the end of a block.
+    /// Repeats the bytes to fill a whole number of blocks.
     private static func filled(_ bytes: [UInt8]) -> [UInt8] {
         let length = (bytes.count + blockLength - 1) / blockLength * blockLength
         return (0..<length).map { bytes[$0 % bytes.count] }
