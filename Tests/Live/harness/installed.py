@@ -170,7 +170,7 @@ class InstalledCase(DeploymentCase):
 
     def initialize(self, options="", *settings):
         """Sets up three members as the manual says, with more options for `init` and lines for zoo.cfg."""
-        ((command,),) = manual.blocks("install.md", "An ensemble with TLS")
+        ((command,),) = manual.blocks("ensemble.md", "An ensemble with TLS")
         printed = self.workstation.run(f"{command} {options}")
         for file in self.orders.glob("*/zoo.cfg"):
             file.write_text(file.read_text() + "".join(f"{line}\n" for line in settings))

@@ -184,9 +184,9 @@ class Lifecycle(LifecycleCase):
         run(f"aviary shell {ADMIN} import /vault large.jsonl")
         before = run(f"aviary shell -q {ADMIN} export /vault")
 
-        ((mkdir, local),) = manual.blocks("operate.md", "Back up")
+        ((mkdir, local),) = manual.blocks("backup.md", "Back up")
         self.hosts[0].run(f"{mkdir}; {local}; aviary data verify /backup/*", "/etc/aviary")
-        run(f"{mkdir}; {manual.blocks('tools.md', 'backup')[-1][0]}")
+        run(f"{mkdir}; {manual.blocks('backup.md', 'Over the network')[-1][0]}")
         self.assertEqual(0o700, self.workstation.path("/backup/today").stat().st_mode & 0o777)
         # A finished backup no longer counts towards the limit of two.
         for host in (*self.hosts[1:], *[self.hosts[0]] * 3):
@@ -220,7 +220,7 @@ class Lifecycle(LifecycleCase):
         run(f"aviary shell {APP} --server {member.name} sync /")
 
         shutil.copytree(self.orders / "clients/admin", member.path("admin"))
-        ((find, *commands),) = manual.blocks("operate.md", "Undo a deletion")
+        ((find, *commands),) = manual.blocks("backup.md", "Undo a deletion")
         pattern = re.compile(r"(?m)^0x\w+  (\S+)Z.*\s+delete ")
         deletion = wait(lambda: pattern.search(member.run(find, "/etc/aviary")), "the deletion in the log")
         before = datetime.datetime.fromisoformat(deletion[1]) - datetime.timedelta(milliseconds=1)

@@ -104,7 +104,7 @@ class Encrypted(Secured):
 
 @needs_kazoo
 class FromPlainToEncrypted(Secured):
-    """The three restarts of each member that docs/ensemble.md describes."""
+    """The three restarts of each member that docs/security.md describes."""
 
     def becomes_encrypted(self, kinds):
         ensemble = self.ensemble(kinds).start()

@@ -48,7 +48,7 @@ class FromInit(InstalledCase):
         return json.loads(run.stdout.splitlines()[0])["advice"]
 
     def test_founding_needs_all_servers_and_the_doctor_says_which(self):
-        ((command,),) = manual.blocks("install.md", "An ensemble with TLS")
+        ((command,),) = manual.blocks("ensemble.md", "An ensemble with TLS")
         printed = self.workstation.run(command)
         self.assertIn("once all 3 servers have started", printed)
         self.hosts = self.follow(re.sub(r"(?m)^  scp .*zk3.*\n", "", printed))
