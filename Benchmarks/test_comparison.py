@@ -112,6 +112,8 @@ class Page(unittest.TestCase):
         shutil.copytree(os.path.join(DOCS, 'benchmarks'), os.path.join(self.out, 'benchmarks'))
         with open(os.path.join(DOCS, 'benchmarks.md')) as f:
             self.assertEqual(f.read(), self.write([]), 'run Scripts/bench --render')
+        with open(os.path.join(DOCS, pages.APPENDIX), 'rb') as f:
+            self.assertEqual(f.read(), self.files()['tables.md'], 'run Scripts/bench --render')
 
     def test_each_unit_states_its_own_versions(self):
         for unit in UNITS:

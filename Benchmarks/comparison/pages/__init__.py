@@ -1,4 +1,4 @@
-"""Makes docs/benchmarks.md and its plots from the JSON files alone.
+"""Makes docs/benchmarks.md, its plots and its appendix from the JSON files alone.
 
 The page holds prose, and between two comments for each unit what is made here. A unit without a
 JSON file is shown as not measured.
@@ -34,6 +34,11 @@ PARTS = {
     'barriers': paper.barriers,
 }
 
+# The page shows only the plots of these units, and the appendix their long tables.
+IN_APPENDIX = ('workloads-single', 'workloads-ensemble', 'connections-single', 'connections-ensemble',
+               'reads-single', 'reads-ensemble')
+APPENDIX = 'benchmarks/tables.md'
+
 
 class Plots:
     """Takes the plots of a unit; plot() gives the line of Markdown that shows one."""
@@ -57,14 +62,26 @@ def write(out, docs):
         text = f.read()
     documents = {unit: results.load(out, unit) for unit in UNITS}
     plots = Plots(os.path.join(out, 'benchmarks'))
+    appendix = ['# Benchmark tables', 'The figures behind the plots of the [benchmarks](../benchmarks.md).']
     for unit, document in documents.items():
-        text = replace(text, unit, part(document, plots) if document else NOT_MEASURED)
+        content = part(document, plots) if document else NOT_MEASURED
+        if document and unit in IN_APPENDIX:
+            appendix += [f'## {unit}', summary(document)]
+            kept = [paragraph for paragraph in content.split('\n\n') if not is_table_or_caption(paragraph)]
+            content = '\n\n'.join([*kept, f'[All figures]({APPENDIX}#{unit})'])
+        text = replace(text, unit, content)
     text = replace(text, 'machine', machine.part([d for d in documents.values() if d]))
     text = replace(text, 'summary', overview.part(documents))
-    os.makedirs(out, exist_ok=True)
+    os.makedirs(plots.directory, exist_ok=True)
+    with open(os.path.join(out, APPENDIX), 'w') as f:
+        f.write('\n\n'.join(appendix) + '\n')
     with open(page, 'w') as f:
         f.write(text)
     return page
+
+
+def is_table_or_caption(paragraph: str) -> bool:
+    return paragraph.startswith('|') or paragraph.endswith(':')
 
 
 def replace(text, name, content):
