@@ -5,7 +5,7 @@ import Zab
 extension DoctorCheck {
     static let membership = [
         gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
-        elections, unfinishedChange,
+        elections, unfinishedChange, lostWrites,
     ]
 
     private static let gone = DoctorCheck("gone", comparesMembers: true) { facts in
@@ -101,6 +101,18 @@ extension DoctorCheck {
         let names = (alone + (leaders.count > 1 || !alone.isEmpty ? leaders : []))
             .joined(separator: " and ")
         return .all([(.serious, "\(names) each serve alone: clients see different trees.", advice)])
+    }
+
+    private static let lostWrites = ofValues("lost-writes") { member, _ in
+        guard let last = member.now.values?["possible_data_loss_after_zxid"].flatMap({ Int64($0) })
+        else { return nil }
+        return (
+            .serious,
+            "\(member.name) was elected while a quorum of the voters had missing or incomplete data: any "
+                + "acknowledged writes after \(Zxid(last)) are lost.",
+            "Its log names those voters. If their old data still exists, or a later backup does, see \"An "
+                + "ensemble that waits\" in operate.md. To clear this finding, send srst to this server, or restart it."
+        )
     }
 
     private static let noSpare = DoctorCheck("no-spare") { facts in

@@ -63,6 +63,7 @@ final class Host: Sendable {
     let treeObserver = Mutex<(any TreeObserver)?>(nil)
     private let voterNotices = Mutex(NoticePace(perMinute: 1))
     private let lastWaiting = Mutex<QuorumPeer.Waiting?>(nil)
+    private let lastLoss = Mutex<Zxid?>(nil)
     /// What to do when this server must not go on.
     private let failed: @Sendable (LaunchError) -> Void
 
@@ -265,6 +266,9 @@ final class Host: Sendable {
 
     var pauses: Distribution { state.withLock { $0.pauses } }
 
+    /// The end of this server's log when it last won an election that may have lost writes.
+    var possibleLoss: Zxid? { lastLoss.withLock { $0 } }
+
     var diskStatistics: DiskStatistics { disk.statistics }
     var isLogWritable: Bool { disk.isLogWritable }
     var isDataDirWritable: Bool { disk.isDataDirWritable }
@@ -276,6 +280,7 @@ final class Host: Sendable {
     func resetStatistics() {
         enter { core, _, _ in core.resetStatistics() }
         state.withLock { $0.pauses = Distribution() }
+        lastLoss.withLock { $0 = nil }
         learnerQueues.reset()
         ports.withLock { $0.reset() }
         disk.resetStatistics()
@@ -377,7 +382,9 @@ final class Host: Sendable {
             treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, audience)
         case .kerberosToken(let id): checkKerberosToken(of: id)
         case .roleChanged(let role): tell(role)
-        case .quorum(let report): logger.log(report, dataArguments: disk.dataArguments)
+        case .quorum(let report):
+            if case .writesMayBeLost(let last, _) = report { lastLoss.withLock { $0 = last } }
+            logger.log(report, dataArguments: disk.dataArguments)
         case .readOnlyBegun: logger.notice("serving in read-only mode until there is a quorum")
         case .unreadableTransaction(let zxid, let error):
             failed(

@@ -94,6 +94,14 @@ import Zab
         #expect(Self.checks { $0.members[1].now.values?["synced_followers"] = "1" } == ["no-spare"])
     }
 
+    @Test func `an election that may have lost writes is found, also after another one`() {
+        var facts = Self.healthy
+        facts.members[0].now.values?["possible_data_loss_after_zxid"] = "\(0x1_0000_0007)"
+        let findings = Self.findings(facts)
+        #expect(findings.map(\.check) == ["lost-writes"])
+        #expect(findings.first?.problem.contains("after 0x100000007") == true)
+    }
+
     @Test func `a second leader and its follower are not in sync`() {
         var facts = Self.healthy
         facts.members[0].now.values?["leader_id"] = "3"

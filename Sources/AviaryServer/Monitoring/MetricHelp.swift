@@ -2,7 +2,7 @@
 enum MetricHelp {
     /// Aviary's own in `mntr`, which are called `aviary_…` on the page.
     static let own: Set<String> = [
-        "data_dir_writable",
+        "data_dir_writable", "possible_data_loss",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
         "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
         "tenant_requests", "tenant_bytes",
@@ -13,7 +13,7 @@ enum MetricHelp {
     /// In `mntr` for collectors that ask for them; the page has the same under other names.
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
-        "memory_resident_bytes", "tls_crl_bytes", "leader_id",
+        "memory_resident_bytes", "tls_crl_bytes", "leader_id", "possible_data_loss_after_zxid",
     ]
 
     /// Gauges that stay while a member is not serving, since they may be the reason.
@@ -106,6 +106,7 @@ enum MetricHelp {
         "pending_syncs": "Syncs that wait for the leader.",
         "propagation_latency":
             "Age of a transaction when it can be read, in ms, by the leader's clock.",
+        "possible_data_loss": "1 if this server won an election that may have lost writes.",
         "proposal_count": "Transactions that this leader has proposed.",
         "proposal_latency": "Age of a transaction when it arrives, in ms, by the leader's clock.",
         "quit_leading_due_to_disloyal_voter":

@@ -22,6 +22,9 @@ extension Metrics {
         // Aviary's own.
         gauge("log_writable", host.isLogWritable ? 1 : 0)
         gauge("data_dir_writable", host.isDataDirWritable ? 1 : 0)
+        let loss = host.possibleLoss
+        gauge("possible_data_loss", loss == nil ? 0 : 1)
+        if let loss { gauge("possible_data_loss_after_zxid", loss.rawValue) }
         if let days = configuration.certificateDaysLeft {
             gauge("tls_certificate_days_left", days)
             gauge("tls_reload_failed", configuration.hasFailedReload ? 1 : 0)

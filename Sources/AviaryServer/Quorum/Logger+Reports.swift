@@ -38,8 +38,8 @@ extension Logger {
         case .writesMayBeLost(let last, let servers):
             error(
                 """
-                a quorum of the voters has no data; going on with the best log that is left. If they \
-                were members before, acknowledged writes after it are lost
+                a quorum of the voters has missing or possibly incomplete data; going on with the best \
+                log that is left. If they were members before, any acknowledged writes after it are lost
                 """,
                 metadata: ["last": "\(last)", "servers": "\(servers.text)"])
         case .duplicateID(let server):

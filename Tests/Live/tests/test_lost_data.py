@@ -4,11 +4,12 @@ import re
 import shutil
 import subprocess
 import unittest
+import urllib.request
 
 import harness
 from harness import damage, rawclient
 from harness.deployment import WAIT_SECONDS, DeploymentCase, wait
-from harness.secured import SecuredCase, kill, members, reason, reconfigure, stored, wipe
+from harness.secured import ADMIN_PORT, SecuredCase, kill, members, reason, reconfigure, stored, wipe
 
 REMEDY = "aviary data recover-quorum"
 # The file `lineage` keeps 64 epochs.
@@ -80,6 +81,25 @@ class Outage(SecuredCase):
         self.assert_all_have(self.early)
         self.behind.wait_for_log("acknowledged writes after it are lost")
         self.assertGreater(self.behind.epoch(), 1000)
+
+        last = re.search(r"are lost last=(\w+)", self.behind.log_text())[1]
+        doctor = ("doctor", self.leader.hosts, "--seconds", "0", "--only", "lost-writes")
+        with self.assertRaises(subprocess.CalledProcessError) as finding:
+            self.aviary(*doctor)
+        self.assertIn(f"writes after {last} are lost", finding.exception.stdout.decode())
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                f"http://{self.behind.ip}:{ADMIN_PORT}/metrics") as page:
+            self.assertRegex(page.read().decode(), r"(?m)^aviary_possible_data_loss 1")
+        self.behind.words("srst")
+        self.assertIn("zk_possible_data_loss\t0\n", self.behind.words("mntr"))
+        self.aviary(*doctor)
+
+    def test_voters_that_have_lost_only_their_lineage_are_not_called_empty(self):
+        for host in (self.leader, self.follower):
+            damage.delete(host.data / "version-2/lineage")
+        leader, *_ = self.start(*self.hosts)
+        self.assert_all_have(self.written)
+        leader.wait_for_log("a quorum of the voters has missing or possibly incomplete data")
 
     def test_after_an_accepted_loss_the_only_copy_outlasts_many_elections(self):
         self.aviary("data", "recover-quorum", self.behind.configuration,
