@@ -44,7 +44,10 @@ extension ServerConfiguration {
     package func checkForMisplacedFiles() throws(StorageError) {
         let inner = [snapshotDirectory, logDirectory].flatMap { Files.names(in: $0) ?? [] }
         for directory in [dataDir, dataLogDir] {
-            try MisplacedFiles.check(Files.names(in: directory) ?? [], in: directory, inner: inner)
+            let nested = "\(directory)/\(Recovery.versionDirectory)/\(Recovery.versionDirectory)"
+            try MisplacedFiles.check(
+                Files.names(in: directory) ?? [], nested: Files.names(in: nested) ?? [],
+                in: directory, inner: inner, isLogDir: directory == dataLogDir)
         }
     }
 

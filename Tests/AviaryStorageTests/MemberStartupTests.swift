@@ -182,4 +182,15 @@ struct MemberStartupTests {
         }
         #expect(((try? result.get()) == nil) == isRefused)
     }
+
+    @Test(arguments: [(["log.1"], []), ([], ["log.1"])] as [([String], [String])])
+    func `a snapshot does not make up for misplaced logs`(outer: [String], nested: [String]) throws
+    {
+        let check = { (inner: [String]) in
+            try MisplacedFiles.check(outer, nested: nested, in: "log", inner: inner, isLogDir: true)
+        }
+        #expect(throws: StorageError.self) { try check([]) }
+        #expect(throws: StorageError.self) { try check(["snapshot.5"]) }
+        try check(["snapshot.5", "log.6"])
+    }
 }

@@ -312,18 +312,46 @@ class DuplicateID(DeploymentCase):
 
 @unittest.skipIf(harness.is_apache(), "Apache ZooKeeper starts with an empty tree")
 class MisplacedFiles(unittest.TestCase):
-    def test_a_server_does_not_start_empty_beside_snapshots_and_logs(self):
+    def stopped_server(self):
         server = harness.Server()
         self.addCleanup(server.stop)
         server.start().client().create("/kept")
         server.terminate()
-        files = server.data / "version-2"
-        shutil.copytree(files, server.data, dirs_exist_ok=True)
-        shutil.rmtree(files)
+        return server
+
+    def assert_refuses(self, server, advice):
         refusal = subprocess.run(harness.command_line(server.template, server.configuration), text=True,
                                  capture_output=True, timeout=20, check=False)
         self.assertEqual(1, refusal.returncode)
-        self.assertIn(f"move snapshots and logs to {files}", refusal.stderr)
+        self.assertIn(advice, refusal.stderr)
+
+    def test_a_server_does_not_start_empty_beside_snapshots_and_logs(self):
+        server = self.stopped_server()
+        files = server.data / "version-2"
+        shutil.copytree(files, server.data, dirs_exist_ok=True)
+        shutil.rmtree(files)
+        self.assert_refuses(server, f"move snapshots and logs to {files}")
+
+    def test_a_server_does_not_start_empty_above_snapshots_and_logs(self):
+        server = self.stopped_server()
+        files = server.data / "version-2"
+        moved = files.rename(server.data / "moved")
+        files.mkdir()
+        moved.rename(files / "version-2")
+        self.assert_refuses(server, f"move all files in {files}/version-2 to {files},")
+
+    def test_a_server_does_not_start_from_a_snapshot_beside_its_logs(self):
+        server = self.stopped_server()
+        restored, logs = server.directory / "restored", server.directory / "logs"
+        subprocess.run([harness.BIN / "aviary", "restore", server.configuration, restored], check=True,
+                       capture_output=True)
+        logs.mkdir()
+        for log in server.data.glob("version-2/log.*"):
+            log.rename(logs / log.name)
+        for snapshot in restored.glob("version-2/snapshot.*"):
+            shutil.copy(snapshot, server.data / "version-2")
+        server.configuration.write_text(f"{server.configuration.read_text()}\ndataLogDir={logs}\n")
+        self.assert_refuses(server, f"no other log; move snapshots and logs to {logs}/version-2")
 
 
 if __name__ == "__main__":
