@@ -112,8 +112,9 @@ func refusalOfMember(
     @Test func `a myid that is missing is refused with what to write`() throws {
         #expect(
             try refusalOfMember(of: threeMembers, files: [:])
-                == "/data/myid: cannot be opened: No such file or directory; it holds the number of "
-                + "this server's line in zoo.cfg: write it with: echo 1 > /data/myid")
+                == "/data/myid: cannot be opened: No such file or directory; check that dataDir is "
+                + "right and its disk is mounted. If so, write the number of this server's own line in "
+                + "zoo.cfg (one of 1, 2, 3) with: echo NUMBER > /data/myid")
     }
 
     @Test(arguments: ["", "\n2", "one", "0x2", "9223372036854775808", "2;"])

@@ -229,17 +229,18 @@ extension ZooCfgReading {
         _ members: EnsembleConfiguration, _ membersFile: String, readFile: TextFileReader
     ) throws(ConfigurationError) -> ServerID {
         let path = "\(configuration.dataDir)/myid"
+        let known = members.members.map(\.id.description).joined(separator: ", ")
         let text: String
         do throws(TextFileError) {
             text = try readFile(path)
         } catch {
-            let example = members.members.first?.id.rawValue ?? 1
             throw ConfigurationError(
                 file: path, line: nil,
-                reason: "\(error.reason); it holds the number of this server's line in "
-                    + "\(membersFile): write it with: echo \(example) > \(path)")
+                reason:
+                    "\(error.reason); check that dataDir is right and its disk is mounted. If so, "
+                    + "write the number of this server's own line in \(membersFile) (one of \(known)) "
+                    + "with: echo NUMBER > \(path)")
         }
-        let known = members.members.map(\.id.description).joined(separator: ", ")
         let line = String(text.prefix { !$0.isNewline }).trimmed
         guard let number = Int64(line) else {
             throw ConfigurationError(
