@@ -26,6 +26,7 @@ struct QuorumRecovery: ~Copyable {
 
     private let lock: DirectoryLock
     private let zooCfg: String
+    /// The `version-2` for snapshots. After a lost `dataDir`, only the salvage creates it.
     private let directory: String
     private let membership: StoredMembership
     private let recovered: QuorumPeer.Recovered
@@ -58,7 +59,11 @@ struct QuorumRecovery: ~Copyable {
             throw StorageError(
                 .failed, "server \(id) was removed from the ensemble; run this on a member")
         }
-        let salvage = try Self.salvage(after: flaw, isAllowed: salvages, files, logs, aside)
+        let directory =
+            Files.exists(configuration.snapshotDirectory)
+            ? files.directory : "\(files.directory)/\(Recovery.versionDirectory)"
+        let salvage = try Self.salvage(
+            after: flaw, isAllowed: salvages, files, logs, aside, into: directory)
         let report = salvage?.report
         survivor = own.with(isObserver: false)
         others = all.filter { $0.id != id }
@@ -67,8 +72,8 @@ struct QuorumRecovery: ~Copyable {
             + (configuration.standaloneEnabled ? ["standaloneEnabled=false"] : [])
         lastZxid = report?.last ?? startup.recovered.lastZxid
         salvaged = report
-        directory = files.directory
         recovered = startup.recovered
+        self.directory = directory
         self.lock = lock
         self.zooCfg = zooCfg
         self.membership = membership
@@ -107,7 +112,7 @@ struct QuorumRecovery: ~Copyable {
 
     private static func salvage(
         after flaw: StorageError?, isAllowed: Bool, _ files: borrowing ServerFiles,
-        _ logs: borrowing ServerFiles, _ aside: SetAside
+        _ logs: borrowing ServerFiles, _ aside: SetAside, into directory: String
     ) throws(StorageError) -> SurvivorSalvage? {
         guard let flaw else { return nil }
         guard isAllowed else {
@@ -118,10 +123,7 @@ struct QuorumRecovery: ~Copyable {
                     + "that gives up with --salvage --dry-run")
         }
         do throws(StorageError) {
-            guard aside.moves.first?.from == files.directory else {
-                throw StorageError(.missing, "there are no files in \(files.directory)")
-            }
-            return try SurvivorSalvage(after: flaw, files, logs, aside: aside)
+            return try SurvivorSalvage(after: flaw, files, logs, aside: aside, into: directory)
         } catch {
             guard error.isDamage else { throw error }
             throw StorageError(
@@ -154,7 +156,7 @@ struct QuorumRecovery: ~Copyable {
     /// The membership is written last, so an interruption leaves the old one in force.
     func carryOut() throws(StorageError) {
         try addMissingSettings()
-        try salvage?.carryOut(ServerFiles(PosixFiles(reading: directory)))
+        try salvage?.carryOut()
         var files = try PosixFiles(directory: directory)
         let current = salvage?.epoch ?? recovered.currentEpoch
         let known = max(recovered.acceptedEpoch, current, Int64(membership.latest.version.epoch))

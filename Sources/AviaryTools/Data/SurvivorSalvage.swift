@@ -20,27 +20,32 @@ final class SurvivorSalvage {
 
     private let tree: DataTree
     private let aside: SetAside
+    private let source: String
     private let target: RestoredDirectory
 
     /// Changes nothing yet.
+    ///
+    /// - Parameter directory: the `version-2` that gets the snapshot. It need not exist.
     init(
         after cause: StorageError, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles,
-        aside: SetAside
+        aside: SetAside, into directory: String
     ) throws(StorageError) {
         var salvage = MemberSalvage(.tools)
         var tree = try salvage.recover(snapshots: files, logs: logs)
         let last = tree.lastProcessedZxid
-        let target = RestoredDirectory(replacing: files.directory)
+        let target = RestoredDirectory(replacing: directory)
         let epoch = try target.chooseEpoch(named: nil, files, logs)
         tree.beginEpoch(epoch)
         report = Report(cause: cause.finding, salvage: salvage, last: last, undo: aside.undo)
+        source = files.directory
         self.epoch = epoch
         self.tree = tree
         self.aside = aside
         self.target = target
     }
 
-    func carryOut(_ files: borrowing ServerFiles) throws(StorageError) {
+    func carryOut() throws(StorageError) {
+        let files = ServerFiles(try PosixFiles(reading: source))
         try target.write(tree, epoch: epoch, inPlaceOf: files, aside)
     }
 }

@@ -135,7 +135,7 @@ class Salvage(DeploymentCase, ToolCase):
         self.command = ("data", "recover-quorum", self.survivor.configuration, "--lost", lost)
 
     def contents(self):
-        return {file: file.read_bytes() for file in (*self.files.iterdir(), *self.logs.iterdir())}
+        return {file: file.read_bytes() for file in (*self.files.glob("*"), *self.logs.iterdir())}
 
     def salvage(self):
         """Returns the discarded transactions, and the report."""
@@ -184,6 +184,17 @@ class Salvage(DeploymentCase, ToolCase):
     def test_a_whole_log_without_a_readable_snapshot(self):
         for snapshot in self.files.glob("snapshot.*"):
             damage.flip_bit(snapshot)
+        self.salvage()
+        self.assertEqual(self.written, self.survivor.nodes())
+
+    def test_a_whole_log_beside_an_empty_data_directory(self):
+        shutil.rmtree(self.files)
+        self.files.mkdir()
+        self.salvage()
+        self.assertEqual(self.written, self.survivor.nodes())
+
+    def test_a_whole_log_beside_nothing_but_myid(self):
+        shutil.rmtree(self.files)
         self.salvage()
         self.assertEqual(self.written, self.survivor.nodes())
 
