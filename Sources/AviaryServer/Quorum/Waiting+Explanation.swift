@@ -21,16 +21,17 @@ extension QuorumPeer.Waiting {
                 + "data is lost for good, accept the loss with \(command)"
         case .founding(let absent, let until?):
             let seconds = max(0, until.milliseconds - now.milliseconds + 999) / 1000
-            return "no data here; waiting for \(absent.named) before founding an ensemble. "
+            return
+                "no reachable voter has data; waiting for \(absent.named) before founding an ensemble. "
                 + (seconds > 0
                     ? "In \(seconds) s a quorum is enough; foundingWait sets that time"
                     : "A quorum is enough")
         case .founding(let absent, nil):
             return
-                "no data here; waiting for \(absent.named), which may have data. A new ensemble needs all "
+                "no reachable voter has data; waiting for \(absent.named), which may have data. A new ensemble needs all "
                 + "its voters once. If data is lost for good, restore a backup, or accept the loss with \(command)"
         case .ensembleToJoin(let absent):
-            return "no data here, and joinOnly is set; waiting for a voter with data"
+            return "no reachable voter has data, and joinOnly is set; waiting for a voter with data"
                 + (absent.isEmpty ? "" : ", such as \(absent.named)")
         case .damaged(let damaged):
             return

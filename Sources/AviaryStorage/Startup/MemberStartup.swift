@@ -141,6 +141,7 @@ package struct MemberStartup: Sendable {
             recovered.condition = .suspect
         }
         let stored = try StoredMembership.load(from: files)
+        try noteCorruptFiles(stored, in: files)
         resolveMembership(stored, tree)
         let nonce = Lineage.Epoch.nonce(settings.recovery.hashSeed)
         if try StandaloneInterlude.hasWritten(upTo: last, in: files) {
@@ -184,8 +185,26 @@ package struct MemberStartup: Sendable {
                 + "wrong or not mounted, correct that and restart")
         let tree = DataTree(
             hashSeed: settings.recovery.hashSeed, extendedTypes: settings.recovery.extendedTypes)
-        resolveMembership(try StoredMembership.load(from: files), tree)
+        let stored = try StoredMembership.load(from: files)
+        try noteCorruptFiles(stored, in: files)
+        resolveMembership(stored, tree)
         return tree
+    }
+
+    /// A member can start without these files, but their corruption points to a bad disk or a manual edit.
+    private mutating func noteCorruptFiles<Files: FileSystem & ~Copyable>(
+        _ stored: StoredMembership?, in files: borrowing Files
+    ) throws(StorageError) {
+        if recovered.history == nil, try files.contains(HistoryFile.name) {
+            notes.append(
+                "ignoring the corrupt file \(HistoryFile.name); this member will take its leader's history id"
+            )
+        }
+        if stored == nil, try files.contains(StoredMembership.name) {
+            notes.append(
+                "ignoring the corrupt file \(StoredMembership.name); check that the members in use are the "
+                    + "current ones, then delete it")
+        }
     }
 
     private mutating func resolveMembership(_ stored: StoredMembership?, _ tree: borrowing DataTree)

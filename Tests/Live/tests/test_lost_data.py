@@ -101,6 +101,16 @@ class Outage(SecuredCase):
         self.assert_all_have(self.written)
         leader.wait_for_log("a quorum of the voters has missing or possibly incomplete data")
 
+    def test_corrupt_history_and_membership_files_are_reported(self):
+        names = ("history", "membership")
+        for name in names:
+            (self.follower.data / "version-2" / name).write_text("junk\n")
+        self.start(*self.hosts)
+        self.assert_all_have(self.written)
+        for name in names:
+            self.follower.wait_for_log(f"ignoring the corrupt file {name};")
+        self.assertNotIn("corrupt", self.leader.log_text())
+
     def test_after_an_accepted_loss_the_only_copy_outlasts_many_elections(self):
         self.aviary("data", "recover-quorum", self.behind.configuration,
                     "--lost", f"{self.leader.number},{self.follower.number}")
@@ -254,7 +264,7 @@ class Founding(SecuredCase):
         self.configure(self.hosts, self.hosts, "foundWithAllVoters=true", "foundingWait=0")
         self.spawn(*pair)
         self.assert_none_serves(*pair)
-        self.assert_explain(pair, "waiting for server 3,", "needs all its voters once")
+        self.assert_explain(pair, "no reachable voter has data; waiting for server 3,", "needs all its voters once")
         self.assertEqual(1, self.start(last)[0].epoch())
 
     def assert_resumes(self, *hosts):
