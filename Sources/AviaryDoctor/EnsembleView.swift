@@ -24,6 +24,8 @@ package struct EnsembleView: Sendable {
         package var zxid: Zxid?
         /// The address at which it was probed; nil if no address is known to reach it.
         package var server: String?
+        /// What it is waiting for, if it was asked and has said.
+        package var waiting: String?
 
         package init(_ state: State, mode: String? = nil) {
             self.state = state
@@ -173,5 +175,6 @@ extension EnsembleView.Status {
         self.init(state, mode: sample.mode)
         zxid = sample.zxid
         server = facts.name
+        waiting = sample.waiting
     }
 }

@@ -55,10 +55,8 @@ struct Examination: Sendable {
     }
 
     private func visit(_ endpoint: MemberLocator.Endpoint) async -> Visit {
-        var visit = Visit(facts: await probe.status(of: endpoint))
-        if visit.facts.now.isLeaderless {
-            await probe.ask(["wait"], endpoint, into: &visit.facts.now)
-        }
+        let status = await probe.status(of: endpoint)
+        var visit = Visit(facts: await probe.addingWaitReason(to: status, at: endpoint))
         guard visit.facts.now.mode != nil else { return visit }
         // A login that is meant for TLS is never sent in plaintext, and a stalled log opens no session.
         if endpoint.isEncrypted == probe.isEncrypted, visit.facts.now.isLogWritable {

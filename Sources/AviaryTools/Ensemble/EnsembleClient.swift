@@ -44,6 +44,10 @@ struct EnsembleClient: Sendable {
         await EnsembleSurvey(probe, members: members).view(of: members)
     }
 
+    func viewWithWaitReasons(of members: EnsembleConfiguration) async -> EnsembleView {
+        await EnsembleSurvey(probe, members: members).addingWaitReasons(probe).view(of: members)
+    }
+
     /// Checks that the servers allow reconfiguration, and by this client, with requests that fail
     /// on their version after passing those checks.
     func checkPermission(_ members: EnsembleConfiguration, toReconfigure: Bool) async throws {

@@ -43,7 +43,8 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
         discussion: """
             With --json it prints one object: version, voters, mayFail, split, and members with id, \
             role, state (in-sync, other-leader, log-not-writable, looking, down, unknown), mode, zxid, \
-            peers, clients, voter, clientAddress and secureClientAddress (null if not listed). \
+            peers, clients, voter, clientAddress and secureClientAddress (null if not listed), and \
+            waiting if a member says why it has no leader. \
             mayFail counts only voters that are known to be in sync with the same leader.
 
             Exit status: 0 the members were listed; 1 there is more than one leader (split); 2 wrong \
@@ -73,14 +74,15 @@ struct EnsembleStatusCommand: AsyncParsableCommand {
     }
 
     private func view(_ client: EnsembleClient) async throws -> EnsembleView {
-        let survey = await EnsembleSurvey(client.probe)
+        let survey = await EnsembleSurvey(client.probe).addingWaitReasons(client.probe)
         if let view = survey.view { return view }
         do {
             // A session waits for servers that are starting or electing.
-            return await client.view(of: try await client.read().members)
+            return await client.viewWithWaitReasons(of: try await client.read().members)
         } catch {
             for server in survey.servers.map(\.facts) where server.now.isWithoutQuorum {
-                writeToStandardError("aviary: \(server.name) has no quorum\n")
+                let reason = server.now.waiting.map { ": \($0)" } ?? ""
+                writeToStandardError("aviary: \(server.name) has no quorum\(reason)\n")
             }
             throw ToolExit.unusable((error as? EnsembleRefusal)?.reason ?? "\(error)")
         }

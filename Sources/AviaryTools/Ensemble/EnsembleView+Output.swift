@@ -22,6 +22,9 @@ extension EnsembleView {
             ])
         }
         for line in table.lines(emphasize: output.bold) { output.line(line) }
+        for id in configuration.ids {
+            if let waiting = self[id].waiting { output.line("server \(id): \(waiting)") }
+        }
         let voters = configuration.voters
         let unknown = voters.filter { self[$0].state == .unknown }
         if let split {
@@ -55,6 +58,7 @@ extension EnsembleView {
             if let zxid = status.zxid {
                 json.add("zxid", hexadecimal: UInt64(bitPattern: zxid.rawValue))
             }
+            if let waiting = status.waiting { json.add("waiting", waiting) }
             json.add("peers", member.peersText)
             json.add("clients", member.clientsText)
             json.add("voter", !member.isObserver)

@@ -14,8 +14,9 @@ package struct StatusCommand: AsyncParsableCommand {
             hung does not count as serving. `aviary ensemble status` shows the other members too.
 
             --json prints one object per server: server, serves, mode (standalone, leader, follower, \
-            observer, read-only), zxid, clients, version, reason if it is not serving, and \
-            otherLeaders if it is one of several leaders.
+            observer, read-only), zxid, clients, version, reason if it is not serving, waiting if it says \
+            why it has no leader, and otherLeaders if it is one of several leaders. A standalone \
+            server beside a leader counts as one.
 
             Examples:
               aviary status
@@ -28,7 +29,7 @@ package struct StatusCommand: AsyncParsableCommand {
                   In a Dockerfile.
 
             Exit status: 0 all are serving; 1 some are down, without quorum or cannot write, or \
-            more than one leads; 2 wrong usage.
+            more than one leads, or one is standalone beside a leader; 2 wrong usage.
             """)
 
     @Flag(help: "Print one JSON object per line.")
@@ -51,6 +52,10 @@ package struct StatusCommand: AsyncParsableCommand {
                 await probe.identify(.init(host: $0, isEncrypted: probe.isEncrypted)).facts
             }
         }
+        states = await Array(zip(states, probe.hosts)).concurrentMap { state, host in
+            await probe.addingWaitReason(
+                to: state, at: .init(host: host, isEncrypted: probe.isEncrypted))
+        }
         let leaders = rivals(among: states, at: probe.hosts)
         let output = Output()
         if json {
@@ -59,7 +64,9 @@ package struct StatusCommand: AsyncParsableCommand {
             print(states, to: output)
             if !leaders.isEmpty {
                 let names = leaders.joined(separator: " and ")
-                output.line(output.bad("\(names) each lead: \(EnsembleView.splitAdvice)"))
+                let verb =
+                    states.contains { $0.now.mode == "standalone" } ? "accept writes" : "lead"
+                output.line(output.bad("\(names) each \(verb): \(EnsembleView.splitAdvice)"))
             }
         }
         try output.finish()
@@ -68,13 +75,14 @@ package struct StatusCommand: AsyncParsableCommand {
         }
     }
 
-    /// The names of the leaders, if there are several.
+    /// The names of the leaders and of any standalone servers beside them, if there are several.
     private func rivals(among states: [MemberFacts], at hosts: [Host]) -> [String] {
         let leading = states.indices.filter { states[$0].now.mode == "leader" }
         let distinct = leading.filter { index in
             !leading.contains { $0 < index && hosts[$0].isSame(as: hosts[index]) }
         }
-        let names = distinct.map { states[$0] }.distinctLeaders.map(\.name)
+        let standalone = leading.isEmpty ? [] : states.filter { $0.now.mode == "standalone" }
+        let names = (distinct.map { states[$0] }.distinctLeaders + standalone).map(\.name)
         return names.count > 1 ? names : []
     }
 
@@ -96,6 +104,7 @@ package struct StatusCommand: AsyncParsableCommand {
         for state in states {
             guard let reason = state.reasonNotServing else { continue }
             output.line(output.bad("\(state.name) \(reason)"))
+            if let waiting = state.now.waiting { output.line("  \(waiting)") }
         }
     }
 }
@@ -128,6 +137,7 @@ extension MemberFacts {
         if let clients { json.add("clients", clients) }
         if let release { json.add("version", release) }
         if let reasonNotServing { json.add("reason", reasonNotServing) }
+        if let waiting = now.waiting { json.add("waiting", waiting) }
         if rivals.contains(name) { json.add("otherLeaders", rivals.filter { $0 != name }) }
         json.endObject()
     }

@@ -52,6 +52,17 @@ struct EnsembleSurvey: Sendable {
         EnsembleView(members, servers: servers.map(\.facts), unresponsive: unresponsive)
     }
 
+    /// The same, with what the servers without a leader are waiting for.
+    func addingWaitReasons(_ probe: ServerProbe) async -> EnsembleSurvey {
+        var survey = self
+        survey.servers = await servers.concurrentMap {
+            Server(
+                endpoint: $0.endpoint,
+                facts: await probe.addingWaitReason(to: $0.facts, at: $0.endpoint))
+        }
+        return survey
+    }
+
     private mutating func matchNamedServers(_ locator: MemberLocator) {
         for index in servers.indices {
             let host = servers[index].endpoint.host

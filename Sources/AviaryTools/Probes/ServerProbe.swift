@@ -78,6 +78,16 @@ struct ServerProbe: Sendable {
         return EnsembleSurvey.Server(endpoint: endpoint, facts: facts)
     }
 
+    /// Adds what a server without a leader is waiting for. Apache's servers log the word as an error, so
+    /// this is not for polling.
+    func addingWaitReason(to facts: MemberFacts, at endpoint: MemberLocator.Endpoint) async
+        -> MemberFacts
+    {
+        var facts = facts
+        if facts.now.isLeaderless { await ask(["wait"], endpoint, into: &facts.now) }
+        return facts
+    }
+
     func ask(
         _ words: [String], _ endpoint: MemberLocator.Endpoint, into sample: inout MemberSample
     ) async {

@@ -214,6 +214,29 @@ class Salvage(DeploymentCase, ToolCase):
         self.assertEqual(self.written, self.survivor.nodes())
 
 
+class Advice(DeploymentCase, ToolCase):
+    def test_a_standalone_server_beside_a_leader_fails_the_status(self):
+        *pair, alone = self.hosts
+        for host in pair:
+            host.configure(pair)
+        alone.configure([], "clientPort=2181")
+        self.start(*self.hosts)
+        leader, _ = self.serving(*pair)
+        self.assertIn("each accept writes", self.ends(1, "status", leader.hosts, alone.hosts))
+        self.assertEqual([[alone.hosts], [leader.hosts]],
+                         [each["otherLeaders"] for each in self.lines("status", leader.hosts, alone.hosts, code=1)])
+        self.ends(0, "status", alone.hosts, alone.hosts)
+
+    def test_status_says_why_a_member_waits(self):
+        first = self.hosts[0]
+        first.configure(self.hosts, "foundWithAllVoters=true")
+        first.spawn()
+        reason = "waiting for servers 2, 3"
+        wait(lambda: reason in self.ends(1, "status", first.hosts), "the reason")
+        self.assertIn(reason, self.value("status", first.hosts, code=1)["waiting"])
+        self.assertIn(reason, self.run_tool("ensemble", "status", "--server", first.hosts).stderr)
+
+
 class Places(ToolCase):
     def test_tools_look_where_the_server_does(self):
         shutil.copytree(harness.FIXTURES / "storage/01b-history-standalone/data/version-2", self.folder / "data")
