@@ -84,7 +84,9 @@ extension DoctorCheck {
         let alone = facts.serving.filter { $0.now.mode == "standalone" }.map(\.name)
         let leaders = facts.members.distinctLeaders.map(\.name)
         let advice =
-            "Give all the same server.N lines. Save every tree before you restart the wrong one."
+            "Back up every tree, and choose the one to keep. Stop the other servers, run aviary data set-aside "
+            + "on each, and start them with the server.N lines of those that you keep. Add any that are "
+            + "no longer members with aviary ensemble add."
         let isSplit = !alone.isEmpty && facts.serving.count > 1 || leaders.count > 1
         guard isSplit else {
             // During an election, one sample may have followers of the old leader and the new one.
@@ -234,7 +236,9 @@ extension DoctorCheck {
                     .serious,
                     "\(names) \(names.contains(",") ? "have" : "has") another list of members than "
                         + "\(reference).",
-                    "Copy the list of the majority to the others, and restart them."
+                    facts.members.distinctLeaders.count > 1
+                        ? "They have different leaders, so first choose the tree to keep: see two-trees."
+                        : "Copy the list of the majority to the others, and restart them."
                 ))
         }
         return .all(found)

@@ -27,6 +27,9 @@ package struct EnsembleView: Sendable {
         /// What it is waiting for, if it was asked and has said.
         package var waiting: String?
 
+        /// Whether it has said that it will not follow the leader.
+        package var hasConflict: Bool { waiting?.contains("conflicts with the leader") == true }
+
         package init(_ state: State, mode: String? = nil) {
             self.state = state
             self.mode = mode

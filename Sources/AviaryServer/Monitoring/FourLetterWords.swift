@@ -102,7 +102,9 @@ final class FourLetterWords: Sendable {
         }
         let explanation =
             isExcluded
-            ? "this member's data conflicts with the leader's; see \"A member that does not join\" in operate.md"
+            ? "this member's data conflicts with the leader's. If the ensemble has the right data, stop this "
+                + "member, run `aviary data set-aside` on it, and start it again. Otherwise see \"A member "
+                + "that does not join\" in operate.md"
             : waiting?.explanation(at: Instant(milliseconds: now))
         return explanation.map { "Waiting: \($0)\n" } ?? "Nothing to report\n"
     }

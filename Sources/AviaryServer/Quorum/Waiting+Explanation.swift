@@ -37,7 +37,8 @@ extension QuorumPeer.Waiting {
             return
                 "the data of \(damaged.named) is corrupt, and may have the only copy of acknowledged writes, "
                 + "so no leader can repair it. Check that the disks are mounted. Otherwise restore a backup, "
-                + "or accept the loss with \(command) and its flag --salvage"
+                + "or accept the loss with \(command) and its flag --salvage. If another member already "
+                + "serves after that, stop the corrupt ones, and run `aviary data set-aside` on each"
         case .conflict:
             return "no quorum, and the members' histories conflict; see this member's log"
         }

@@ -64,17 +64,26 @@ struct EnsembleClient: Sendable {
 
     /// Commits `next`, unless someone else has changed the members since `previous`.
     ///
+    /// - Parameter quorumLimit: shortens the wait for a quorum of `next` to connect to the leader.
     /// - Returns: `next` with its version.
     func change(
-        from previous: EnsembleConfiguration, to next: EnsembleConfiguration
+        from previous: EnsembleConfiguration, to next: EnsembleConfiguration,
+        quorumLimit: Duration = retryLimit
     ) async throws -> EnsembleConfiguration {
-        try await withSession { zk in
+        let deadline = ContinuousClock.now + quorumLimit
+        return try await withSession { zk in
             // An earlier attempt may have succeeded without its answer arriving.
             var current = try await Self.committed(zk)
             if current.version == previous.version {
-                let answer = try await zk.reconfig(
-                    members: next.lines, version: previous.version.rawValue)
-                current = try EnsembleConfiguration(received: ByteString(answer.data))
+                do {
+                    let answer = try await zk.reconfig(
+                        members: next.lines, version: previous.version.rawValue)
+                    current = try EnsembleConfiguration(received: ByteString(answer.data))
+                } catch let error as ClientError
+                    where error.refusal == .newConfigNoQuorum && ContinuousClock.now > deadline
+                {
+                    throw EnsembleRefusal(reason: "\(error)")
+                }
             }
             guard current.hasSameVotes(as: next) else {
                 throw Failure(description: "someone else has changed the members meanwhile")

@@ -98,18 +98,28 @@ struct EnsembleRun: Sendable {
         for (index, step) in plan.steps.enumerated() {
             do {
                 if step.after.members != current.members {
-                    current = try await client.change(from: current, to: step.after)
+                    current = try await client.change(
+                        from: current, to: step.after, quorumLimit: catchUpLimit)
                 }
                 try await wait(for: step.awaited, in: current, limit: catchUpLimit)
             } catch {
                 let reason =
                     "step \(index + 1) failed: \((error as? EnsembleRefusal)?.reason ?? "\(error)")"
                 try await rollBack(from: start + index + 1, after: reason)
-                throw EnsembleRefusal(reason: "\(reason); the change was rolled back")
+                let waiting = await waitReason(of: step.awaited, in: step.after)
+                throw EnsembleRefusal(reason: "\(reason); the change was rolled back\(waiting)")
             }
             report(index, asJSON: asJSON)
         }
         try await client.withSession { try await EnsembleJournal.delete($0) }
+    }
+
+    /// A sentence to append to a failure; empty if the server gives no reason.
+    private func waitReason(of id: ServerID?, in members: EnsembleConfiguration) async -> String {
+        guard let id, let waiting = await client.viewWithWaitReasons(of: members)[id].waiting else {
+            return ""
+        }
+        return ". Server \(id) reports: \(waiting)"
     }
 
     /// A closed standard output is no reason to stop halfway.
@@ -168,10 +178,15 @@ struct EnsembleRun: Sendable {
             try await Task.sleep(for: EnsembleClient.pollInterval)
             status = await client.view(of: members)[id]
         }
+        if status.state == .looking { status = await client.viewWithWaitReasons(of: members)[id] }
+        if status.hasConflict, let waiting = status.waiting {
+            throw EnsembleRefusal(reason: "server \(id) cannot join: \(waiting)")
+        }
         if status.mode == "standalone" || status.mode == "leader" {
             throw EnsembleRefusal(
-                reason: "server \(id) serves a tree of its own; restart it with an empty data "
-                    + "directory and the lines of the members in its zoo.cfg")
+                reason:
+                    "server \(id) serves a tree of its own; stop it, run `aviary data set-aside` "
+                    + "on it, and start it with the lines of the members in its zoo.cfg")
         }
         try await checkClientAddress(of: newcomer, in: members)
         try await checkSecureAddress(of: newcomer, in: members)

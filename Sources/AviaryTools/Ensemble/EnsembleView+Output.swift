@@ -7,7 +7,8 @@ import Zab
 /// The output of `aviary ensemble status`.
 extension EnsembleView {
     static let splitAdvice =
-        "clients see different trees; back up both, and stop the servers that have the wrong one"
+        "clients see different trees; back up both, stop the servers that have the wrong one, and run "
+        + "`aviary data set-aside` on each before it starts again"
 
     func print(to output: Output) {
         var table = TextTable([

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import time
 
 import harness
 from harness import damage, manual
@@ -235,6 +236,63 @@ class Advice(DeploymentCase, ToolCase):
         wait(lambda: reason in self.ends(1, "status", first.hosts), "the reason")
         self.assertIn(reason, self.value("status", first.hosts, code=1)["waiting"])
         self.assertIn(reason, self.run_tool("ensemble", "status", "--server", first.hosts).stderr)
+
+    def recover_without_the_others(self):
+        survivor, *others = self.deploy(*GROWING)
+        survivor.write()
+        for host in self.hosts:
+            host.terminate()
+        lost = ",".join(str(host.number) for host in others)
+        self.ends(0, "data", "recover-quorum", survivor.configuration, "--lost", lost)
+        self.start(survivor)
+        survivor.write()
+        return survivor, others
+
+    def add(self, host, survivor):
+        """Returns why the host was not added."""
+        began = time.monotonic()
+        run = self.run_tool("ensemble", "add", host.line.removeprefix("server."), "--server", survivor.hosts,
+                            "--timeout", 1)
+        self.assertEqual(1, run.returncode, run.stderr)
+        self.assertLess(time.monotonic() - began, 20)
+        return run.stderr
+
+    def test_former_members_with_their_old_data_are_told_to_set_it_aside(self):
+        survivor, (first, second) = self.recover_without_the_others()
+        first.spawn()
+        first.wait_for_log("will not follow the leader")
+        self.assertRegex(self.add(first, survivor), "cannot join.*aviary data set-aside")
+        self.start(second)
+        self.serving(first, second)
+        servers = [host.hosts for host in self.hosts]
+        self.assertIn("aviary data set-aside", self.ends(1, "status", *servers))
+        findings = self.lines("doctor", *servers, "--seconds", 0, "--only", "two-trees,settings-differ", code=1)
+        advice = {each["check"]: each["advice"] for each in findings}
+        self.assertIn("aviary data set-aside", advice["two-trees"])
+        self.assertNotIn("Copy the list", advice["settings-differ"])
+
+    def test_corrupt_former_members_are_told_to_set_their_data_aside(self):
+        survivor, others = self.recover_without_the_others()
+        for host in others:
+            damage.flip_bit(max(host.logs.glob("version-2/log.*")))
+            host.spawn()
+        wait(lambda: "aviary data set-aside" in self.ends(1, "status", others[0].hosts), "the advice")
+        self.assertRegex(self.add(others[0], survivor), "aviary data set-aside")
+
+    def test_ensemble_status_says_why_a_member_stays_out(self):
+        leader, _, apart = self.deploy(*GROWING)
+        leader.write()
+        apart.terminate()
+        apart.configure([], "clientPort=2181")
+        self.start(apart)
+        apart.write()
+        apart.terminate()
+        apart.configure(self.hosts, *GROWING)
+        apart.spawn()
+        apart.wait_for_log("will not follow the leader")
+        command = ("ensemble", "status", "--server", leader.hosts)
+        self.assertIn(f"server {apart.number}: this member's data conflicts", self.ends(0, *command))
+        self.assertEqual([apart.number], [each["id"] for each in self.value(*command)["members"] if "waiting" in each])
 
 
 class Places(ToolCase):
