@@ -113,6 +113,11 @@ package struct BackupCommand: AsyncParsableCommand {
         } catch {
             target.abandon(inner: Recovery.versionDirectory)
             if error is ExitCode || error is ValidationError { throw error }
+            if let error = error as? StorageError, error.isDamage, source != nil {
+                throw ToolExit.found(
+                    "\(error.message). To keep the damaged files, copy dataDir and dataLogDir with cp -a"
+                )
+            }
             throw (error as? StorageError).map(ToolExit.because) ?? ToolExit.unusable("\(error)")
         }
         let output = Output()

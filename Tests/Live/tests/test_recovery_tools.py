@@ -162,6 +162,9 @@ class Salvage(DeploymentCase, ToolCase):
         content[broken["offset"] + 70] ^= 1
         log.write_bytes(content)
         self.ends(1, "data", "verify", self.survivor.configuration)
+        backup = self.run_tool("backup", self.survivor.configuration, self.folder / "backup")
+        self.assertEqual(1, backup.returncode)
+        self.assertIn("cp -a", backup.stderr)
         discarded, report = self.salvage()
         self.assertEqual(names[3:], [each["path"][1:] for each in discarded if "path" in each])
         self.assertEqual(int(broken["zxid"], 16) - 1, int(report["lastZxid"], 16))
