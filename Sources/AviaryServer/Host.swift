@@ -64,6 +64,7 @@ final class Host: Sendable {
     private let voterNotices = Mutex(NoticePace(perMinute: 1))
     private let lastWaiting = Mutex<QuorumPeer.Waiting?>(nil)
     private let lastLoss = Mutex<Zxid?>(nil)
+    private let leaderRefusal = Mutex(false)
     /// What to do when this server must not go on.
     private let failed: @Sendable (LaunchError) -> Void
 
@@ -269,6 +270,9 @@ final class Host: Sendable {
     /// The end of this server's log when it last won an election that may have lost writes.
     var possibleLoss: Zxid? { lastLoss.withLock { $0 } }
 
+    /// Whether this member has refused a leader that lacks committed transactions, and has had no role since.
+    var hasRefusedLeader: Bool { leaderRefusal.withLock { $0 } }
+
     var diskStatistics: DiskStatistics { disk.statistics }
     var isLogWritable: Bool { disk.isLogWritable }
     var isDataDirWritable: Bool { disk.isDataDirWritable }
@@ -381,9 +385,12 @@ final class Host: Sendable {
         case .treeChanged(let type, let path, let zxid, let audience):
             treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, audience)
         case .kerberosToken(let id): checkKerberosToken(of: id)
-        case .roleChanged(let role): tell(role)
+        case .roleChanged(let role):
+            if role != .looking { leaderRefusal.withLock { $0 = false } }
+            tell(role)
         case .quorum(let report):
             if case .writesMayBeLost(let last, _) = report { lastLoss.withLock { $0 = last } }
+            if case .resigned(.committedMissing) = report { leaderRefusal.withLock { $0 = true } }
             logger.log(report, dataArguments: disk.dataArguments)
         case .readOnlyBegun: logger.notice("serving in read-only mode until there is a quorum")
         case .unreadableTransaction(let zxid, let error):

@@ -101,7 +101,7 @@ final class FourLetterWords: Sendable {
             (core.isExcluded && core.role == .looking, core.waiting, now.monotonicMilliseconds)
         }
         let explanation =
-            isExcluded
+            isExcluded || waiting == nil && host.hasRefusedLeader
             ? "this member's data conflicts with the leader's. If the ensemble has the right data, stop this "
                 + "member, run `aviary data set-aside` on it, and start it again. Otherwise see \"A member "
                 + "that does not join\" in operate.md"
