@@ -282,6 +282,15 @@ class Advice(DeploymentCase, ToolCase):
         wait(lambda: "aviary data set-aside" in self.ends(1, "status", others[0].hosts), "the advice")
         self.assertRegex(self.add(others[0], survivor), "aviary data set-aside")
 
+    def test_a_second_voter_that_cannot_connect_fails_within_the_timeout(self):
+        only, joining, _ = self.hosts
+        only.configure([only], *GROWING)
+        joining.configure([only, joining], *GROWING, "joinOnly=true")
+        self.start(only)
+        with self.dropping([(only, joining), (joining, only)]):
+            joining.spawn()
+            self.assertRegex(self.add(joining, only), "rolled back. Server 2 reports: .*joinOnly is set")
+
     def test_ensemble_status_says_why_a_member_stays_out(self):
         leader, _, apart = self.deploy(*GROWING)
         leader.write()
