@@ -5,7 +5,7 @@ import Zab
 extension DoctorCheck {
     static let membership = [
         gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
-        elections, unfinishedChange,
+        elections, unfinishedChange, lostWrites,
     ]
 
     private static let gone = DoctorCheck("gone", comparesMembers: true) { facts in
@@ -84,7 +84,9 @@ extension DoctorCheck {
         let alone = facts.serving.filter { $0.now.mode == "standalone" }.map(\.name)
         let leaders = facts.members.distinctLeaders.map(\.name)
         let advice =
-            "Give all the same server.N lines. Save every tree before you restart the wrong one."
+            "Back up every tree, and choose the one to keep. Stop the other servers, run aviary data set-aside "
+            + "on each, and start them with the server.N lines of those that you keep. Add any that are "
+            + "no longer members with aviary ensemble add."
         let isSplit = !alone.isEmpty && facts.serving.count > 1 || leaders.count > 1
         guard isSplit else {
             // During an election, one sample may have followers of the old leader and the new one.
@@ -101,6 +103,18 @@ extension DoctorCheck {
         let names = (alone + (leaders.count > 1 || !alone.isEmpty ? leaders : []))
             .joined(separator: " and ")
         return .all([(.serious, "\(names) each serve alone: clients see different trees.", advice)])
+    }
+
+    private static let lostWrites = ofValues("lost-writes") { member, _ in
+        guard let last = member.now.values?["possible_data_loss_after_zxid"].flatMap({ Int64($0) })
+        else { return nil }
+        return (
+            .serious,
+            "\(member.name) was elected while a quorum of the voters had missing or incomplete data: any "
+                + "acknowledged writes after \(Zxid(last)) are lost.",
+            "Its log names those voters. If their old data still exists, or a later backup does, see \"An "
+                + "ensemble that waits\" in operate.md. To clear this finding, send srst to this server, or restart it."
+        )
     }
 
     private static let noSpare = DoctorCheck("no-spare") { facts in
@@ -222,7 +236,9 @@ extension DoctorCheck {
                     .serious,
                     "\(names) \(names.contains(",") ? "have" : "has") another list of members than "
                         + "\(reference).",
-                    "Copy the list of the majority to the others, and restart them."
+                    facts.members.distinctLeaders.count > 1
+                        ? "They have different leaders, so first choose the tree to keep: see two-trees."
+                        : "Copy the list of the majority to the others, and restart them."
                 ))
         }
         return .all(found)

@@ -133,7 +133,12 @@ package struct QuorumPeer: ~Copyable, Sendable {
     package var isWaitingForDisk: Bool { phase.part == .leaving }
 
     /// Whether the others have a leader whose history conflicts with this server's.
-    package var isExcluded: Bool { election.isExcluded }
+    package var isExcluded: Bool {
+        // A damaged member shows no log in its votes, so it learns of a conflict only from the leader.
+        guard case .committedMissing = lastResignation, role == .looking, waiting == nil
+        else { return election.isExcluded }
+        return true
+    }
 
     /// What keeps the voters from electing a leader; nil if nothing does but their number.
     package var waiting: Waiting? { phase.part == .looking ? election.waiting : nil }

@@ -7,7 +7,8 @@ import Zab
 /// The output of `aviary ensemble status`.
 extension EnsembleView {
     static let splitAdvice =
-        "clients see different trees; back up both, and stop the servers that have the wrong one"
+        "clients see different trees; back up both, stop the servers that have the wrong one, and run "
+        + "`aviary data set-aside` on each before it starts again"
 
     func print(to output: Output) {
         var table = TextTable([
@@ -22,6 +23,9 @@ extension EnsembleView {
             ])
         }
         for line in table.lines(emphasize: output.bold) { output.line(line) }
+        for id in configuration.ids {
+            if let waiting = self[id].waiting { output.line("server \(id): \(waiting)") }
+        }
         let voters = configuration.voters
         let unknown = voters.filter { self[$0].state == .unknown }
         if let split {
@@ -55,6 +59,7 @@ extension EnsembleView {
             if let zxid = status.zxid {
                 json.add("zxid", hexadecimal: UInt64(bitPattern: zxid.rawValue))
             }
+            if let waiting = status.waiting { json.add("waiting", waiting) }
             json.add("peers", member.peersText)
             json.add("clients", member.clientsText)
             json.add("voter", !member.isObserver)

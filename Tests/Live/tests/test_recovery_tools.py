@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import time
 
 import harness
 from harness import damage, manual
@@ -135,7 +136,7 @@ class Salvage(DeploymentCase, ToolCase):
         self.command = ("data", "recover-quorum", self.survivor.configuration, "--lost", lost)
 
     def contents(self):
-        return {file: file.read_bytes() for file in (*self.files.iterdir(), *self.logs.iterdir())}
+        return {file: file.read_bytes() for file in (*self.files.glob("*"), *self.logs.iterdir())}
 
     def salvage(self):
         """Returns the discarded transactions, and the report."""
@@ -161,6 +162,9 @@ class Salvage(DeploymentCase, ToolCase):
         content[broken["offset"] + 70] ^= 1
         log.write_bytes(content)
         self.ends(1, "data", "verify", self.survivor.configuration)
+        backup = self.run_tool("backup", self.survivor.configuration, self.folder / "backup")
+        self.assertEqual(1, backup.returncode)
+        self.assertIn("cp -a", backup.stderr)
         discarded, report = self.salvage()
         self.assertEqual(names[3:], [each["path"][1:] for each in discarded if "path" in each])
         self.assertEqual(int(broken["zxid"], 16) - 1, int(report["lastZxid"], 16))
@@ -187,6 +191,17 @@ class Salvage(DeploymentCase, ToolCase):
         self.salvage()
         self.assertEqual(self.written, self.survivor.nodes())
 
+    def test_a_whole_log_beside_an_empty_data_directory(self):
+        shutil.rmtree(self.files)
+        self.files.mkdir()
+        self.salvage()
+        self.assertEqual(self.written, self.survivor.nodes())
+
+    def test_a_whole_log_beside_nothing_but_myid(self):
+        shutil.rmtree(self.files)
+        self.salvage()
+        self.assertEqual(self.written, self.survivor.nodes())
+
     def test_an_interrupted_repair(self):
         empty = (self.files / "snapshot.0").read_bytes()
         for file in (*self.files.glob("snapshot.*"), *self.logs.glob("log.*")):
@@ -201,6 +216,95 @@ class Salvage(DeploymentCase, ToolCase):
         (self.files / "recovering").touch()
         self.salvage()
         self.assertEqual(self.written, self.survivor.nodes())
+
+
+class Advice(DeploymentCase, ToolCase):
+    def test_a_standalone_server_beside_a_leader_fails_the_status(self):
+        *pair, alone = self.hosts
+        for host in pair:
+            host.configure(pair)
+        alone.configure([], "clientPort=2181")
+        self.start(*self.hosts)
+        leader, _ = self.serving(*pair)
+        self.assertIn("each accept writes", self.ends(1, "status", leader.hosts, alone.hosts))
+        self.assertEqual([[alone.hosts], [leader.hosts]],
+                         [each["otherLeaders"] for each in self.lines("status", leader.hosts, alone.hosts, code=1)])
+        self.ends(0, "status", alone.hosts, alone.hosts)
+
+    def test_status_says_why_a_member_waits(self):
+        first = self.hosts[0]
+        first.configure(self.hosts, "foundWithAllVoters=true")
+        first.spawn()
+        reason = "waiting for servers 2, 3"
+        wait(lambda: reason in self.ends(1, "status", first.hosts), "the reason")
+        self.assertIn(reason, self.value("status", first.hosts, code=1)["waiting"])
+        self.assertIn(reason, self.run_tool("ensemble", "status", "--server", first.hosts).stderr)
+
+    def recover_without_the_others(self):
+        survivor, *others = self.deploy(*GROWING)
+        survivor.write()
+        for host in self.hosts:
+            host.terminate()
+        lost = ",".join(str(host.number) for host in others)
+        self.ends(0, "data", "recover-quorum", survivor.configuration, "--lost", lost)
+        self.start(survivor)
+        survivor.write()
+        return survivor, others
+
+    def add(self, host, survivor):
+        """Returns why the host was not added."""
+        began = time.monotonic()
+        run = self.run_tool("ensemble", "add", host.line.removeprefix("server."), "--server", survivor.hosts,
+                            "--timeout", 1)
+        self.assertEqual(1, run.returncode, run.stderr)
+        self.assertLess(time.monotonic() - began, 20)
+        return run.stderr
+
+    def test_former_members_with_their_old_data_are_told_to_set_it_aside(self):
+        survivor, (first, second) = self.recover_without_the_others()
+        first.spawn()
+        first.wait_for_log("will not follow the leader")
+        self.assertRegex(self.add(first, survivor), "cannot join.*aviary data set-aside")
+        self.start(second)
+        self.serving(first, second)
+        servers = [host.hosts for host in self.hosts]
+        self.assertIn("aviary data set-aside", self.ends(1, "status", *servers))
+        findings = self.lines("doctor", *servers, "--seconds", 0, "--only", "two-trees,settings-differ", code=1)
+        advice = {each["check"]: each["advice"] for each in findings}
+        self.assertIn("aviary data set-aside", advice["two-trees"])
+        self.assertNotIn("Copy the list", advice["settings-differ"])
+
+    def test_corrupt_former_members_are_told_to_set_their_data_aside(self):
+        survivor, others = self.recover_without_the_others()
+        for host in others:
+            damage.flip_bit(max(host.logs.glob("version-2/log.*")))
+            host.spawn()
+        wait(lambda: "aviary data set-aside" in self.ends(1, "status", others[0].hosts), "the advice")
+        self.assertRegex(self.add(others[0], survivor), "aviary data set-aside")
+
+    def test_a_second_voter_that_cannot_connect_fails_within_the_timeout(self):
+        only, joining, _ = self.hosts
+        only.configure([only], *GROWING)
+        joining.configure([only, joining], *GROWING, "joinOnly=true")
+        self.start(only)
+        with self.dropping([(only, joining), (joining, only)]):
+            joining.spawn()
+            self.assertRegex(self.add(joining, only), "rolled back. Server 2 reports: .*joinOnly is set")
+
+    def test_ensemble_status_says_why_a_member_stays_out(self):
+        leader, _, apart = self.deploy(*GROWING)
+        leader.write()
+        apart.terminate()
+        apart.configure([], "clientPort=2181")
+        self.start(apart)
+        apart.write()
+        apart.terminate()
+        apart.configure(self.hosts, *GROWING)
+        apart.spawn()
+        apart.wait_for_log("will not follow the leader")
+        command = ("ensemble", "status", "--server", leader.hosts)
+        self.assertIn(f"server {apart.number}: this member's data conflicts", self.ends(0, *command))
+        self.assertEqual([apart.number], [each["id"] for each in self.value(*command)["members"] if "waiting" in each])
 
 
 class Places(ToolCase):
