@@ -60,7 +60,8 @@ groups:
           finding: two-trees
           summary: "{{ $value }} members of {{ $labels.job }} lead: clients see different trees."
           description: >-
-            Give all the same server.N lines. Save every tree before you restart the wrong one.
+            Stop the wrong one and save its tree. Give it the right server.N lines, and run `aviary data set-aside`
+            on it before you start it again.
 
       - alert: ZooKeeperNoSpare
         # A removed member keeps following until it is stopped, and has no vote.

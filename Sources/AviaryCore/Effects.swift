@@ -43,6 +43,8 @@ package struct StepEffects: ~Copyable, Sendable {
         indirect case sendSnapshot(Zxid, TreeSnapshot, LinkID)
         /// Answered by `QuorumPeer.Event.logRead`.
         case readLog(from: Zxid, through: Zxid, LinkID)
+        /// Answered by `QuorumPeer.Event.learnerDrained`.
+        case awaitDrain(LinkID)
         case disconnectLearner(LinkID)
         /// Disconnects all learners, and refuses new ones until the next `listen`.
         case disconnectLearners

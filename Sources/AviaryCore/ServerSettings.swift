@@ -48,6 +48,9 @@ package struct ServerSettings: Hashable, Sendable {
     package var maximumWaitingBytes = 8 << 20
     /// The same for all connections together.
     package var maximumOutstandingBytes = 128 << 20
+    /// Bytes of this server's writes in flight beyond which a connection with pending requests is not read; twice
+    /// as many hold back any large request. It bounds the backlog on links between members, and the work of a commit.
+    package var writeWindowBytes = 2 << 20
     /// Maximum reply bytes that one socket read may produce before the next frame waits for them to
     /// be sent: small requests can have large replies.
     package var maximumReplyBatchBytes = 1 << 20

@@ -326,9 +326,11 @@ final class Host: Sendable {
         state.effects.clients.removeAllForReuse()
         if !state.effects.notices.isEmpty { swap(&wakeUps.notices, &state.effects.notices) }
         let deadline = state.core.deadline
-        if deadline < state.timerDue ?? .max, !state.isStopped {
-            state.timerDue = deadline
-            wakeUps.timer = deadline
+        if deadline < state.timerDue ?? .max, !state.isStopped, !state.hasWaited {
+            // A pause shows as a late timer, so a member's is never far away.
+            let soon = Clock.now.monotonicMilliseconds + Self.memberTimerMilliseconds
+            state.timerDue = state.core.isMember ? min(deadline, soon) : deadline
+            wakeUps.timer = state.timerDue
         }
     }
 
@@ -440,6 +442,7 @@ final class Host: Sendable {
         loops[0].scheduleTask(in: .milliseconds(delay)) { self.timerFired() }
     }
 
+    private static let memberTimerMilliseconds: Int64 = 250
     private static let lateMilliseconds: Int64 = 500
     private static let graceMilliseconds: Int64 = 200
     /// Source: JvmPauseMonitor, ZooKeeper 3.9.5.
@@ -447,20 +450,27 @@ final class Host: Sendable {
 
     private func timerFired() {
         let now = Clock.now.monotonicMilliseconds
-        let (isStopped, isLate) = state.withLock { state in
+        let (isIgnored, isLate) = state.withLock { state in
             let late = now - (state.timerDue ?? now)
+            // Timers from before a pause do not shorten its grace period.
+            if state.hasWaited, late < 0 { return (true, false) }
             let isLate = late > Self.lateMilliseconds && !state.hasWaited
             if isLate && late >= Self.pauseMilliseconds { state.pauses.add(late) }
             state.hasWaited = isLate
             state.timerDue = isLate ? now + Self.graceMilliseconds : nil
             return (state.isStopped, isLate)
         }
-        if isStopped { return }
+        if isIgnored { return }
         if isLate {
             // The process was suspended or starved. Read the sockets first, or sessions would
             // expire while their pings are still unread.
             logger.warning("the server was paused; delaying session expiry")
-            return scheduleTimer(now + Self.graceMilliseconds)
+            scheduleTimer(now + Self.graceMilliseconds)
+            // If the whole ensemble was paused, this is what the followers' grace period waits for.
+            return enter { core, effects, now in
+                guard core.isMember, core.role == .leading else { return }
+                core.step(.quorum(.confirmLeadership), at: now, into: &effects)
+            }
         }
         enter { core, effects, now in core.step(.deadlinePassed, at: now, into: &effects) }
     }

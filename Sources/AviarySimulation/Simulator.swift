@@ -67,7 +67,11 @@ package final class Simulator {
             knobs.useDefaults(externalClients: externalClients)
         } else {
             knobs.drawRare(&rare)
-            if scenario == nil { knobs.drawDeployment(&rare) }
+            if scenario == nil {
+                knobs.drawDeployment(&rare)
+                var limits = SeededRandom(seed: seed &* 31)
+                knobs.drawLimits(&limits)
+            }
         }
         for setting in scenario?.settings ?? [] { knobs.set(setting.name, to: setting.value) }
         script = scenario?.faults ?? []

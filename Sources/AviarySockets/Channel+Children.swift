@@ -23,10 +23,14 @@ extension Channel {
 extension Channel {
     /// Closes with a TCP reset: data that was not sent yet is lost.
     package func closeWithReset() {
-        guard let options = self as? any SocketOptionProvider else { return close(promise: nil) }
-        options.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in
-            self.close(promise: nil)
-        }
+        resetOnClose().whenComplete { _ in self.close(promise: nil) }
+    }
+
+    /// Makes any close a TCP reset, also the one at the end of the process.
+    @discardableResult
+    package func resetOnClose() -> EventLoopFuture<Void> {
+        (self as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
+            ?? eventLoop.makeSucceededVoidFuture()
     }
 }
 

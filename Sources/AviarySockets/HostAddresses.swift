@@ -11,6 +11,8 @@ package import NIOCore
 /// A host name that does not resolve.
 package struct UnknownHost: Error, CustomStringConvertible {
     package let description: String
+    /// No name server gave an answer, as opposed to one saying that the name does not exist.
+    package var isTemporary = false
 }
 
 extension SocketAddress {
@@ -26,7 +28,9 @@ extension SocketAddress {
         let code = unsafe getaddrinfo(name, String(port), &hint, &first)
         guard code == 0 else {
             let reason = unsafe String(cString: gai_strerror(code))
-            throw UnknownHost(description: "\(name) has no address (\(reason))")
+            throw UnknownHost(
+                description: "\(name) has no address (\(reason))",
+                isTemporary: [EAI_AGAIN, EAI_FAIL, EAI_SYSTEM].contains(code))
         }
         defer { unsafe freeaddrinfo(first) }
         var addresses: [SocketAddress] = []

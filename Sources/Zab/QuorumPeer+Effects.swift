@@ -76,17 +76,22 @@ extension QuorumPeer {
         case learnerLost(LinkID)
         /// It has taken a part of the tree that it is sent.
         case learnerProgressed(LinkID)
+        /// The answer to `awaitDrain`.
+        case learnerDrained(LinkID)
+        /// A part of a message has come from it.
+        case learnerSending(LinkID)
         /// In order, and without an acknowledgement behind anything else: what is acknowledged is
         /// committed within the step, what is asked for is done after it.
         case receivedFromLearner([LearnerMessage], LinkID)
-        /// What `readLog` asked for: from the last entry at or before the one zxid, through the
-        /// other. Nil if the log does not reach back so far, or is too long to be worth it.
+        /// What `readLog` asked for: one batch, from the last entry at or before the one zxid, and at
+        /// most through the other. Nil if the log does not reach back so far, or if a snapshot would be cheaper
+        /// and nothing was sent yet.
         case logRead([Proposal]?, LinkID)
 
         // The quorum port, to a learner.
         case leaderConnected(LinkID)
         case leaderLost(LinkID)
-        /// A part of its tree has come.
+        /// A part of its tree or of a message has come.
         case leaderProgressed(LinkID)
         /// In order.
         case receivedFromLeader([LeaderMessage], LinkID)
@@ -156,6 +161,8 @@ extension QuorumPeer {
         /// Send `snap` with this zxid and the tree as it is now.
         case sendSnapshot(Zxid, LinkID)
         case readLog(from: Zxid, through: Zxid, LinkID)
+        /// Answered by `learnerDrained` when the socket has taken everything that was sent before.
+        case awaitDrain(LinkID)
         case disconnectLearner(LinkID)
         /// All of them, and those that come until the next `listen`.
         case disconnectLearners

@@ -58,6 +58,8 @@ extension QuorumPeer {
         case slow(Zxid)
         /// Enough observers are brought up to date already.
         case tooMany
+        /// The log no longer has what it lacks, or cannot be read.
+        case logUnavailable(after: Zxid)
         /// An observer has forwarded a request of a session that was resumed elsewhere.
         case sessionMoved(SessionID)
     }

@@ -460,6 +460,8 @@ extension Leader {
         case .learnerConnected(let link): connected(link, at: now)
         case .learnerLost(let link): lost(link)
         case .learnerProgressed(let link): progressed(link, at: now)
+        case .learnerDrained(let link): drained(link, at: now, durable, into: &effects)
+        case .learnerSending(let link): receivedBytes(from: link, at: now)
         case .receivedFromLearner(let messages, let link):
             receive(messages, from: link, at: now, &durable, into: &effects)
         case .logRead(let log, let link):
@@ -501,9 +503,7 @@ extension Learner {
         case .leaderLost(let link):
             if link == self.link { lost(at: now) }
         case .leaderProgressed(let link):
-            guard link == self.link else { return }
-            heard(at: now)
-            progressed(at: now, into: &effects)
+            if link == self.link { receivedBytes(at: now, durable, into: &effects) }
         case .receivedFromLeader(let messages, let link):
             receive(messages, over: link, at: now, &durable, into: &effects)
         case .forward(let message): if isActive { send(message, into: &effects) }
@@ -512,6 +512,8 @@ extension Learner {
             observerMaster?.connected(link, at: now)
         case .learnerLost(let link): observerMaster?.lost(link)
         case .learnerProgressed(let link): observerMaster?.progressed(link, at: now)
+        case .learnerDrained(let link):
+            observerMaster?.drained(link, at: now, durable, into: &effects)
         case .receivedFromLearner(let messages, let link):
             observerMaster?.receive(messages, from: link, at: now, durable, into: &effects)
         case .logRead(let log, let link):
@@ -519,11 +521,13 @@ extension Learner {
                 durable.verified(log, settings), for: link, durable, into: &effects)
         case .answer(let message, let link):
             observerMaster?.answer(message, to: link, into: &effects)
-        case .deadlinePassed: deadlinePassed(at: now, into: &effects)
+        case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
         case .vote(let vote, let sender): heard(vote, from: sender, at: now, durable)
         case .voterLost(let server): if server == leader { isLeaderHeard = false }
         case .voterFound(let server): if server == leader { isLeaderHeard = true }
-        case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested: break
+        case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested,
+            .learnerSending:
+            break
         }
     }
 }

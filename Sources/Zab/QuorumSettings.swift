@@ -39,6 +39,11 @@ package struct QuorumSettings: Hashable, Sendable {
     package var connectToLearnerMasterLimit: Int64 = 0
     /// Committed proposals kept for learners that lag. `commitLogCount`.
     package var historyLimit = 500
+    /// The same in bytes; whichever is reached first applies.
+    package var historyByteLimit = 32 << 20
+    /// How much history is sent to a learner, or applied by it, in one step. One proposal may exceed it.
+    package var batchByteLimit = defaultBatchByteLimit
+    package static let defaultBatchByteLimit = 2 << 20
     /// Whether a learner with a diverged history is sent a snapshot rather than told to truncate,
     /// where that is safe.
     package var prefersSnapshots = true

@@ -1,6 +1,7 @@
 import AviaryWire
 import NIOCore
 import Testing
+import Zab
 
 @testable import AviaryCore
 
@@ -150,6 +151,20 @@ struct PipelineTests {
             }(), seed: 1)
         let due = (1...1000).filter { _ in policy.isDue(afterAppending: 100, nodes: 300) }
         #expect(due == [301, 602, 903])
+    }
+
+    @Test func `each part of a multi counts towards the next snapshot`() {
+        var settings = ServerSettings()
+        settings.snapCount = 10
+        var policy = SnapshotPolicy(settings: settings, seed: 1)
+        var bytes = ByteBuffer()
+        TxnHeader(session: .none, cxid: 0, zxid: Zxid(1), time: 0, type: .multi).write(to: &bytes)
+        bytes.writeInteger(Int32(10))
+        let count = Proposal(zxid: Zxid(1), bytes: bytes).operationCount
+        let due = (1...100).filter { _ in
+            policy.isDue(afterAppending: 100, operations: count, nodes: 300)
+        }
+        #expect(due == [31, 62, 93])
     }
 
     @Test func `a snapshot is ordered while writing goes on, and one at a time`() {

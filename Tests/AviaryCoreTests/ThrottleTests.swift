@@ -95,6 +95,24 @@ import Zab
         #expect(answered == 20)
     }
 
+    @Test func `all connections share the write window, and a small request passes it`() {
+        let harness = CoreHarness({ $0.writeWindowBytes = 12_000 })
+        let (modest, loaders) = (harness.client(), (0..<10).map { _ in harness.client() })
+        _ = modest.create("/a")
+        harness.persistsAtOnce = false
+        for loader in loaders { loader.send(sets(5, from: loader, bytes: 5000)) }
+        // Three of the first loader, and one each of those that fit into twice the window.
+        #expect(harness.core.outstandingCount == 5)
+        modest.send(sets(1, from: modest))
+        #expect(harness.core.outstandingCount == 6)
+        var answered = 0
+        for _ in 0..<50 {
+            harness.persist()
+            for loader in loaders { answered += loader.replies().count }
+        }
+        #expect(answered == 50)
+    }
+
     @Test func `reads behind a write wait in the number that their replies allow`() {
         let harness = CoreHarness({ $0.maximumWaitingBytes = 100_000 })
         let client = harness.client()

@@ -182,7 +182,7 @@ struct MemberRecoveryTests {
     ) throws -> [LoggedEntry]? {
         try LogHistory.read(
             from: Zxid(Int64(first)), through: Zxid(Int64(last)), limitBytes: limit,
-            in: member.directory.files())
+            in: member.directory.files())?.entries
     }
 
     @Test func `a history goes from the last entry at or before a zxid through another`() throws {
@@ -210,7 +210,7 @@ struct MemberRecoveryTests {
         let found = try LogHistory.read(
             from: Zxid(9), through: member.history.tree.lastProcessedZxid, limitBytes: .max,
             in: member.directory.files())
-        #expect(found == logged(member.history.entries[4...]))
+        #expect(found?.entries == logged(member.history.entries[4...]))
         let none = try LogHistory.read(
             from: Zxid(3), through: Zxid(1 << 32), limitBytes: .max, in: member.directory.files())
         #expect(none == nil)
@@ -222,6 +222,29 @@ struct MemberRecoveryTests {
         let size = member.history.entries[4..<15].reduce(0) { $0 + $1.payload.count }
         #expect(try history(member, 5, 15, limit: size)?.count == 11)
         #expect(try history(member, 5, 15, limit: size - 1) == nil)
+    }
+
+    @Test(arguments: [1, 200, 1000])
+    func `batches that each resume the last make up the history`(batchBytes: Int) throws {
+        var member = try MemberDirectory(seed: 15)
+        for _ in 0..<3 {
+            try member.append(10)
+            try member.log.roll()
+        }
+        var (entries, position): ([LoggedEntry], LogHistory.Position?) = ([], nil)
+        while case let first = entries.last?.zxid ?? Zxid(3), first < Zxid(28) {
+            let read = try LogHistory.read(
+                from: first, through: Zxid(28), batchBytes: batchBytes,
+                limitBytes: entries.isEmpty ? .max : nil, resumingAt: position,
+                in: member.directory.files())
+            let batch = try #require(read)
+            let sizes = batch.entries.dropFirst().map(\.payload.readableBytes)
+            try #require(batch.entries.first?.zxid == first && !sizes.isEmpty)
+            #expect(sizes.dropLast().reduce(0, +) < batchBytes)
+            entries += batch.entries.dropFirst()
+            position = batch.end
+        }
+        #expect(entries == logged(member.history.entries[3..<28]))
     }
 
     @Test func `H.11: a history with a gap is none`() throws {

@@ -113,6 +113,7 @@ struct ApacheHabitsTests {
         _ = bench.fromLearner(.ackEpoch(lastZxid: .zero, currentEpoch: 0), link: 10)
         bench.step(.epochsSaved)
         #expect(bench.fromLearner(.ack(zxid(1, 1)), link: 10) == [])
+        bench.step(.learnerDrained(LinkID(10)))
         #expect(bench.fromLearner(.ack(zxid(2, 0)), link: 10).contains(.changed(.leading)))
         #expect(bench.fromLearner(.ack(zxid(1, 2)), link: 10) == [])
         #expect(bench.peer.role == .leading)

@@ -267,6 +267,7 @@ struct LeaderTests {
         #expect(
             synchronize(&bench, link: 21, from: zxid(2, 0)).first
                 == .sendToLearner(.diff(zxid(2, 0)), LinkID(21)))
+        bench.step(.learnerDrained(LinkID(19)))
         _ = bench.fromLearner(.ack(zxid(2, 0)), link: 19)
         #expect(
             synchronize(&bench, link: 22, from: zxid(1, 1)).first
@@ -424,9 +425,70 @@ struct LeaderTests {
         let late = LinkID(11)
         #expect(
             bench.fromLearner(.ackEpoch(lastZxid: .zero, currentEpoch: 0), link: 11) == [
-                .sendSnapshot(zxid(2, 0), late), .sendToLearner(.proposal(next), late),
-                .sendToLearner(newLeader, late),
+                .sendSnapshot(zxid(2, 0), late), .awaitDrain(late),
             ])
+        #expect(
+            bench.step(.learnerDrained(late)) == [
+                .sendToLearner(.proposal(next), late), .sendToLearner(newLeader, late),
+            ])
+    }
+
+    /// Proposals are 8 bytes each, so a batch has two of them, and the history in memory three.
+    private func leadingInBatches() -> PeerBench {
+        leading { ($0.batchByteLimit, $0.historyByteLimit, $0.readsLog) = (16, 24, true) }
+    }
+
+    private func commit(_ counters: ClosedRange<Int64>, on bench: inout PeerBench) {
+        for counter in counters {
+            let effects = bench.step(.propose(proposal(zxid(2, counter))))
+            #expect(proposals(in: effects) == [], "nothing queues for a learner that is behind")
+            bench.step(.persisted(zxid(2, counter)))
+            _ = bench.fromLearner(.ack(zxid(2, counter)), link: 10)
+        }
+    }
+
+    private func proposals(in effects: [QuorumPeer.Effect]) -> [UInt32] {
+        effects.compactMap {
+            if case .sendToLearner(.proposal(let zxid, _), LinkID(11)) = $0 {
+                zxid.counter
+            } else {
+                nil
+            }
+        }
+    }
+
+    @Test func `writes during a snapshot follow it in batches, first from the log`() {
+        var bench = leadingInBatches()
+        let late = LinkID(11)
+        commit(1...1, on: &bench)
+        _ = bench.meet(2, link: 11)
+        _ = bench.fromLearner(.ackEpoch(lastZxid: .none, currentEpoch: 0), link: 11)
+        commit(2...8, on: &bench)
+        for first in [1, 3] as [Int64] {
+            #expect(
+                bench.step(.learnerDrained(late))
+                    == [.readLog(from: zxid(2, first), through: zxid(2, 5), late)])
+            let effects = bench.step(
+                .logRead((first...first + 2).map { proposal(zxid(2, $0)) }, late))
+            #expect(proposals(in: effects) == [UInt32(first) + 1, UInt32(first) + 2])
+            #expect(effects.last == .awaitDrain(late))
+        }
+        #expect(proposals(in: bench.step(.learnerDrained(late))) == [6, 7])
+        let last = bench.step(.learnerDrained(late))
+        #expect(proposals(in: last) == [8] && last.last == .sendToLearner(newLeader, late))
+        #expect(proposals(in: bench.step(.propose(proposal(zxid(2, 9))))) == [9])
+    }
+
+    @Test func `a learner is disconnected if the log fails in the middle of its history`() {
+        var bench = leadingInBatches()
+        let late = LinkID(11)
+        commit(1...8, on: &bench)
+        _ = bench.meet(2, link: 11)
+        _ = bench.fromLearner(.ackEpoch(lastZxid: zxid(2, 1), currentEpoch: 2), link: 11)
+        let first = bench.step(.logRead((1...3).map { proposal(zxid(2, $0)) }, late))
+        #expect(proposals(in: first) == [2, 3] && first.last == .awaitDrain(late))
+        bench.step(.learnerDrained(late))
+        #expect(bench.step(.logRead(nil, late)) == [.disconnectLearner(late)])
     }
 
     @Test func `the log is read for a learner that lags, and what came meanwhile follows`() {

@@ -15,6 +15,7 @@ final class SimulatedEnsemble {
         case toLeader(LearnerMessage, Int)
         case toLearner(LeaderMessage, Int)
         case snapshot(Zxid, [Entry], Int)
+        case drained(Int)
         /// One end of a connection hears that it is over.
         case lost(Int, atLeader: Bool)
         case disk(Int, life: Int)
@@ -75,6 +76,7 @@ final class SimulatedEnsemble {
         shared.leaderConnectDelay = 10
         shared.historyLimit = 1 + random.below(20)
         shared.readsLog = random.oneIn(2)
+        if seed % 3 == 0 { shared.batchByteLimit = 400 }
         shared.prefersSnapshots = random.oneIn(2)
         // Only the bypass of a lagging disk may apply anything ahead of the log.
         if seed % 2 == 1 { shared.disabled = [.diskBypass] }
@@ -131,6 +133,10 @@ final class SimulatedEnsemble {
             guard connections[id].isOpen else { return }
             members[connections[id].learner].receivedSnapshot = entries
             step(connections[id].learner, .snapshotReceived(zxid, connections[id].link))
+        case .drained(let id):
+            if connections[id].isOpen {
+                step(connections[id].leader, .learnerDrained(LinkID(UInt64(id))))
+            }
         case .lost(let id, let atLeader): lose(id, atLeader: atLeader)
         case .disk(let index, let life): workDisk(index, life)
         case .timer(let index, let life):
@@ -210,6 +216,7 @@ final class SimulatedEnsemble {
             transmit(.snapshot(zxid, members[index].tree, Int(link.rawValue)), on: link)
         case .readLog(let start, let end, let link):
             step(index, .logRead(readLog(of: index, from: start, through: end), link))
+        case .awaitDrain(let link): transmit(.drained(Int(link.rawValue)), on: link)
         case .disconnectLearner(let link): close(Int(link.rawValue), byLeader: true)
         case .sendToLeader(let message, let link):
             if let id = connection(of: index, link) {

@@ -66,10 +66,73 @@ struct StalledLeaderTests {
         #expect(bench.peer.lastResignation == .leaderStalled)
     }
 
-    @Test func `a follower leaves a leader that commits nothing and does not hear it`() {
+    @Test func `a follower stays while its commit and its echoes wait in a backlog`() {
         var bench = awaitingCommit()
-        ping(&bench, for: 1750, isHeard: false)
-        #expect(bench.peer.lastResignation == .leaderSilent)
+        ping(&bench, for: 5000, isHeard: false)
+        hearLooking(2, &bench)
+        #expect(bench.peer.role == .following(ServerID(3)))
+    }
+
+    @Test func `a follower answers again while a long message arrives, for at most syncLimit`() {
+        var bench = awaitingCommit()
+        ping(&bench, for: 250)
+        var answers = 0
+        while bench.peer.role != .looking, bench.time < 60_000 {
+            _ = bench.pass(250)
+            let effects = bench.step(.leaderProgressed(LinkID(1)))
+            if effects.contains(.answerPing(zxid(1, 1), LinkID(1))) { answers += 1 }
+        }
+        #expect((11_000...12_000).contains(bench.time) && answers >= 20)
+    }
+
+    @Test func `a follower applies a long history in batches before it acknowledges it`() {
+        var bench = PeerBench(1) { $0.batchByteLimit = 16 }
+        var summary = LogSummary(last: zxid(1, 5), committed: zxid(1, 5))
+        summary.leaderTimeout = 1500
+        bench.elect(3, with: 3)
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.fromLeader(.leaderInfo(zxid(1, 0), protocolVersion: 0x1_0000, summary: summary))
+        bench.step(.epochsSaved)
+        _ = bench.fromLeader(.diff(zxid(1, 5)))
+        for counter in 1...5 as ClosedRange<Int64> {
+            _ = bench.fromLeader(.proposal(proposal(zxid(1, counter))))
+            _ = bench.fromLeader(.commit(zxid(1, counter)))
+        }
+        _ = bench.fromLeader(.newLeader(zxid(1, 0), configuration: PeerBench.configuration))
+        #expect(bench.step(.persisted(zxid(1, 5))) == [.commit(upTo: zxid(1, 2))])
+        #expect(bench.pass(0) == [.commit(upTo: zxid(1, 4))])
+        #expect(bench.pass(0) == [.saveEpochs(accepted: 1, current: 1)])
+    }
+
+    // MARK: The leader's side
+
+    @Test func `a leader keeps a follower whose message is still arriving`() {
+        var bench = PeerBench.serving { ($0.leaderTimeout, $0.syncLimit) = (500, 50) }
+        for _ in 0..<20 {
+            bench.step(.learnerSending(LinkID(2)))
+            _ = bench.pass(100)
+        }
+        #expect(bench.peer.role == .leading)
+        _ = bench.pass(600)
+        #expect(bench.peer.lastResignation == .noQuorum)
+    }
+
+    /// Server 2 is heard and has a stalled disk. Server 1 hears the leader, and is not heard.
+    @Test(arguments: [false, true])
+    func `a leader that cannot commit disconnects a follower that it does not hear`(isStalled: Bool)
+    {
+        var bench = PeerBench.serving { $0.leaderTimeout = 200 }
+        bench.introduce(1, .complete())
+        bench.promise(link: 1)
+        _ = bench.fromLearner(.ack(zxid(6, 0)), link: 1)
+        if isStalled { bench.step(.propose(proposal(zxid(6, 1)))) }
+        var effects: [QuorumPeer.Effect] = []
+        for _ in 0..<8 {
+            _ = bench.fromLearner(.ping(zxid(6, 1), touched: []), link: 2)
+            effects += bench.pass(50)
+        }
+        #expect(bench.peer.role == .leading)
+        #expect(effects.contains(.disconnectLearner(LinkID(1))) == isStalled)
     }
 
     @Test func `a follower stays if an election would bring in no voter with data`() {

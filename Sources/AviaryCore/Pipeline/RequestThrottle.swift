@@ -13,6 +13,8 @@ struct RequestThrottle: Sendable {
     private(set) var waitingConnectionCount = 0
     /// The sum of all connections' `waitingCost`.
     private(set) var outstandingCost = 0
+    /// Bytes of writes and syncs in flight.
+    private var inFlightBytes = 0
     /// Bytes of large writes in flight.
     private(set) var largeBytes = 0
     /// Connections whose reads are paused.
@@ -22,7 +24,7 @@ struct RequestThrottle: Sendable {
 
     /// Queues a request behind those that a connection waits for.
     mutating func wait(_ next: Connection.Waiting, on connection: inout Connection) {
-        if case .inFlight = next {} else { parkedCount += 1 }
+        if case .inFlight(let cost) = next { inFlightBytes += cost } else { parkedCount += 1 }
         outstandingCost += next.cost
         if isLarge(next.cost) { largeBytes += next.cost }
         if connection.waiting.isEmpty { waitingConnectionCount += 1 }
@@ -31,7 +33,7 @@ struct RequestThrottle: Sendable {
 
     mutating func popWaiting(on connection: inout Connection) -> Connection.Waiting? {
         guard let first = connection.popWaiting() else { return nil }
-        if case .inFlight = first {} else { parkedCount -= 1 }
+        if case .inFlight(let cost) = first { inFlightBytes -= cost } else { parkedCount -= 1 }
         outstandingCost -= first.cost
         if isLarge(first.cost) { largeBytes -= first.cost }
         if connection.waiting.isEmpty { waitingConnectionCount -= 1 }
@@ -55,8 +57,12 @@ struct RequestThrottle: Sendable {
         if limit > 0 && outstanding >= limit { return true }
         let isFull = outstandingCost > settings.maximumOutstandingBytes
         // An idle connection may always send one small request.
-        guard let waitingCost else { return isFull && frameBytes > Self.smallFrameBytes }
+        guard let waitingCost else {
+            return frameBytes > Self.smallFrameBytes
+                && (isFull || inFlightBytes > 2 * settings.writeWindowBytes)
+        }
         return isFull || outstanding > settings.globalOutstandingLimit
+            || inFlightBytes > settings.writeWindowBytes
             || waitingCost > settings.maximumWaitingBytes
     }
 

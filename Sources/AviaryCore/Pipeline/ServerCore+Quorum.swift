@@ -128,6 +128,7 @@ extension ServerCore {
             effects.peers.append(.sendSnapshot(zxid, tree.snapshot, link))
         case .readLog(let start, let end, let link):
             effects.peers.append(.readLog(from: start, through: end, link))
+        case .awaitDrain(let link): effects.peers.append(.awaitDrain(link))
         case .disconnectLearner(let link): effects.peers.append(.disconnectLearner(link))
         case .disconnectLearners: effects.peers.append(.disconnectLearners)
         case .connect(let server, let link): effects.peers.append(.connect(to: server, link))
@@ -153,7 +154,8 @@ extension ServerCore {
     mutating func log(_ proposal: Proposal) -> Bool {
         effects.disk.append(.append(proposal))
         return snapshotPolicy.isDue(
-            afterAppending: proposal.bytes.readableBytes, nodes: tree.nodeCount)
+            afterAppending: proposal.bytes.readableBytes, operations: proposal.operationCount,
+            nodes: tree.nodeCount)
     }
 
     /// Queues a proposal until this leader, or a later one, commits it.

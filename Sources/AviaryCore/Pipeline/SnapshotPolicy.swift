@@ -1,7 +1,7 @@
 /// When a snapshot is due: after a random number of transactions between half of `snapCount` and
 /// all of it, so that the servers of an ensemble do not all write theirs at once.
 ///
-/// Deviation: not before there are as many transactions as nodes. Replaying a transaction costs about
+/// Deviation: not before there are as many operations as nodes. Replaying an operation costs about
 /// what loading a node does, so a start takes at most twice as long, and a large tree is not written
 /// over and over for a few changes.
 /// Source: SyncRequestProcessor.shouldSnapshot, ZooKeeper 3.9.5.
@@ -10,6 +10,7 @@ struct SnapshotPolicy: Sendable {
     private let sizeLimitBytes: Int
     private var random: SeededRandom
     private var transactions = 0
+    private var operations = 0
     private var bytes = 0
     private var threshold = 0
     private var sizeThreshold = 0
@@ -25,13 +26,15 @@ struct SnapshotPolicy: Sendable {
     /// Counts an appended transaction.
     ///
     /// - Returns: whether the log is to be rolled and a snapshot to be written now.
-    mutating func isDue(afterAppending byteCount: Int, nodes: Int) -> Bool {
+    mutating func isDue(afterAppending byteCount: Int, operations count: Int = 1, nodes: Int)
+        -> Bool
+    {
         transactions += 1
+        operations += count
         bytes += byteCount
-        let isLong = transactions > threshold && transactions > nodes
+        let isLong = transactions > threshold && operations > nodes
         guard isLong || (sizeLimitBytes > 0 && bytes > sizeThreshold) else { return false }
-        transactions = 0
-        bytes = 0
+        (transactions, operations, bytes) = (0, 0, 0)
         drawThresholds()
         return true
     }
@@ -41,7 +44,7 @@ struct SnapshotPolicy: Sendable {
     func due(nodes: Int) -> ServerCore.SnapshotDue {
         ServerCore.SnapshotDue(
             transactions: transactions, isWriting: isWriting,
-            transactionsLeft: max(0, max(threshold, nodes) - transactions),
+            transactionsLeft: max(0, threshold - transactions, nodes - operations),
             bytesLeft: sizeLimitBytes > 0 ? max(0, sizeThreshold - bytes) : nil)
     }
 

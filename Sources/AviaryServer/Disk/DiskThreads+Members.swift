@@ -43,10 +43,10 @@ extension DiskThreads {
                 try member.withLock { member throws(StorageError) in try member?.save(summary) }
             case .saveMembership(let membership): try save(membership)
             case .truncate(let zxid):
-                replacements.withLock { $0 += 1 }
+                cancelSnapshots()
                 host.truncated(to: try truncate(after: zxid), after: zxid)
             case .installSnapshot(let snapshot):
-                replacements.withLock { $0 += 1 }
+                cancelSnapshots()
                 try install(snapshot, host)
                 host.snapshotInstalled()
             case .append, .rollLog, .writeSnapshot, .noteCommitted:
@@ -157,16 +157,16 @@ extension DiskThreads {
         logger.log(level: zxid < last ? .warning : .notice, message, metadata: metadata)
     }
 
-    /// Reads what a learner lacks, on the thread that has the time for it.
+    /// Reads the next batch of what a learner lacks.
     func readHistory(
-        from first: Zxid, through last: Zxid, snapshotPart: Double,
-        _ answer: @escaping @Sendable ([Proposal]?) -> Void
+        _ range: ClosedRange<Zxid>, at cursor: LogCursor, snapshotPart: Double,
+        _ answer: @escaping @Sendable (LogHistory.Batch?) -> Void
     ) {
-        snapshotThread.submit { state in
+        historyThread.submit { state in
             guard case .active = state else { return }
             let files = self.member.withLock { $0?.history }
             do throws(StorageError) {
-                answer(try files?.read(from: first, through: last, snapshotPart: snapshotPart))
+                answer(try files?.read(range, at: cursor, snapshotPart: snapshotPart))
             } catch {
                 self.logger.error(
                     "cannot read the log for a learner; sending a snapshot instead",

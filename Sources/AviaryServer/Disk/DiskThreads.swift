@@ -13,7 +13,9 @@ import Zab
 /// files.
 final class DiskThreads: Sendable {
     private let logThread = NIOThreadPool(numberOfThreads: 1)
-    let snapshotThread = NIOThreadPool(numberOfThreads: 1)
+    private let snapshotThread = NIOThreadPool(numberOfThreads: 1)
+    /// Reads the log for learners, which an election may be waiting for.
+    let historyThread = NIOThreadPool(numberOfThreads: 1)
     /// Notes what is committed in `dataDir`, so that the log never waits for that disk.
     let noteThread = NIOThreadPool(numberOfThreads: 1)
     let pendingNote = Mutex<Zxid?>(nil)
@@ -31,8 +33,7 @@ final class DiskThreads: Sendable {
     private let slowSyncMilliseconds: Int64
     private let measured: Mutex<DiskStatistics>
     private let memory = Mutex(Memory())
-    /// Goes up when the log is cut or replaced: a snapshot ordered before is of a past that is gone.
-    let replacements = Mutex(0)
+    private let cancellations = Atomic(0)
     /// This server's directories as arguments of `aviary data`, quoted for a shell.
     let dataArguments: String
     let logger: Logger
@@ -60,7 +61,9 @@ final class DiskThreads: Sendable {
         self.failed = failed
         logThread.start()
         snapshotThread.start()
-        if configuration.ensemble != nil { noteThread.start() }
+        guard configuration.ensemble != nil else { return }
+        noteThread.start()
+        historyThread.start()
     }
 
     var statistics: DiskStatistics { measured.withLock { $0 } }
@@ -80,11 +83,17 @@ final class DiskThreads: Sendable {
         }
     }
 
-    /// Waits for what is being written, and leaves the directories to the next server.
+    /// Abandons the snapshots that were ordered so far, the running one within a chunk. Nothing urgent waits for a
+    /// snapshot, and after a truncation or a replacement it would be of a history that is gone.
+    func cancelSnapshots() { cancellations.add(1, ordering: .sequentiallyConsistent) }
+
+    /// Waits for the log, and leaves the directories to the next server.
     func stop(committed: Zxid?) async throws {
         defer { locks.withLock { $0 = nil } }
         try await logThread.shutdownGracefully()
+        cancelSnapshots()
         try await noteThread.shutdownGracefully()
+        try await historyThread.shutdownGracefully()
         try await snapshotThread.shutdownGracefully()
         if let committed { recordAtStop(committed) }
     }
@@ -275,24 +284,33 @@ final class DiskThreads: Sendable {
     var isDataDirWritable: Bool { dataDirHealth.withLock { !$0.isStalled } }
 
     private func write(_ snapshot: TreeSnapshot, _ host: Host) {
-        let replacement = replacements.withLock { $0 }
+        let ordered = cancellations.load(ordering: .sequentiallyConsistent)
         snapshotThread.submit { state in
             guard case .active = state else { return }
             // Of this thread alone: what clients wait for comes first.
             setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, Self.snapshotNiceness)
+            let isCancelled = {
+                self.cancellations.load(ordering: .sequentiallyConsistent) != ordered
+            }
             self.snapshots.withLock { store in
-                if self.replacements.withLock({ $0 }) != replacement { return }
+                if isCancelled() { return }
                 let start = Clock.now.monotonicMilliseconds
                 do throws(StorageError) {
                     var pace = Pace(bytesPerSecond: Self.snapshotBytesPerSecond)
-                    try store.write(snapshot) { pace.wrote($0) }
+                    try store.write(snapshot) { count throws(StorageError) in
+                        if isCancelled() {
+                            throw StorageError(.failed, "the snapshot was cancelled")
+                        }
+                        pace.wrote(count)
+                    }
                     let taken = Clock.now.monotonicMilliseconds - start
                     self.measured.withLock { $0.snapshotTimes.add(taken) }
                     self.logger.debug("snapshot written", metadata: ["zxid": "\(snapshot.zxid)"])
-                    if let keeping = self.snapshotsToKeep {
+                    if let keeping = self.snapshotsToKeep, !isCancelled() {
                         try store.purge(keeping: keeping)
                     }
                 } catch {
+                    if isCancelled() { return self.logger.info("snapshot cancelled") }
                     self.measured.withLock { $0.snapshotErrors += 1 }
                     self.logger.error("snapshot failed", metadata: ["error": "\(error)"])
                 }

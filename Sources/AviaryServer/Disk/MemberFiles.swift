@@ -73,27 +73,3 @@ struct MemberFiles: ~Copyable, Sendable {
         try state.recoverTree(from: &snapshots)
     }
 }
-
-/// Where a learner's missing history is read, beside the threads that write there.
-struct HistoryFiles: Sendable {
-    let directory: String
-    let logDirectory: String
-
-    /// Nothing if it is more than a part of the newest snapshot (`snapshotSizeFactor`), which is sent
-    /// then.
-    func read(
-        from first: Zxid, through last: Zxid, snapshotPart: Double
-    ) throws(StorageError) -> [Proposal]? {
-        let size = try LogHistory.newestSnapshotSize(in: PosixFiles(reading: directory))
-        let limit = Int(Double(size) * snapshotPart)
-        return try LogHistory.read(
-            from: first, through: last, limitBytes: max(limit, Self.minimumByteCount),
-            in: PosixFiles(reading: logDirectory)
-        ).map { entries in
-            entries.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
-        }
-    }
-
-    /// So much is always worth reading.
-    private static let minimumByteCount = 1 << 20
-}

@@ -27,8 +27,8 @@ extension Host {
                         known: listed.peerAddresses()),
                     configuration.linkSettings(), tls: tls, sasl: sasl, on: loop,
                     logger: self.logger,
-                    readLog: { first, last, answer in
-                        disk.readHistory(from: first, through: last, snapshotPart: part, answer)
+                    readLog: { range, cursor, answer in
+                        disk.readHistory(range, at: cursor, snapshotPart: part, answer)
                     },
                     deliver: { self.receive($0) }))
             self.links.value?.ownLine = membership.committed.member(membership.server)

@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviarySockets
 import AviaryStorage
 import AviaryWire
 import Logging
@@ -36,6 +37,8 @@ final class LeaderLink: ChannelInboundHandler {
     }
 
     func start() throws {
+        // A backlog that outlived this link would make the leader believe that it still has a follower.
+        channel.resetOnClose()
         try channel.pipeline.syncOperations.addHandler(self)
         try channel.syncOptions?.setOption(.recvAllocator, value: Self.allocator)
         try channel.syncOptions?.setOption(.autoRead, value: true)
@@ -108,7 +111,9 @@ final class LeaderLink: ChannelInboundHandler {
                     guard try takeTree(from: &packets, into: &events) else { return nil }
                 }
                 try takeMessages(from: &packets, into: &events)
-                if tree == nil { return nil }
+                guard tree == nil else { continue }
+                if packets.bytes.readableBytes > 0 { events.append(.quorum(.leaderProgressed(id))) }
+                return nil
             }
         } catch {
             return error

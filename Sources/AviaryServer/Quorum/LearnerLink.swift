@@ -42,6 +42,7 @@ final class LearnerLink: ChannelInboundHandler {
     private var deadline: Scheduled<Void>?
     /// Whether it waits in the list of those to be flushed.
     var isTouched = false
+    var logCursor = LogCursor()
     /// Messages that have come, and those of them after the learner was brought up to date.
     private var received = (all: 0, requests: 0)
     /// When it came, in milliseconds since 1970.
@@ -62,6 +63,7 @@ final class LearnerLink: ChannelInboundHandler {
         remote = channel.remote
         writer = LinkWriter(channel)
         writer.progressed = { links.events.report(.quorum(.learnerProgressed(id))) }
+        writer.drained = { links.events.report(.quorum(.learnerDrained(id))) }
         maximumQueuedBytes = settings.maximumQueuedBytes
         decoder = QuorumPacketDecoder(maximumLength: settings.maximumPacketLength)
     }
@@ -116,6 +118,11 @@ final class LearnerLink: ChannelInboundHandler {
 
     func queue(_ snapshot: TreeSnapshot) {
         writer.append(snapshot)
+    }
+
+    func awaitDrain() {
+        logCursor.isStreaming = true
+        writer.appendMark()
     }
 
     func flush() {
@@ -174,7 +181,11 @@ final class LearnerLink: ChannelInboundHandler {
         self.packets = packets
         if case .request = lists.last?.last { links.asked(self) }
         for message in lists.joined() { count(message) }
-        links.events.deliver(lists.map { .quorum(.receivedFromLearner($0, id)) })
+        var events: [PeerLinks.Event] = lists.map { .quorum(.receivedFromLearner($0, id)) }
+        if isIntroduced, packets.bytes.readableBytes > 0 {
+            events.append(.quorum(.learnerSending(id)))
+        }
+        links.events.deliver(events)
         if let failure { fail("malformed packet (\(failure.words))") }
     }
 

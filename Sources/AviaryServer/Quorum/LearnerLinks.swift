@@ -136,6 +136,12 @@ final class LearnerLinks {
         link.queue(snapshot)
     }
 
+    func awaitDrain(of id: LinkID) {
+        guard let link = links[id] else { return }
+        touch(link)
+        link.awaitDrain()
+    }
+
     func disconnect(_ id: LinkID) {
         events.withdraw { $0.isOfLearner(id) }
         if let link = links.removeValue(forKey: id) { discard(link) }
@@ -184,7 +190,7 @@ final class LearnerLinks {
 
     func isAnnounced(_ link: LearnerLink) -> Bool { links[link.id] != nil }
 
-    func isKnown(_ id: LinkID) -> Bool { links[id] != nil }
+    subscript(id: LinkID) -> LearnerLink? { links[id] }
 
     func asked(_ link: LearnerLink) { asker = link.id }
 

@@ -9,10 +9,13 @@ final class LinkWriter {
     private enum Item {
         case packets(ByteBuffer, messages: Int)
         case tree(TreeSnapshot)
+        case mark
     }
 
     /// Called when the other side has taken a piece of a tree.
     var progressed: (() -> Void)?
+    /// Called when the socket has taken everything before a mark.
+    var drained: (() -> Void)?
     /// Called now and then when the other side has taken everything: with how many messages went out in
     /// one flush, and how long they took.
     var measured: ((_ messages: Int, TimeAmount) -> Void)?
@@ -32,6 +35,7 @@ final class LinkWriter {
     /// Behind a tree.
     private var waiting: [Item] = []
     private var stream: SnapshotStreamWriter?
+    private var lastWrite: EventLoopFuture<Void>?
     private var isGoingOn = false
     private var isClosed = false
     /// What the socket has not taken yet, in bytes, without what is left of a tree.
@@ -74,6 +78,11 @@ final class LinkWriter {
     func append(_ snapshot: TreeSnapshot) {
         settle()
         waiting.append(.tree(snapshot))
+    }
+
+    func appendMark() {
+        settle()
+        waiting.append(.mark)
     }
 
     func flush() {
@@ -139,6 +148,7 @@ final class LinkWriter {
                 switch waiting.removeFirst() {
                 case .packets(let bytes, let messages): write(bytes, of: messages)
                 case .tree(let snapshot): stream = SnapshotStreamWriter(snapshot)
+                case .mark: afterLastWrite { if !self.isClosed { self.drained?() } }
                 }
             }
         }
@@ -166,9 +176,16 @@ final class LinkWriter {
         }
     }
 
+    private func afterLastWrite(_ body: @escaping () -> Void) {
+        guard let lastWrite else { return body() }
+        lastWrite.assumeIsolated().whenSuccess(body)
+    }
+
     private func write(_ bytes: ByteBuffer, of messages: Int, isTree: Bool = false) {
         let count = bytes.readableBytes
-        channel.writeAndFlush(bytes).assumeIsolated().whenComplete { _ in
+        let written = channel.writeAndFlush(bytes)
+        lastWrite = written
+        written.assumeIsolated().whenComplete { _ in
             self.queuedByteCount -= count
             self.messages.queued -= messages
             self.endSample()

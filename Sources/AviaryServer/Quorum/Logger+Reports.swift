@@ -131,6 +131,8 @@ extension QuorumPeer.Dismissal {
             "its data has committed transactions that this server lacks; see its own log for what to do"
         case .silent: "it timed out"
         case .slow(let zxid): "it has not acknowledged \(zxid) within syncLimit"
+        case .logUnavailable(let zxid):
+            "the log after \(zxid) cannot be read; it will get a snapshot"
         case .tooMany: "too many observers are synchronizing; it will retry"
         }
     }

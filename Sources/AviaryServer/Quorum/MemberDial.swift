@@ -57,7 +57,25 @@ final class MemberDial {
     func start(on loop: any EventLoop, within limits: Limits, keepAlive: Bool = false) {
         precondition(!endpoints.isEmpty, "there is an address to connect to")
         self.limits = limits
-        let bootstrap = ClientBootstrap(group: loop)
+        for endpoint in endpoints {
+            security.addresses.addresses(of: endpoint.host) { answer in
+                guard self.finished != nil else { return }
+                switch answer {
+                case .failure(let error): self.ended(.failure(error), endpoint)
+                case .success(let addresses):
+                    Self.bootstrap(on: loop, limits, keepAlive: keepAlive)
+                        .resolver(KnownAddresses(addresses: addresses, loop: loop))
+                        .connect(host: endpoint.host, port: endpoint.port)
+                        .assumeIsolated().whenComplete { self.ended($0, endpoint) }
+                }
+            }
+        }
+    }
+
+    private static func bootstrap(on loop: any EventLoop, _ limits: Limits, keepAlive: Bool)
+        -> ClientBootstrap
+    {
+        ClientBootstrap(group: loop)
             .connectTimeout(limits.connecting)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.socketOption(.so_keepalive), value: keepAlive ? 1 : 0)
@@ -65,10 +83,6 @@ final class MemberDial {
             .channelOption(.maxMessagesPerRead, value: 1)
             .channelOption(.autoRead, value: false)
             .channelInitializer(keptFromChildren)
-        for endpoint in endpoints {
-            bootstrap.connect(host: endpoint.host, port: endpoint.port)
-                .assumeIsolated().whenComplete { self.ended($0, endpoint) }
-        }
     }
 
     func cancel() {

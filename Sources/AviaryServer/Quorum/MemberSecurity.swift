@@ -19,8 +19,12 @@ final class MemberSecurity {
     /// Nil unless members use Kerberos.
     let kerberos: MemberKerberos?
     var members: [ServerID: PeerAddress] {
-        didSet { kerberos?.members = members }
+        didSet {
+            kerberos?.members = members
+            trackAddresses()
+        }
     }
+    let addresses: AddressBook
     /// Counts and throttles failed logins.
     weak var host: Host?
     private let own: ServerID
@@ -56,9 +60,15 @@ final class MemberSecurity {
         self.sasl = sasl
         self.members = members
         self.logger = logger
+        addresses = AddressBook(on: loop, logger: logger)
         kerberos = sasl?.kerberos.map {
             MemberKerberos($0, own: own, members: members, on: loop, logger: logger)
         }
+        trackAddresses()
+    }
+
+    private func trackAddresses() {
+        addresses.track(members.values.filter { $0.id != own }.flatMap(\.hosts))
     }
 
     // MARK: Certificates

@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviaryStorage
 import AviaryWire
 import Logging
 import NIOCore
@@ -18,7 +19,8 @@ final class PeerLinks {
 
     /// Answered once, on any thread; nil if there is no such log.
     typealias LogReading = (
-        _ first: Zxid, _ last: Zxid, _ answer: @escaping @Sendable ([Proposal]?) -> Void
+        _ range: ClosedRange<Zxid>, _ cursor: LogCursor,
+        _ answer: @escaping @Sendable (LogHistory.Batch?) -> Void
     ) -> Void
 
     private let own: ServerID
@@ -128,6 +130,7 @@ final class PeerLinks {
     /// Closes everything; nothing more is delivered.
     func stop() {
         events.stop()
+        security.addresses.stop()
         security.kerberos?.stop()
         electionPort.close()
         quorumPort.close()
@@ -184,6 +187,7 @@ final class PeerLinks {
         case .sendSnapshot(let zxid, let snapshot, let link):
             learners.send(snapshot, zxid, to: link)
         case .readLog(let first, let last, let link): readLog(from: first, through: last, for: link)
+        case .awaitDrain(let link): learners.awaitDrain(of: link)
         case .disconnectLearner(let link): learners.disconnect(link)
         case .disconnectLearners: learners.disconnectAll()
         case .connect(let server, let link):
@@ -242,14 +246,17 @@ final class PeerLinks {
     }
 
     private func readLog(from first: Zxid, through last: Zxid, for link: LinkID) {
-        guard learners.isKnown(link) else { return }
+        guard let cursor = learners[link]?.logCursor else { return }
         let links = NIOLoopBound(self, eventLoop: loop)
-        readLog(first, last) { [loop] log in
-            loop.execute { links.value.hasRead(log, for: link) }
+        readLog(first...last, cursor) { [loop] batch in
+            loop.execute { links.value.hasRead(batch, for: link) }
         }
     }
 
-    private func hasRead(_ log: [Proposal]?, for link: LinkID) {
-        if learners.isKnown(link) { events.deliver([.quorum(.logRead(log, link))]) }
+    private func hasRead(_ batch: LogHistory.Batch?, for link: LinkID) {
+        guard let learner = learners[link] else { return }
+        learner.logCursor.position = batch?.end
+        let log = batch?.entries.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
+        events.deliver([.quorum(.logRead(log, link))])
     }
 }

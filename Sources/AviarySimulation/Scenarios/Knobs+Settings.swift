@@ -13,6 +13,7 @@ extension Knobs {
         settings.maximumFrameLength = maximumFrameLength
         settings.maximumTransactionBytes = maximumTransactionBytes
         settings.snapCount = snapCount
+        settings.writeWindowBytes = writeWindowBytes
         settings.globalOutstandingLimit = globalOutstandingLimit
         settings.maximumReplyBatchBytes = maximumReplyBatchBytes
         settings.sessionlessTimeoutMilliseconds = 4 * tickMilliseconds
@@ -42,6 +43,7 @@ extension Knobs {
             settings.leaderConnectDelay = max(1, tickMilliseconds / 10)
         }
         settings.historyLimit = historyLimit
+        (settings.batchByteLimit, settings.historyByteLimit) = (batchBytes, 4 * batchBytes)
         settings.readsLog = readsLog
         settings.prefersSnapshots = prefersSnapshots
         settings.endOfEpoch = endOfEpoch
@@ -106,6 +108,7 @@ extension Knobs {
             ("maximumFrameLength", maximumFrameLength),
             ("maximumReplyBatchBytes", maximumReplyBatchBytes),
             ("globalOutstandingLimit", globalOutstandingLimit),
+            ("batchBytes", batchBytes), ("writeWindowBytes", writeWindowBytes),
             ("snapshotPieceBytes", snapshotPieceBytes), ("linkDelayMicroseconds", linkDelay),
             ("busyReaders", busyReaders),
             ("diskDelayMicroseconds", diskDelay), ("clockDriftPerMillion", clockDrift),

@@ -12,6 +12,9 @@ package struct Knobs: Sendable {
     var initLimit: Int64
     var syncLimit: Int64
     var historyLimit: Int
+    /// Of a batch of history, and a quarter of the history in memory.
+    var batchBytes = 2 << 20
+    var writeWindowBytes = 2 << 20
     var snapCount: Int
     var snapshotsKept: Int
     var readsLog: Bool
@@ -162,6 +165,12 @@ package struct Knobs: Sendable {
         useRealTimeouts(tick: [500_000, 2_000_000, 3_000_000][random.below(3)])
         initLimit = [5, 10][random.below(2)]
         syncLimit = tick > 500_000 && random.below(3) == 0 ? 2 : 5
+    }
+
+    /// Limits in bytes that a simulation's few writes reach.
+    mutating func drawLimits(_ random: inout SeededRandom) {
+        batchBytes = [1000, 3000, 2 << 20][random.below(3)]
+        writeWindowBytes = [50, 2 << 20][random.below(2)]
     }
 
     /// Three voters that accept whatever a real client may send.

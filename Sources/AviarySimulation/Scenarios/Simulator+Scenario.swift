@@ -45,6 +45,7 @@ extension Knobs {
     private static var settable: [String: WritableKeyPath<Knobs, Int>] {
         [
             "voters": \.voters, "observers": \.observers, "clients": \.clients,
+            "batchBytes": \.batchBytes, "writeWindowBytes": \.writeWindowBytes,
             "historyLimit": \.historyLimit, "snapCount": \.snapCount,
             "snapshotsKept": \.snapshotsKept, "linkDelayMicroseconds": \.linkDelay,
             "busyReaders": \.busyReaders,

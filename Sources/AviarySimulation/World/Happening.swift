@@ -85,4 +85,6 @@ enum DiskReport {
     case snapshotEnded
     case stalled(Bool)
     case logRead([Proposal]?, LinkID)
+    /// Not the disk's, but it takes the same way.
+    case drained(LinkID)
 }

@@ -241,27 +241,35 @@ extension Simulator {
             step(server) { core, now, effects in
                 core.step(.quorum(.logRead(log, link)), at: now, into: &effects)
             }
+        case .drained(let link):
+            step(server) { core, now, effects in
+                core.step(.quorum(.learnerDrained(link)), at: now, into: &effects)
+            }
         }
     }
 
     // MARK: Reading
 
     func readLog(
-        from start: Zxid, through end: Zxid, for link: LinkID, of server: LiveServer
+        from start: Zxid, through end: Zxid, for wire: Wire, of server: LiveServer
     ) {
         statistics[.logsRead] += 1
         let files = SimulatedFiles(disk: members[server.member].logDisk)
         var proposals: [Proposal]?
         do throws(StorageError) {
-            let entries = try LogHistory.read(
-                from: start, through: end, limitBytes: 100_000, in: files)
-            proposals = entries?.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
+            let batch = try LogHistory.read(
+                from: start, through: end, batchBytes: knobs.batchBytes,
+                limitBytes: wire.isStreaming ? nil : 100_000, resumingAt: wire.logPosition,
+                in: files)
+            wire.logPosition = batch?.end
+            proposals = batch?.entries.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
         } catch {
             // A start does not read the logs before its snapshot, so damage there shows only now.
             if !members[server.member].wasDamaged {
                 fail(.recovery, "the log of \(members[server.member].id): \(error.message)")
             }
         }
-        report(.logRead(oneIn(8) ? nil : proposals, link), to: server)
+        let isRefused = oneIn(wire.isStreaming ? 64 : 8)
+        report(.logRead(isRefused ? nil : proposals, wire.leaderLink), to: server)
     }
 }

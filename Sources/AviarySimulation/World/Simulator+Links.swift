@@ -22,7 +22,10 @@ extension Simulator {
         case .sendSnapshot(let zxid, let snapshot, let link):
             if let wire = learner(link, of: server) { send(snapshot, zxid, on: wire, of: server) }
         case .readLog(let start, let end, let link):
-            readLog(from: start, through: end, for: link, of: server)
+            guard let wire = learner(link, of: server) else { return }
+            readLog(from: start, through: end, for: wire, of: server)
+        case .awaitDrain(let link):
+            if let wire = learner(link, of: server) { awaitDrain(of: wire) }
         case .disconnectLearner(let link):
             guard let wire = learner(link, of: server) else { return }
             server.learners.removeAll { $0 === wire }
@@ -133,6 +136,10 @@ extension Simulator {
                     into: &effects)
             }
         }
+        guard !wire[.acceptor].isGone, wire[.acceptor].input.readableBytes > 0 else { return }
+        step(server) { core, now, effects in
+            core.step(.quorum(.learnerSending(wire.leaderLink)), at: now, into: &effects)
+        }
     }
 
     private func send(_ message: LeaderMessage, on wire: Wire, of server: LiveServer) {
@@ -222,7 +229,16 @@ extension Simulator {
             }
             let heard = messages.flatMap { sabotaged($0, on: wire) }
             deliver(heard, wire, link, server)
-            if wire.snapshot == nil { return }
+            if wire.snapshot == nil { return receivePart(wire, link, server) }
+        }
+    }
+
+    /// A read may end in the middle of a message.
+    private func receivePart(_ wire: Wire, _ link: LinkID, _ server: LiveServer) {
+        guard !wire[.initiator].isGone, wire[.initiator].input.readableBytes > 0 else { return }
+        members[server.member].heardLeaderAt = now
+        step(server) { core, now, effects in
+            core.step(.quorum(.leaderProgressed(link)), at: now, into: &effects)
         }
     }
 

@@ -84,6 +84,12 @@ extension Simulator {
         put(segment, toward: side.other, of: wire, at: arrival)
     }
 
+    /// The socket has no buffer here, so a link is drained when its last byte arrives.
+    func awaitDrain(of wire: Wire) {
+        wire.isStreaming = true
+        put(.drained, toward: .initiator, of: wire, at: now)
+    }
+
     private func portBlockEnd(_ wire: Wire) -> Int64 {
         if case .quorum = wire.purpose { members[wire[.acceptor].node].portBlockedUntil } else { 0 }
     }
@@ -128,9 +134,15 @@ extension Simulator {
         if isBusy {
             return scheduleArrival(wire, side, at: now + upTo(Int64(knobs.linkDelay)))
         }
-        if case .end = first.segment {
-            hear(theEndOf: wire, side)
-        } else {
+        switch first.segment {
+        case .end: hear(theEndOf: wire, side)
+        case .drained:
+            wire.pipes[side.rawValue].segments.removeFirst()
+            scheduleArrival(wire, side)
+            if let server = live(wire[.acceptor].node, wire[.acceptor].life) {
+                report(.drained(wire.leaderLink), to: server)
+            }
+        case .bytes:
             takeBytes(wire, side)
             scheduleArrival(wire, side)
             read(wire, side)

@@ -30,6 +30,8 @@ final class Wire {
 
     enum Segment {
         case bytes(ByteBuffer)
+        /// The sender wants to know when everything before this has been delivered.
+        case drained
         /// The other side has closed, or is no more.
         case end
     }
@@ -76,6 +78,9 @@ final class Wire {
     /// For habits of Apache's: what was proposed since the learner acknowledged the history.
     var owed: Deque<Zxid> = []
     var isSynchronized = false
+    /// Whether a part of the history has been sent, and where the last read of the log ended.
+    var isStreaming = false
+    var logPosition: LogHistory.Position?
 
     /// For sabotage, while history is sent: the last of it, which waits for what comes next.
     var lastOfHistory: [LeaderMessage]?

@@ -14,25 +14,42 @@ package struct LoggedEntry: Hashable, Sendable {
 
 /// Reads committed history from the log, even while it is being appended to.
 package enum LogHistory {
-    /// Reads from the last entry at or before `first` through `last`, to synchronize a learner.
+    /// Consecutive entries, and where the last of them is.
+    package struct Batch: Sendable {
+        package var entries: [LoggedEntry] = []
+        package var end: Position?
+    }
+
+    /// Saves the next read from searching its file. Valid until the log is truncated or replaced.
+    package struct Position: Sendable {
+        fileprivate let zxid: Zxid
+        fileprivate let file: String
+        fileprivate let offset: Int
+    }
+
+    /// Reads from the last entry at or before `first` towards `last`, to synchronize a learner.
     ///
     /// Nothing after `last` is read, since it may be half written. Source:
     /// LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
     ///
     /// - Precondition: `last` is durable.
-    /// - Parameter limitBytes: the maximum total size of the payloads.
+    /// - Parameters:
+    ///   - batchBytes: the batch ends with the entry at which those after `first` reach this size.
+    ///   - limitBytes: the maximum size of all entries through `last`. Nil: what follows the batch is not checked.
     /// - Returns: nil if the log does not reach back that far, if an entry is missing
     ///   (ZOOKEEPER-2418), or if the entries exceed `limitBytes`.
     package static func read<Files: FileSystem & ~Copyable>(
-        from first: Zxid, through last: Zxid, limitBytes: Int, in files: borrowing Files
-    ) throws(StorageError) -> [LoggedEntry]? {
+        from first: Zxid, through last: Zxid, batchBytes: Int = .max, limitBytes: Int?,
+        resumingAt position: Position? = nil, in files: borrowing Files
+    ) throws(StorageError) -> Batch? {
         precondition(first <= last, "a history goes forward")
         let logs = try LogFile.settled(in: files)
         guard let start = logs.lastIndex(where: { $0.zxid <= first }) else { return nil }
-        var run = Run(first: first, last: last, limitBytes: limitBytes)
+        var run = Run(first: first, last: last, batchBytes: batchBytes, limitBytes: limitBytes)
         for log in logs.dropFirst(start) where !run.isEnded {
             do throws(StorageError) {
-                try run.read(log, files)
+                let resumes = position?.zxid == first && position?.file == log.name
+                try run.read(log, from: resumes ? position?.offset : nil, files)
             } catch {
                 // It may have been purged since.
                 let isGone = try !files.list().contains { $0.name == log.name }
@@ -40,7 +57,7 @@ package enum LogHistory {
                 throw error
             }
         }
-        return run.isBroken || run.entries.last?.zxid != last ? nil : run.entries
+        return run.isEnded && !run.isBroken ? run.batch : nil
     }
 
     /// In bytes; 0 if there is none.
@@ -75,36 +92,47 @@ package enum LogHistory {
     private struct Run {
         let first: Zxid
         let last: Zxid
-        let limitBytes: Int
-        var entries: [LoggedEntry] = []
-        var byteCount = 0
+        let batchBytes: Int
+        let limitBytes: Int?
+        var batch = Batch()
+        var reached: Zxid?
+        /// Of the entry at or before `first`, and of those after it.
+        var byteCounts = (first: 0, rest: 0)
         var isBroken = false
 
-        var isEnded: Bool { isBroken || (entries.last.map { $0.zxid >= last } ?? false) }
+        var isEnded: Bool {
+            isBroken || reached == last || limitBytes == nil && byteCounts.rest >= batchBytes
+        }
 
         mutating func read<Files: FileSystem & ~Copyable>(
-            _ log: LogFile, _ files: borrowing Files
+            _ log: LogFile, from offset: Int?, _ files: borrowing Files
         ) throws(StorageError) {
-            var reader = LogReader(log)
-            _ = try reader.readAll(files) { entry, _, reader in
-                take(entry.header.zxid, reader)
+            var reader = LogReader(log, at: offset ?? LogFormat.headerByteCount)
+            _ = try reader.readAll(files) { entry, offset, reader in
+                take(Position(zxid: entry.header.zxid, file: log.name, offset: offset), reader)
                 return !isEnded
             }
         }
 
-        private mutating func take(_ zxid: Zxid, _ reader: LogReader) {
-            if let previous = entries.last?.zxid, zxid <= previous { return }
-            if zxid <= first {
-                entries.removeAll(keepingCapacity: true)
-                byteCount = 0
-            } else if entries.last.map({ !zxid.follows($0.zxid) }) ?? true {
+        private mutating func take(_ position: Position, _ reader: LogReader) {
+            let zxid = position.zxid
+            if let reached, zxid <= reached { return }
+            guard zxid <= first || zxid <= last && reached.map(zxid.follows) == true else {
                 isBroken = true
                 return
             }
+            reached = zxid
             let entry = LoggedEntry(zxid: zxid, payload: reader.payload)
-            byteCount += entry.payload.readableBytes
-            isBroken = byteCount > limitBytes
-            entries.append(entry)
+            if zxid <= first {
+                batch.entries.removeAll(keepingCapacity: true)
+                byteCounts.first = entry.payload.readableBytes
+            }
+            if byteCounts.rest < batchBytes {
+                batch.entries.append(entry)
+                batch.end = position
+            }
+            if zxid > first { byteCounts.rest += entry.payload.readableBytes }
+            isBroken = zxid >= first && byteCounts.first + byteCounts.rest > limitBytes ?? .max
         }
     }
 }

@@ -24,9 +24,9 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
     /// Writes a snapshot atomically.
     ///
     /// - Parameter didWrite: called with the size of each chunk, so that the caller can throttle
-    ///   the write.
+    ///   the write, or cancel it by throwing.
     package mutating func write(
-        _ snapshot: TreeSnapshot, didWrite: (Int) -> Void = { _ in }
+        _ snapshot: TreeSnapshot, didWrite: (Int) throws(StorageError) -> Void = { _ in }
     ) throws(StorageError) {
         let name = FileNames.snapshot(snapshot.zxid, compression)
         let unfinished = FileNames.unfinished(name)

@@ -40,7 +40,8 @@ struct SnapshotWriter<Files: FileSystem & ~Copyable>: ~Copyable {
     }
 
     mutating func write(
-        _ snapshot: TreeSnapshot, to files: inout Files, didWrite: (Int) -> Void = { _ in }
+        _ snapshot: TreeSnapshot, to files: inout Files,
+        didWrite: (Int) throws(StorageError) -> Void = { _ in }
     ) throws(StorageError) {
         try files.create(file)
         if let head = compressor?.head { try write(head.raw, to: &files) }
@@ -55,7 +56,7 @@ struct SnapshotWriter<Files: FileSystem & ~Copyable>: ~Copyable {
             }
             try write(piece, to: &files, isLast: false)
             try files.sync(file)
-            didWrite(byteCount - before)
+            try didWrite(byteCount - before)
             piece.clear()
         }
         try write(piece, to: &files, isLast: true)

@@ -12,6 +12,11 @@ package struct PacketBuffer: Sendable {
     package init() {}
 
     package mutating func append(_ more: ByteBuffer) {
+        // A long packet grows in place; copying it at each read would take quadratic time.
+        if bytes.readableBytes > more.readableBytes, bytes.readerIndex == 0 {
+            bytes.writeImmutableBuffer(more)
+            return
+        }
         var next = ByteBuffer()
         next.reserveCapacity(bytes.readableBytes + more.readableBytes)
         next.writeImmutableBuffer(bytes)

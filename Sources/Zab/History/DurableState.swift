@@ -76,7 +76,8 @@ struct DurableState: Sendable {
         notedCommitted = committed
         history = ProposalHistory(
             base: recovered.proposals.first.map { Zxid($0.zxid.rawValue - 1) }
-                ?? recovered.lastZxid, limit: settings.historyLimit)
+                ?? recovered.lastZxid, limit: settings.historyLimit,
+            byteLimit: settings.historyByteLimit)
         for proposal in recovered.proposals { history.append(proposal) }
         precondition(history.last == recovered.lastZxid, "the history ends where the log does")
     }
@@ -264,7 +265,8 @@ struct DurableState: Sendable {
         precondition(zxid <= applicable || zxid.beginsEpoch, "only what is safe is applied")
         applied = max(applied, zxid)
         committed = max(committed, zxid)
-        history.trim(committed: zxid)
+        // What leaves the history is read from the log.
+        history.trim(committed: min(zxid, persisted))
         effects.append(.commit(upTo: zxid))
     }
 

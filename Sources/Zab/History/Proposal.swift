@@ -14,6 +14,13 @@ package struct Proposal: Hashable, Sendable {
 }
 
 extension Proposal {
+    /// The parts of a multi; 1 for any other transaction.
+    package var operationCount: Int {
+        let type = bytes.readerIndex + TxnHeader.typeOffset
+        guard bytes.getInteger(at: type, as: Int32.self) == OpCode.multi.rawValue else { return 1 }
+        return max(
+            1, Int(bytes.getInteger(at: type + MemoryLayout<Int32>.size, as: Int32.self) ?? 1))
+    }
     /// The new configuration of a reconfig; nil for any other transaction.
     var configuration: EnsembleConfiguration? {
         let type: Int32? = bytes.getInteger(at: bytes.readerIndex + TxnHeader.typeOffset)
@@ -23,5 +30,17 @@ extension Proposal {
             case .setData(_, let data?, _)? = try? Txn(type: .reconfig, from: &reader)
         else { return nil }
         return try? EnsembleConfiguration(received: ByteString(data))
+    }
+}
+
+extension Sequence<Proposal> {
+    /// The first proposal with which these reach a size; nil if all together are smaller.
+    func endOfBatch(byteCount: Int) -> Zxid? {
+        var left = byteCount
+        for proposal in self {
+            left -= proposal.bytes.readableBytes
+            if left <= 0 { return proposal.zxid }
+        }
+        return nil
     }
 }

@@ -1,5 +1,6 @@
 package import AviaryWire
 import DequeModule
+import NIOCore
 
 /// The last proposals of the log, in order, for learners that lack them.
 ///
@@ -12,10 +13,13 @@ package struct ProposalHistory: Sendable {
     private var proposals: Deque<Proposal> = []
     /// How many committed ones are kept.
     private let limit: Int
+    private let byteLimit: Int
+    private var byteCount = 0
 
-    package init(base: Zxid, limit: Int) {
+    package init(base: Zxid, limit: Int, byteLimit: Int = .max) {
         self.base = base
         self.limit = limit
+        self.byteLimit = byteLimit
     }
 
     package var count: Int { proposals.count }
@@ -29,10 +33,11 @@ package struct ProposalHistory: Sendable {
             reset(to: proposal.zxid)
         } else {
             proposals.append(proposal)
+            byteCount += proposal.bytes.readableBytes
         }
     }
 
-    /// Drops the oldest committed proposals that exceed the limit.
+    /// Drops the oldest committed proposals that exceed the limits.
     ///
     /// An eighth at a time, so that most commits do no work here.
     package mutating func trim(committed: Zxid) {
@@ -40,9 +45,15 @@ package struct ProposalHistory: Sendable {
         while proposals.count >= limit + surplus,
             proposals[limit + surplus - 1].zxid <= committed
         {
-            base = proposals[surplus - 1].zxid
-            proposals.removeFirst(surplus)
+            removeFirst(surplus)
         }
+        while byteCount > byteLimit, proposals[0].zxid <= committed { removeFirst(1) }
+    }
+
+    private mutating func removeFirst(_ count: Int) {
+        for index in 0..<count { byteCount -= proposals[index].bytes.readableBytes }
+        base = proposals[count - 1].zxid
+        proposals.removeFirst(count)
     }
 
     package mutating func truncate(after zxid: Zxid) {
@@ -50,16 +61,25 @@ package struct ProposalHistory: Sendable {
             reset(to: zxid)
             return
         }
-        while let last = proposals.last, last.zxid > zxid { proposals.removeLast() }
+        while let last = proposals.last, last.zxid > zxid {
+            byteCount -= proposals.removeLast().bytes.readableBytes
+        }
     }
 
     package mutating func reset(to zxid: Zxid) {
         proposals.removeAll()
+        byteCount = 0
         base = zxid
     }
 
     package func proposals(after start: Zxid, upTo end: Zxid) -> [Proposal] {
         Array(proposals[firstIndex(after: start)...].prefix { $0.zxid <= end })
+    }
+
+    /// The first proposal with which those after `start` reach a size; nil if all up to `end` are smaller.
+    func endOfBatch(after start: Zxid, upTo end: Zxid, byteCount: Int) -> Zxid? {
+        proposals[firstIndex(after: start)...].lazy.prefix { $0.zxid <= end }
+            .endOfBatch(byteCount: byteCount)
     }
 
     func forEach(after start: Zxid, upTo end: Zxid, _ body: (Proposal) -> Void) {

@@ -4,7 +4,7 @@ package import AviaryWire
 ///
 /// Source: LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
 package enum SyncPlan: Hashable, Sendable {
-    /// DIFF: the learner's history is a prefix of ours, and it receives the rest.
+    /// DIFF: the learner's history is a prefix of ours, and it receives the rest, which begins with these.
     case diff(Zxid, [Proposal])
     /// TRUNC: the learner drops everything after a zxid, and receives our proposals from there.
     case truncate(after: Zxid, [Proposal])
@@ -19,7 +19,7 @@ package enum SyncPlan: Hashable, Sendable {
         /// epoch and its first transaction, that is the new epoch with a counter of zero.
         package var last: Zxid
         package var history: ProposalHistory
-        /// What the log held, in answer to `readLog`. Empty if it could not be read.
+        /// The first batch of the log, in answer to `readLog`. Empty if it could not be read.
         package var log: [Proposal]?
         package var readsLog = false
         package var prefersSnapshots = true
@@ -51,11 +51,12 @@ package enum SyncPlan: Hashable, Sendable {
         guard let log = leader.log else {
             return .readLog(from: learner, through: leader.history.base)
         }
-        // A log that begins too late or ends too early leaves a gap (ZOOKEEPER-2418).
-        guard let first = log.first, first.zxid <= learner,
-            log.last?.zxid == leader.history.base
+        // A log that begins too late leaves a gap (ZOOKEEPER-2418).
+        guard let first = log.first?.zxid, let end = log.last?.zxid,
+            first <= learner, learner < end, end <= leader.history.base
         else { return .snapshot }
-        return walk(Array(log.dropFirst()) + window, from: first.zxid, learner, leader)
+        let rest = Array(log.dropFirst()) + (end == leader.history.base ? window : [])
+        return walk(rest, from: first, learner, leader)
     }
 
     /// Looks for the learner's last zxid among ours.

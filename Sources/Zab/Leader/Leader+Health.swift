@@ -20,6 +20,7 @@ extension Leader {
         if isBroadcasting {
             guard hasQuorum(durable, at: now) else { return resign(.noQuorum) }
             commit(&durable, into: &effects)
+            dropUnheardIfStalled(at: now, into: &effects)
             repeatConfirmation(durable, into: &effects)
             resolveMismatches(&durable, at: now, into: &effects)
         }
@@ -38,6 +39,27 @@ extension Leader {
                 establishment?.silenceLimit ?? settings.silenceLimit
             }
         handlers[index].aliveUntil = now.adding(milliseconds: limit)
+    }
+
+    /// Slow is not silent: a learner whose message is still arriving is alive.
+    mutating func receivedBytes(from link: LinkID, at now: Instant) {
+        guard let index = index(of: link), handlers[index].phase == .active else { return }
+        noteHeard(index, at: now)
+        noteAlive(index, at: now)
+    }
+
+    /// Over a link that has failed in one direction, a follower may be the voter that is missing for commits. Once
+    /// it is looking, the other followers leave too.
+    private mutating func dropUnheardIfStalled(
+        at now: Instant, into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard lastCommitted < timeline.position(settings.silenceLimit, before: now) else { return }
+        for (index, handler) in handlers.enumerated().reversed()
+        where handler.phase == .active && handler.hasHeartbeats && !handler.isObserver
+            && handler.aliveUntil <= now
+        {
+            disconnect(index, .silent, into: &effects)
+        }
     }
 
     private mutating func extendQuorumDeadline(_ durable: borrowing DurableState, at now: Instant) {

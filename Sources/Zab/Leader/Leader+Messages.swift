@@ -62,7 +62,7 @@ extension Leader {
         where zxid.round != nil && handlers[index].unansweredPing != nil:
             if zxid.round == handlers[index].unansweredPing { handlers[index].unansweredPing = nil }
             advance(&durable, at: now, into: &effects)
-        case (.synchronizing, _), (.synchronized, _):
+        case (.streaming, _), (.synchronizing, _), (.synchronized, _):
             synchronized(index, message, at: now, &durable, into: &effects)
         // Nothing else may be sent until the leader has answered (ZooKeeper closes as well).
         default: refuse(message, from: index, into: &effects)

@@ -29,14 +29,13 @@ extension Leader {
         }
     }
 
-    /// Sends a learner all of our history that it lacks, and makes it one that hears what is
+    /// Sends a learner the next part of our history. With the last one it becomes a learner that hears what is
     /// proposed: in one step, so that nothing falls between.
     mutating func synchronize(
         _ index: Int, at now: Instant, _ durable: borrowing DurableState, log: [Proposal]? = nil,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        guard handlers[index].phase == .accepted,
-            bring(index, to: lastCommitted, durable.history, log: log, into: &effects)
+        guard bring(index, to: lastCommitted, durable.history, log: log, into: &effects)
         else { return }
         if !handlers[index].isObserver {
             for proposal in durable.history.proposals(after: lastCommitted, upTo: lastProposed) {
@@ -54,8 +53,16 @@ extension Leader {
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard let index = index(of: link), handlers[index].isReadingLog else { return }
-        handlers[index].isReadingLog = false
         synchronize(index, at: now, durable, log: log ?? [], into: &effects)
+    }
+
+    mutating func drained(
+        _ link: LinkID, at now: Instant, _ durable: borrowing DurableState,
+        into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard let index = index(of: link), handlers[index].phase == .streaming else { return }
+        progressed(link, at: now)
+        synchronize(index, at: now, durable, into: &effects)
     }
 
     /// The learner says that the history is safe. Some of Apache's acknowledge each transaction of it

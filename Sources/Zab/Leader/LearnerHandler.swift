@@ -24,6 +24,8 @@ struct LearnerHandler: Sendable {
         case invited
         /// Left when the leader may send its history, and has found it.
         case accepted
+        /// A snapshot or a batch of the history is on its way. Left when the rest fits into one batch.
+        case streaming
         /// The history is sent, and all that is proposed since. Left when the learner has it safe.
         case synchronizing
         /// Left when a quorum is that far.
@@ -50,7 +52,7 @@ struct LearnerHandler: Sendable {
     var lastZxid = Zxid.none
     /// Everything up to here is in its log.
     var acknowledged = Zxid.zero
-    /// What was committed when its history was sent.
+    /// How far it has been sent the committed history.
     var synchronizedTo = Zxid.zero
     /// The oldest proposal that it is known to owe an answer for, and since when.
     var owed: (zxid: Zxid, since: Instant)?
@@ -77,6 +79,9 @@ struct LearnerHandler: Sendable {
         self.link = link
         self.deadline = deadline
     }
+
+    /// Whether it is being sent the history.
+    var isCatchingUp: Bool { phase == .streaming || phase == .synchronizing }
 
     /// Whether it is sent what is proposed.
     var isForwarded: Bool { phase >= .synchronizing }

@@ -20,9 +20,9 @@ extension LearnerMaster {
         handlers.append(LearnerHandler(link: link, at: now, deadline: deadline))
     }
 
-    /// Until a learner has all of a tree, it cannot say anything.
+    /// Until a learner of Apache's has all of the history, it says nothing.
     mutating func progressed(_ link: LinkID, at now: Instant) {
-        guard let index = index(of: link), handlers[index].phase == .synchronizing else { return }
+        guard let index = index(of: link), handlers[index].isCatchingUp else { return }
         handlers[index].deadline = now.adding(milliseconds: settings.initTime)
     }
 
@@ -118,77 +118,6 @@ extension LearnerMaster {
             } else if handlers[index].deadline <= now {
                 disconnect(index, .silent, into: &effects)
             }
-        }
-    }
-
-    // MARK: History
-
-    /// Sends a learner what it lacks of our history up to a zxid. From then on it is one of those that
-    /// hear what comes.
-    ///
-    /// - Parameter log: what was read for it, if it was.
-    /// - Returns: false if nothing is sent yet.
-    mutating func bring(
-        _ index: Int, to last: Zxid, _ history: ProposalHistory, log: [Proposal]?,
-        into effects: inout [QuorumPeer.Effect]
-    ) -> Bool {
-        let link = handlers[index].link
-        let plan = plan(for: handlers[index].lastZxid, last, history, log)
-        guard mayBegin(plan, with: index) else {
-            disconnect(index, .tooMany, into: &effects)
-            return false
-        }
-        handlers[index].takesSnapshot = plan == .snapshot
-        switch plan {
-        case .diff(let zxid, let missing):
-            send(.diff(zxid), to: index, into: &effects)
-            sendHistory(missing, to: index, into: &effects)
-        case .truncate(let zxid, let missing):
-            send(.trunc(zxid), to: index, into: &effects)
-            sendHistory(missing, to: index, into: &effects)
-        case .snapshot:
-            effects.append(.sendSnapshot(last, link))
-        case .readLog(let start, let end):
-            handlers[index].isReadingLog = true
-            effects.append(.readLog(from: start, through: end, link))
-            return false
-        }
-        handlers[index].phase = .synchronizing
-        handlers[index].synchronizedTo = last
-        return true
-    }
-
-    private func plan(
-        for learner: Zxid, _ last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?
-    ) -> SyncPlan {
-        var side = SyncPlan.Leader(last: last, history: history)
-        side.log = log
-        side.readsLog = settings.readsLog
-        side.prefersSnapshots = settings.prefersSnapshots
-        // One that is older than the learner's log would not replace it; see `SyncPlan`.
-        if settings.forceSnapshotSync && last > learner { return .snapshot }
-        return SyncPlan.plan(learner: learner, leader: side)
-    }
-
-    /// Voters always may: the ensemble needs them. An observer comes again later.
-    ///
-    /// Source: LearnerSyncThrottler, ZooKeeper 3.9.5.
-    private func mayBegin(_ plan: SyncPlan, with index: Int) -> Bool {
-        guard handlers[index].isObserver else { return true }
-        let takesSnapshot = plan == .snapshot
-        let busy = handlers.count {
-            $0.phase == .synchronizing && $0.takesSnapshot == takesSnapshot
-        }
-        return busy < (takesSnapshot ? settings.maximumSnapSyncs : settings.maximumDiffSyncs)
-    }
-
-    /// Observers too get their history as proposals with commits.
-    private func sendHistory(
-        _ proposals: [Proposal], to index: Int, into effects: inout [QuorumPeer.Effect]
-    ) {
-        for proposal in proposals {
-            send(.proposal(proposal.zxid, proposal.bytes), to: index, into: &effects)
-            send(.commit(proposal.zxid), to: index, into: &effects)
         }
     }
 }

@@ -31,10 +31,8 @@ extension Learner {
             activate(zxid, leader: leader, &durable, into: &effects)
             applyCommitted(&durable, into: &effects)
         case .ping(let zxid):
-            effects.append(.answerPing(zxid, link))
-            requestEcho(at: now, into: &effects)
+            answerPing(zxid, at: now, into: &effects)
             checkDisk(at: now, &durable)
-            leaveIfUnheard(at: now, durable)
             applyCommitted(&durable, into: &effects)
             durable.noteCommitted(into: &effects)
         case .echo(let time): echoes?.returned = min(now, Instant(milliseconds: time))
@@ -62,8 +60,10 @@ extension Learner {
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         switch stage {
+        case .synchronizing: applyBatch(at: now, &durable, into: &effects)
         case .persisting(let end):
-            guard durable.persisted >= end else { return }
+            guard !applyBatch(at: now, &durable, into: &effects), durable.persisted >= end
+            else { return }
             stage = .savingCurrent
             if durable.currentEpoch < epoch || durable.condition.isRecovering {
                 durable.enter(epoch, with: end, into: &effects)
@@ -75,6 +75,28 @@ extension Learner {
             applyCommitted(&durable, into: &effects)
         default: break
         }
+    }
+
+    /// Applies a long history in batches as it arrives, so that it neither piles up in memory nor blocks the step in
+    /// which this learner begins to serve.
+    ///
+    /// - Returns: false if less than a batch is known to be committed.
+    @discardableResult
+    private mutating func applyBatch(
+        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+    ) -> Bool {
+        // A leader that is not established sends all of its log with commits.
+        guard let known = leaderSummary?.committed,
+            let end = durable.history.endOfBatch(
+                after: durable.applied,
+                upTo: min(
+                    committed, durable.persisted, known >= Zxid(epoch: epoch) ? committed : known),
+                byteCount: settings.batchByteLimit)
+        else { return false }
+        apply(upTo: end, &durable, into: &effects)
+        progressed(at: now, into: &effects)
+        nextBatch = now
+        return true
     }
 
     /// Acknowledges each proposal that is safe, and not before this server serves: until then the

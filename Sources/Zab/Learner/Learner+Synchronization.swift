@@ -2,7 +2,7 @@ import AviaryWire
 import DequeModule
 
 /// Source: Learner.registerWithLeader and syncWithLeader, ZooKeeper 3.9.5. Unlike there, what is
-/// proposed goes to the log at once, and to the tree only when this server may serve.
+/// proposed goes to the log at once, and to the tree only when it is known to be committed.
 extension Learner {
     /// What one read of the link has brought. After a message that ends the link the rest is of no
     /// interest.
@@ -23,7 +23,8 @@ extension Learner {
         into effects: inout [QuorumPeer.Effect]
     ) {
         defer { heard(at: now) }
-        if !isActive, case .ping = message {
+        if !isActive, case .ping(let zxid) = message {
+            lastPing.zxid = zxid
             if stage == .synchronized { checkDisk(at: now, &durable) }
             return
         }

@@ -94,7 +94,11 @@ struct Learner: Sendable {
     var catchUp: CatchUp
     /// When the leader is next told of the catch-up.
     var nextHeartbeat: Instant?
+    /// When the next batch of a long history is applied.
+    var nextBatch: Instant?
     var timeline = ZxidTimeline()
+    /// The leader's last ping, and when it was last answered.
+    var lastPing = (zxid: Zxid.zero, answeredAt: Instant(milliseconds: .min))
     /// The times in the last echo that was sent, and in the last that came back.
     var echoes: (sent: Instant, returned: Instant)?
     /// When this learner acknowledged the leader's epoch, and later its history.
@@ -146,7 +150,7 @@ struct Learner: Sendable {
     }
 
     var deadline: Instant {
-        let other = retryAt ?? nextHeartbeat ?? observerMaster?.deadline
+        let other = retryAt ?? nextBatch ?? nextHeartbeat ?? observerMaster?.deadline
         return min(silenceDeadline, other ?? silenceDeadline)
     }
 
@@ -228,14 +232,10 @@ struct Learner: Sendable {
             return acknowledgedAt.adding(milliseconds: startupLimit) <= now
         }
         guard isActive, let oldest = pending.first else { return false }
-        return oldest <= min(durable.persisted, timeline.position(leaderTimeout, before: now))
-    }
-
-    /// Over a link that has failed in one direction, this follower may be the voter that the leader lacks.
-    /// It has to be looking before the other followers leave.
-    mutating func leaveIfUnheard(at now: Instant, _ durable: borrowing DurableState) {
-        guard let leaderTimeout, let echoes, isLeaderStalled(at: now, durable) else { return }
-        if echoes.returned.adding(milliseconds: leaderTimeout) <= now { resign(.leaderSilent) }
+        // An echo follows the commit through any backlog, so a slow link does not look like a stalled leader.
+        let echoed = timeline.position(settings.pingInterval, before: echoes?.returned ?? now)
+        return oldest
+            <= min(durable.persisted, echoed, timeline.position(leaderTimeout, before: now))
     }
 
     private func canElect(
@@ -263,7 +263,10 @@ struct Learner: Sendable {
         connect(into: &effects)
     }
 
-    mutating func deadlinePassed(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+    mutating func deadlinePassed(
+        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        if nextBatch.take() != nil { persistedMore(at: now, &durable, into: &effects) }
         observerMaster?.deadlinePassed(at: now, into: &effects)
         if let retryAt, retryAt <= min(now, silenceDeadline) {
             connect(into: &effects)
@@ -280,8 +283,26 @@ struct Learner: Sendable {
         catchUp.advance(to: catchUp.progress + 1, of: nil, at: now, into: &effects)
     }
 
+    /// Slow is not silent. While pings wait behind a long message, the last one is answered again.
+    mutating func receivedBytes(
+        at now: Instant, _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        heard(at: now)
+        progressed(at: now, into: &effects)
+        guard isActive, lastPing.answeredAt.adding(milliseconds: 2 * settings.pingInterval) <= now
+        else { return }
+        answerPing(max(lastPing.zxid, durable.appended), at: now, into: &effects)
+    }
+
+    mutating func answerPing(_ zxid: Zxid, at now: Instant, into effects: inout [QuorumPeer.Effect])
+    {
+        lastPing = (zxid, now)
+        effects.append(.answerPing(zxid, link))
+        requestEcho(at: now, into: &effects)
+    }
+
     /// A backlog on a slow link keeps delivering the pings of a leader that has long stopped.
-    mutating func requestEcho(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+    private mutating func requestEcho(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         guard let leaderTimeout, settings.applies(.lagLimit) else { return }
         let last = echoes ?? (sent: now, returned: acknowledgedAt)
         echoes = last

@@ -75,7 +75,9 @@ struct ObserverMaster: LearnerMaster, Sendable {
         case (.synchronizing, .ack(epochZxid, _)):
             activate(index, into: &effects)
         // Some of Apache's acknowledge each transaction.
-        case (.synchronizing, .ack), (.active, .ack), (.active, .audited), (_, .unknown): break
+        case (.streaming, .ack), (.synchronizing, .ack), (.active, .ack), (.active, .audited),
+            (_, .unknown):
+            break
         case (.active, .echo(let time)): send(.echo(time), to: index, into: &effects)
         case (.active, .digestMismatch):
             if !hasMismatch { send(.digestMismatch, to: index, into: &effects) }
@@ -134,8 +136,16 @@ struct ObserverMaster: LearnerMaster, Sendable {
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard let index = index(of: link), handlers[index].isReadingLog else { return }
-        handlers[index].isReadingLog = false
         synchronize(index, durable, log: log ?? [], into: &effects)
+    }
+
+    mutating func drained(
+        _ link: LinkID, at now: Instant, _ durable: borrowing DurableState,
+        into effects: inout [QuorumPeer.Effect]
+    ) {
+        guard let index = index(of: link), handlers[index].phase == .streaming else { return }
+        progressed(link, at: now)
+        synchronize(index, durable, into: &effects)
     }
 
     /// Something was applied that observers may wait for.

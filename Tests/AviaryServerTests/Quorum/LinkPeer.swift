@@ -10,6 +10,7 @@ import Zab
 
 @testable import AviaryConfiguration
 @testable import AviaryServer
+@testable import AviaryStorage
 
 /// One server's links on a loop of its own, and what they have delivered.
 final class LinkPeer: Sendable {
@@ -37,12 +38,15 @@ final class LinkPeer: Sendable {
         loop = group.next()
         links = NIOLoopBoundBox<PeerLinks?>.makeEmptyBox(
             valueType: PeerLinks.self, eventLoop: loop)
+        let batch = log.map {
+            LogHistory.Batch(entries: $0.map { LoggedEntry(zxid: $0.zxid, payload: $0.bytes) })
+        }
         let own = PeerAddress(
             id: id, quorum: [.any], election: Array(repeating: .any, count: addresses))
         let started = loop.flatSubmit { [self, loop] in
             let links = PeerLinks(
                 own: id, members: [own], settings, tls: tls, on: loop, logger: logs.logger,
-                readLog: { _, _, answer in answer(log) },
+                readLog: { _, _, answer in answer(batch) },
                 deliver: { [weak self] batch in self?.take(batch, reaction) })
             self.links.value = links
             return links.start()
@@ -184,7 +188,7 @@ extension PeerLinks.Event {
     /// Whether it only says that a long message goes on, which comes as often as the kernel likes.
     var isProgress: Bool {
         switch self {
-        case .quorum(.learnerProgressed), .quorum(.leaderProgressed): true
+        case .quorum(.learnerProgressed), .quorum(.leaderProgressed), .quorum(.learnerSending): true
         default: false
         }
     }
@@ -210,6 +214,7 @@ extension QuorumPeer.Event {
         case .voterLost(let server): "lost \(server)"
         case .learnerConnected(let link): "learner \(link)"
         case .learnerLost(let link): "learner lost \(link)"
+        case .learnerDrained(let link): "drained \(link)"
         case .logRead(let log, let link): "log of \(log?.count ?? -1) for \(link)"
         case .leaderConnected(let link): "leader \(link)"
         case .leaderLost(let link): "leader lost \(link)"

@@ -141,6 +141,23 @@ struct SnapshotLinkTests {
         }
     }
 
+    @Test func `a link is drained only when the learner has read the tree`() async throws {
+        let snapshot = Self.snapshot()
+        let leader = try await LinkPeer(2)
+        try await withPeers(leader) {
+            try await leader.order(.listen)
+            let learner = try RawLink(connectingTo: leader.quorumPort, receiveBuffer: 4096)
+            try await leader.wait(for: "learner 1")
+            try await leader.order(
+                .sendSnapshot(snapshot.zxid, snapshot, LinkID(1)), .awaitDrain(LinkID(1)))
+            #expect(learner.read(1_000_000).readableBytes == 1_000_000)
+            #expect(leader.heard == ["learner 1"])
+            while !leader.heard.contains("drained 1") {
+                try #require(learner.read(1000).readableBytes > 0)
+            }
+        }
+    }
+
     @Test func `a learner that leaves in the middle of a tree ends it`() async throws {
         let snapshot = Self.snapshot()
         let leader = try await LinkPeer(2)

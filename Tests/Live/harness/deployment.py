@@ -66,6 +66,9 @@ class Host(harness.Server):
             found = re.search(rf"{name}: (\w+)", self.words("srvr"))
             return found and found[1]
 
+    def monitored(self, name):
+        return int(re.search(rf"^zk_{name}\t(\d+)$", self.words("mntr"), re.MULTILINE)[1])
+
     def mode(self):
         return self.field("Mode")
 

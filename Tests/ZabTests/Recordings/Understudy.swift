@@ -164,6 +164,7 @@ struct Understudy: ~Copyable {
             done.append(.receivedFromLearner([.ping(Zxid(round: round), touched: [])], link))
         case .sendToLearner(let message, let link): say(.asLeader(message), on: link)
         case .sendSnapshot(let zxid, let link): say(.asLeader(.snap(zxid)), on: link)
+        case .awaitDrain(let link): done.append(.learnerDrained(link))
         case .sendToLeader(let message, _): sayToLeader(message)
         case .answerPing(let zxid, _): sayToLeader(.ping(zxid, touched: []))
         case .connect(_, let link): leaderLink = link

@@ -1,0 +1,34 @@
+import AviaryStorage
+import AviarySystem
+import AviaryWire
+import Zab
+
+/// How far the log has been read for one learner.
+struct LogCursor: Sendable {
+    /// Whether it has been sent a snapshot or a batch, so that the rest is worth reading however long it is.
+    var isStreaming = false
+    var position: LogHistory.Position?
+}
+
+/// Where a learner's missing history is read, beside the threads that write there.
+struct HistoryFiles: Sendable {
+    let directory: String
+    let logDirectory: String
+
+    /// The next batch. The first is nil if all of the range is more than a part of the newest snapshot
+    /// (`snapshotSizeFactor`), which is sent then.
+    func read(
+        _ range: ClosedRange<Zxid>, at cursor: LogCursor, snapshotPart: Double
+    ) throws(StorageError) -> LogHistory.Batch? {
+        let size = try LogHistory.newestSnapshotSize(in: PosixFiles(reading: directory))
+        let limit = max(Int(Double(size) * snapshotPart), Self.minimumByteCount)
+        return try LogHistory.read(
+            from: range.lowerBound, through: range.upperBound,
+            batchBytes: QuorumSettings.defaultBatchByteLimit,
+            limitBytes: cursor.isStreaming ? nil : limit, resumingAt: cursor.position,
+            in: PosixFiles(reading: logDirectory))
+    }
+
+    /// So much is always worth reading.
+    private static let minimumByteCount = 1 << 20
+}

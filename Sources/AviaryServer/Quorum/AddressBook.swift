@@ -1,0 +1,145 @@
+import AviarySockets
+import Dispatch
+import Logging
+import NIOCore
+import NIOPosix
+import Synchronization
+
+/// Resolves the members' host names in the background, and remembers the answers, so that an election does not
+/// depend on DNS. It lives on the event loop of the links.
+final class AddressBook {
+    typealias Answer = Result<[SocketAddress], UnknownHost>
+
+    private struct Entry {
+        var known: [SocketAddress]?
+        /// Nil unless a look-up is running.
+        var running: EventLoopPromise<Answer>?
+        var isSlow = false
+    }
+
+    /// How long a dial waits for a fresh answer when an earlier one is known.
+    private static let freshAnswerWait = TimeAmount.milliseconds(100)
+    private static let slowLookUp = TimeAmount.seconds(1)
+    private static let refreshInterval = TimeAmount.seconds(30)
+
+    private let loop: any EventLoop
+    private let logger: Logger
+    private let resolve: @Sendable (String) -> Answer
+    private var entries: [String: Entry] = [:]
+    private var refresh: Scheduled<Void>?
+    /// Shared with the look-ups, which cannot be cancelled and may outlive the loop.
+    private let mailbox: Mailbox
+
+    /// - Parameter resolve: may block.
+    init(
+        on loop: any EventLoop, logger: Logger,
+        resolve: @escaping @Sendable (String) -> Answer = { host in
+            Result { () throws(UnknownHost) in try SocketAddress.all(ofHost: host, port: 0) }
+        }
+    ) {
+        self.loop = loop
+        self.logger = logger
+        self.resolve = resolve
+        mailbox = Mailbox(loop)
+    }
+
+    /// Keeps the addresses of these hosts at hand, and forgets others.
+    func track(_ hosts: [String]) {
+        entries = entries.filter { hosts.contains($0.key) || $0.value.running != nil }
+        for host in hosts where Self.literal(host) == nil { lookUp(host) }
+        refresh?.cancel()
+        refresh = loop.assumeIsolated().scheduleTask(in: Self.refreshInterval) { [weak self] in
+            self?.track(hosts)
+        }
+    }
+
+    func stop() {
+        refresh?.cancel()
+        mailbox.close()
+        for entry in entries.values { entry.running?.fail(CancellationError()) }
+        entries = [:]
+    }
+
+    /// Answers once: with a fresh look-up, or with the last known addresses if that is slow or gets no answer.
+    func addresses(of host: String, _ answer: @escaping (Answer) -> Void) {
+        if let literal = Self.literal(host) { return answer(.success([literal])) }
+        var answer = Optional(answer)
+        if let known = entries[host]?.known {
+            loop.assumeIsolated().scheduleTask(in: Self.freshAnswerWait) {
+                answer.take()?(.success(known))
+            }
+        }
+        lookUp(host).assumeIsolated().whenSuccess { answer.take()?($0) }
+    }
+
+    private static func literal(_ host: String) -> SocketAddress? {
+        try? SocketAddress(ipAddress: host, port: 0)
+    }
+
+    /// At most one runs for each host.
+    @discardableResult
+    private func lookUp(_ host: String) -> EventLoopFuture<Answer> {
+        if let running = entries[host]?.running { return running.futureResult }
+        let promise = loop.makePromise(of: Answer.self)
+        entries[host, default: Entry()].running = promise
+        let (book, start) = (NIOLoopBound(self, eventLoop: loop), NIODeadline.now())
+        // A queue of its own gets a thread at once; the global ones have only as many as there are cores.
+        DispatchQueue(label: "look-up").async { [resolve, mailbox] in
+            let answer = resolve(host)
+            mailbox.post { book.value.finish(host, answer, after: .now() - start) }
+        }
+        return promise.futureResult
+    }
+
+    private func finish(_ host: String, _ answer: Answer, after time: TimeAmount) {
+        guard var entry = entries[host], let promise = entry.running.take() else { return }
+        if time >= Self.slowLookUp, !entry.isSlow {
+            logger.warning(
+                "slow DNS look-up; check the name servers in /etc/resolv.conf",
+                metadata: ["host": "\(host)", "milliseconds": "\(time.nanoseconds / 1_000_000)"])
+        }
+        entry.isSlow = time >= Self.slowLookUp
+        switch answer {
+        case .success(let addresses): entry.known = addresses
+        // The address of a name that was deleted may belong to another machine by now.
+        case .failure(let error): if !error.isTemporary { entry.known = nil }
+        }
+        entries[host] = entry
+        promise.succeed(entry.known.map { .success($0) } ?? answer)
+    }
+}
+
+/// Passes work to an event loop until it is closed.
+private final class Mailbox: Sendable {
+    private let loop: Mutex<(any EventLoop)?>
+
+    init(_ loop: any EventLoop) { self.loop = Mutex(loop) }
+
+    func post(_ work: @escaping @Sendable () -> Void) { loop.withLock { $0?.execute(work) } }
+
+    func close() { loop.withLock { $0 = nil } }
+}
+
+/// Gives NIO addresses that are known already, and leaves the choice among them to it.
+struct KnownAddresses: Resolver, Sendable {
+    let addresses: [SocketAddress]
+    let loop: any EventLoop
+
+    func initiateAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {
+        answer(.inet, port)
+    }
+
+    func initiateAAAAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {
+        answer(.inet6, port)
+    }
+
+    func cancelQueries() {}
+
+    private func answer(_ family: NIOBSDSocket.ProtocolFamily, _ port: Int) -> EventLoopFuture<
+        [SocketAddress]
+    > {
+        var matching = addresses.filter { $0.protocol == family }
+        for index in matching.indices { matching[index].port = port }
+        return loop.makeSucceededFuture(matching)
+    }
+}

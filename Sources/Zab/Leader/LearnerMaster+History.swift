@@ -1,0 +1,124 @@
+import AviaryWire
+
+/// Brings a learner up to date: after a DIFF, TRUNC or SNAP it is sent the committed history in batches, each once
+/// its link has drained, from the log where memory no longer reaches back. Nothing queues for it meanwhile, so a gap
+/// of any size, and any amount of new writes, costs the memory of one batch.
+extension LearnerMaster {
+    /// Sends a learner the next part of what it lacks up to a zxid. To be called when it has accepted the epoch, and
+    /// again at each `logRead` and `learnerDrained`.
+    ///
+    /// - Parameter log: what was read for it, if it was.
+    /// - Returns: whether it has been sent everything, and hears what comes from now on.
+    mutating func bring(
+        _ index: Int, to last: Zxid, _ history: ProposalHistory, log: [Proposal]?,
+        into effects: inout [QuorumPeer.Effect]
+    ) -> Bool {
+        precondition([.accepted, .streaming].contains(handlers[index].phase), "it lacks history")
+        handlers[index].isReadingLog = false
+        let batch =
+            handlers[index].phase == .accepted
+            ? begin(index, to: last, history, log, into: &effects)
+            : nextBatch(for: index, to: last, history, log, into: &effects)
+        guard let batch else { return false }
+        // Observers too get their history as proposals with commits.
+        for proposal in batch {
+            send(.proposal(proposal.zxid, proposal.bytes), to: index, into: &effects)
+            send(.commit(proposal.zxid), to: index, into: &effects)
+        }
+        let sent = batch.last?.zxid ?? handlers[index].synchronizedTo
+        let isDone =
+            sent >= last
+            || sent >= history.base
+                && history.endOfBatch(after: sent, upTo: last, byteCount: 0) == nil
+        handlers[index].phase = isDone ? .synchronizing : .streaming
+        handlers[index].synchronizedTo = isDone ? last : sent
+        if !isDone { effects.append(.awaitDrain(handlers[index].link)) }
+        return isDone
+    }
+
+    /// Sends the first message.
+    ///
+    /// - Returns: the proposals that follow it at once; nil if an event is awaited, or the learner is gone.
+    private mutating func begin(
+        _ index: Int, to last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?,
+        into effects: inout [QuorumPeer.Effect]
+    ) -> [Proposal]? {
+        let link = handlers[index].link
+        let plan = plan(for: handlers[index].lastZxid, last, history, log)
+        guard mayBegin(plan, with: index) else {
+            disconnect(index, .tooMany, into: &effects)
+            return nil
+        }
+        handlers[index].takesSnapshot = plan == .snapshot
+        switch plan {
+        case .diff(let zxid, let missing):
+            send(.diff(zxid), to: index, into: &effects)
+            handlers[index].synchronizedTo = handlers[index].lastZxid
+            return firstBatch(of: missing)
+        case .truncate(let zxid, let missing):
+            send(.trunc(zxid), to: index, into: &effects)
+            handlers[index].synchronizedTo = zxid
+            return firstBatch(of: missing)
+        case .snapshot:
+            effects += [.sendSnapshot(last, link), .awaitDrain(link)]
+            (handlers[index].phase, handlers[index].synchronizedTo) = (.streaming, last)
+        case .readLog(let start, let end):
+            handlers[index].isReadingLog = true
+            effects.append(.readLog(from: start, through: end, link))
+        }
+        return nil
+    }
+
+    private func firstBatch(of proposals: [Proposal]) -> [Proposal] {
+        guard let end = proposals.endOfBatch(byteCount: settings.batchByteLimit)
+        else { return proposals }
+        return Array(proposals.prefix { $0.zxid <= end })
+    }
+
+    /// - Returns: nil if the log is being read, or the learner is gone.
+    private mutating func nextBatch(
+        for index: Int, to last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?,
+        into effects: inout [QuorumPeer.Effect]
+    ) -> [Proposal]? {
+        let sent = handlers[index].synchronizedTo
+        if sent >= min(history.base, last) {
+            let end = history.endOfBatch(
+                after: sent, upTo: last, byteCount: settings.batchByteLimit)
+            return history.proposals(after: sent, upTo: end ?? last)
+        }
+        guard let log else {
+            handlers[index].isReadingLog = true
+            effects.append(.readLog(from: sent, through: history.base, handlers[index].link))
+            return nil
+        }
+        guard let first = log.first?.zxid, let end = log.last?.zxid, first <= sent, sent < end
+        else {
+            // When it comes again, the same read fails at the start, and it gets a snapshot.
+            disconnect(index, .logUnavailable(after: sent), into: &effects)
+            return nil
+        }
+        return log.filter { $0.zxid > sent }
+    }
+
+    private func plan(
+        for learner: Zxid, _ last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?
+    ) -> SyncPlan {
+        var side = SyncPlan.Leader(last: last, history: history)
+        side.log = log
+        side.readsLog = settings.readsLog
+        side.prefersSnapshots = settings.prefersSnapshots
+        // One that is older than the learner's log would not replace it; see `SyncPlan`.
+        if settings.forceSnapshotSync && last > learner { return .snapshot }
+        return SyncPlan.plan(learner: learner, leader: side)
+    }
+
+    /// Voters always may: the ensemble needs them. An observer comes again later.
+    ///
+    /// Source: LearnerSyncThrottler, ZooKeeper 3.9.5.
+    private func mayBegin(_ plan: SyncPlan, with index: Int) -> Bool {
+        guard handlers[index].isObserver else { return true }
+        let takesSnapshot = plan == .snapshot
+        let busy = handlers.count { $0.isCatchingUp && $0.takesSnapshot == takesSnapshot }
+        return busy < (takesSnapshot ? settings.maximumSnapSyncs : settings.maximumDiffSyncs)
+    }
+}
