@@ -71,6 +71,13 @@ struct Connection: Sendable {
     var outbox = ByteBuffer()
     /// In `StepEffects.clients` and not taken yet.
     var isListed = false
+    /// Since when it is listed without the client taking anything, in monotonic milliseconds.
+    var unreadSince: Int64 = 0
+    /// Its session has expired or moved, or this server has lost its role: unsent replies would hide that.
+    var discardsBacklog = false
+    /// Requests that have had their turn behind a write, and are answered as the client reads. No further
+    /// frame is consumed meanwhile. They do not count as outstanding, since only the client holds them up.
+    var overdue: Deque<Waiting> = []
     private(set) var waiting: Deque<Waiting> = []
     /// The total cost of `waiting`.
     private(set) var waitingCost = 0

@@ -66,6 +66,14 @@ extension ConnectionEnd {
         }
     }
 
+    /// Whether the client must learn of it at once. While it receives replies, it believes in its session.
+    var discardsBacklog: Bool {
+        switch self {
+        case .sessionOver, .movedOn, .roleChanged, .barred, .unreadReplies: true
+        default: false
+        }
+    }
+
     /// Classifies an invalid frame length.
     ///
     /// - Parameter isFirst: these are the connection's first bytes, so they may belong to another

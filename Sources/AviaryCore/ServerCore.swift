@@ -277,7 +277,9 @@ package struct ServerCore: ~Copyable, Sendable {
         swap(&bytes, &connections[id.slot].outbox)
         connections[id.slot].isListed = false
         let isClosing = connections[id.slot].phase == .closing
-        return Outbox(bytes: bytes, next: isClosing ? .close : next(on: id.slot))
+        return Outbox(
+            bytes: bytes, next: isClosing ? .close : next(on: id.slot),
+            discardsBacklog: connections[id.slot].discardsBacklog)
     }
 
     package struct Outbox: Sendable {
@@ -292,6 +294,8 @@ package struct ServerCore: ~Copyable, Sendable {
 
         package let bytes: ByteBuffer
         package let next: Next
+        /// With `close`: reset the connection rather than deliver a long backlog.
+        package var discardsBacklog = false
     }
 
     /// Whether a connection's outbox is still to be taken.
@@ -299,10 +303,16 @@ package struct ServerCore: ~Copyable, Sendable {
         connections.contains(id) && connections[id.slot].isListed
     }
 
+    /// Whether a connection is to be reset if it has a backlog, and so taken even while it is unwritable.
+    package func discardsBacklog(_ id: ConnectionID) -> Bool {
+        connections.contains(id) && connections[id.slot].discardsBacklog
+    }
+
     /// Notes that a connection has something for the driver to do.
     mutating func list(_ slot: UInt32) {
         if connections[slot].isListed { return }
         connections[slot].isListed = true
+        connections[slot].unreadSince = now.monotonicMilliseconds
         effects.clients.append(connections[slot].id)
     }
 
@@ -313,6 +323,10 @@ package struct ServerCore: ~Copyable, Sendable {
             if !end.isOrdinary {
                 effects.notices.append(.connectionEnded(connections[slot].ended(end)))
             }
+        }
+        if end.discardsBacklog, ![.ending, .closing].contains(connections[slot].phase) {
+            // The driver may have passed it over as unwritable.
+            (connections[slot].discardsBacklog, connections[slot].isListed) = (true, false)
         }
         connections[slot].phase = .closing
         list(slot)

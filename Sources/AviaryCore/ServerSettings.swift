@@ -60,6 +60,8 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum bytes of replies and events that a client has not read; above it, the connection is
     /// closed. A multiRead with a larger reply is rejected.
     package var maximumOutboxBytes = 32 << 20
+    /// For how long a client with a larger outbox may take nothing before it is disconnected.
+    package var stalledReaderMilliseconds: Int64 = 1000
     /// Maximum entries in one ACL; a longer one is invalid.
     package var maximumACLEntries = 1024
     /// Maximum size of a transaction in the log, including header and digest. A request that would

@@ -52,6 +52,7 @@ final class Host: Sendable {
     private let clients: [NIOLoopBoundBox<LoopClients>]
     private let disk: DiskThreads
     let learnerQueues = LearnerQueues()
+    let readAhead = ReadAheadBudget()
     private let ports = Mutex(PortStatistics())
     /// The links to the other servers, on loop 0; nil in a standalone server.
     let links: NIOLoopBoundBox<PeerLinks?>
@@ -427,7 +428,9 @@ final class Host: Sendable {
             swap(&listed, &state.listed[loop])
             let now = Clock.now
             return listed.compactMap { id -> (ConnectionID, ServerCore.Outbox)? in
-                guard clients.isWritable(id), state.core.isListed(id) else { return nil }
+                guard state.core.isListed(id),
+                    clients.isWritable(id) || state.core.discardsBacklog(id)
+                else { return nil }
                 return (id, state.core.takeOutbox(of: id, at: now))
             }
         }

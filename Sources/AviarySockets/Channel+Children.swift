@@ -26,6 +26,19 @@ extension Channel {
         resetOnClose().whenComplete { _ in self.close(promise: nil) }
     }
 
+    /// What the kernel holds and the peer has not acknowledged; 0 if that is not known. Call on the event loop.
+    package var unacknowledgedByteCount: Int {
+        var count: CInt = 0
+        #if os(Linux)
+            _ = try? pipeline.syncOperations.withUnsafeTransportIfAvailable(
+                of: NIOBSDSocket.Handle.self
+            ) {
+                unsafe ioctl($0, UInt(TIOCOUTQ), &count)
+            }
+        #endif
+        return Int(count)
+    }
+
     /// Makes any close a TCP reset, also the one at the end of the process.
     @discardableResult
     package func resetOnClose() -> EventLoopFuture<Void> {

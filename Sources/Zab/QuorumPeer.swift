@@ -264,7 +264,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// with an older one. While it has a leader, it hears of other members from that one.
     ///
     /// Rule 8 applies. A member without transactions conflicts with nobody, so it may have taken its list from
-    /// another history: members with data do not take it over, and a serving ensemble's list replaces it.
+    /// another history: members with data do not take it over, and a serving ensemble's list replaces it. Once it has
+    /// served, it takes none that comes with another id.
     ///
     /// Source: FastLeaderElection's WorkerReceiver.run, ZooKeeper 3.9.5.
     private mutating func adoptMembers(
@@ -277,7 +278,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
         let own = election.own
         let theirs = LogSummary(of: sender, in: vote) ?? election.peers.summaries[sender]
         let isForeign =
-            theirs.map { $0.conflicts(with: own) || own.hasData && !$0.hasData } ?? false
+            theirs.map {
+                $0.conflicts(with: own) || own.hasData && (!$0.hasData || $0.hasOtherID(than: own))
+            } ?? false
         let overrules = !own.hasData && vote.state == .leading && theirs?.hasData == true
         guard !isForeign || !settings.applies(.candidateCheck),
             let next = try? EnsembleConfiguration(received: text),

@@ -269,6 +269,17 @@ struct RecoveryRuleTests {
         #expect((bench.peer.membership.committed.voters == list.voters) == isAdopted)
     }
 
+    /// Its ensemble was founded a moment ago, and no client has connected yet.
+    @Test func `a member that has served without a transaction takes no list from an old machine`()
+    {
+        let old = EnsembleConfiguration(voters: servers(1, 4, 5)).versioned(zxid(9, 2))
+        var bench = PeerBench(1, with: .complete(upTo: .init(epoch: 5)).withoutTransactions) {
+            $0.mayReconfigure = true
+        }
+        bench.hear(4, .foreign, members: old)
+        #expect(bench.peer.membership.committed.voters == servers(1, 2, 3))
+    }
+
     @Test func `a leader's list replaces one that an empty member took from an old machine`() {
         let old = EnsembleConfiguration(voters: servers(1, 4, 5)).versioned(zxid(9, 2))
         let current = EnsembleConfiguration(voters: servers(1, 2, 3)).versioned(zxid(5, 0))

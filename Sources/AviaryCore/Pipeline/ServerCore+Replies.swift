@@ -1,4 +1,5 @@
 import AviaryWire
+import DequeModule
 import NIOCore
 import Zab
 
@@ -110,31 +111,55 @@ extension ServerCore {
         list(slot)
     }
 
+    /// Answers the requests up to the connection's next write. They must not see that write, so they can be put
+    /// off only if there is none.
     private mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
-        while let next = connections[slot].waiting.first {
-            switch next {
-            case .inFlight: return
-            case .refusal(let xid, let error):
-                writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
-            case .frame(let frame, _):
-                if reply.readableBytes > settings.maximumOutboxBytes {
-                    close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
-                    return
-                }
-                var reader = JuteReader(frame.raw)
-                do throws(WireError) {
-                    let header = try RequestHeader(from: &reader)
-                    if header.type == OpCode.closeSession.rawValue {
-                        localSessionClosed(header.xid, on: slot, reply: &reply)
-                    } else {
-                        answer(header, reader, on: slot, reply: &reply)
-                    }
-                } catch {
-                    close(slot, .malformed(error))
-                    return
-                }
+        let mayPutOff = connections[slot].parkedCount == connections[slot].waiting.count
+        while let next = connections[slot].waiting.first, connections[slot].phase != .closing {
+            if case .inFlight = next { return }
+            if mayPutOff, reply.readableBytes >= settings.maximumReplyBatchBytes {
+                connections[slot].overdue.append(next)
+            } else if reply.readableBytes > settings.maximumOutboxBytes {
+                return close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
+            } else {
+                answer(parked: next, on: slot, reply: &reply)
             }
             _ = throttle.popWaiting(on: &connections[slot])
+        }
+    }
+
+    /// Answers one batch of the requests that were put off.
+    mutating func answerOverdue(on slot: UInt32, reply: inout ByteBuffer) {
+        let start = reply.writerIndex
+        while reply.readableBytes < settings.maximumReplyBatchBytes,
+            connections[slot].phase != .closing,
+            let next = connections[slot].overdue.popFirst()
+        {
+            answer(parked: next, on: slot, reply: &reply)
+        }
+        turnWork += (reply.writerIndex - start) / Self.bytesPerWork
+        if connections[slot].overdue.isEmpty { connections[slot].overdue = [] }
+    }
+
+    private mutating func answer(
+        parked: Connection.Waiting, on slot: UInt32, reply: inout ByteBuffer
+    ) {
+        switch parked {
+        case .inFlight: preconditionFailure("a write is answered when it is committed")
+        case .refusal(let xid, let error):
+            writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
+        case .frame(let frame, _):
+            var reader = JuteReader(frame.raw)
+            do throws(WireError) {
+                let header = try RequestHeader(from: &reader)
+                if header.type == OpCode.closeSession.rawValue {
+                    localSessionClosed(header.xid, on: slot, reply: &reply)
+                } else {
+                    answer(header, reader, on: slot, reply: &reply)
+                }
+            } catch {
+                close(slot, .malformed(error))
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 import AviaryWire
+import DequeModule
 package import NIOCore
 import Zab
 
@@ -24,6 +25,8 @@ extension ServerCore {
         let before = statistics.packetsReceived
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].outbox)
+        // If any are left, the batch is full, and so no frame overtakes them.
+        if !connections[slot].overdue.isEmpty { answerOverdue(on: slot, reply: &reply) }
         let consumed = receiveFrames(in: input.readableBytesSpan, on: slot, reply: &reply)
         swap(&reply, &connections[slot].outbox)
         input.moveReaderIndex(forwardBy: consumed)
@@ -32,6 +35,16 @@ extension ServerCore {
             sessions.touch(connections[slot].session, at: now)
         }
         if connections[slot].outbox.readableBytes > 0 { list(slot) }
+    }
+
+    /// The driver has received bytes that wait for the client to read its replies. They renew its session.
+    package mutating func hasHeard(_ id: ConnectionID, at now: Now) {
+        if connections.contains(id) { sessions.touch(connections[id.slot].session, at: now) }
+    }
+
+    /// The client has read a part of a long outbox.
+    package mutating func hasDrainedSome(of id: ConnectionID, at now: Now) {
+        if connections.contains(id) { connections[id.slot].unreadSince = now.monotonicMilliseconds }
     }
 
     /// - Returns: the number of bytes consumed; all of them if the connection is closing.
@@ -75,7 +88,7 @@ extension ServerCore {
     private static let workPerFrame = 8
     /// In addition to `workPerFrame`: a write is also logged and applied.
     private static let workPerWrite = 24
-    private static let bytesPerWork = 256
+    static let bytesPerWork = 256
 
     /// Nil if the frame is incomplete, or its length caused the connection to be closed.
     private mutating func nextFrame(in bytes: RawSpan, from offset: Int, on slot: UInt32) -> Range<

@@ -1,4 +1,5 @@
 import AviaryWire
+import DequeModule
 
 /// Applies the `RequestThrottle` to connections.
 extension ServerCore {
@@ -12,6 +13,7 @@ extension ServerCore {
 
     /// What the driver is to do with a connection's socket next.
     mutating func next(on slot: UInt32) -> Outbox.Next {
+        if !connections[slot].overdue.isEmpty { return .takeMore }
         if connections[slot].kerberos.isChecking || isDelayed(slot) { return .wait }
         let input = connections[slot].input
         guard isThrottled(slot, frameBytes: connections[slot].leftFrameBytes) else {

@@ -60,9 +60,13 @@ extension ServerCore {
         buffer.endFrame(start)
     }
 
-    /// Disconnects a client that does not read its replies, to bound memory use.
+    /// Disconnects a client whose backlog is large and makes no progress, to bound memory use.
     mutating func limitOutbox(of slot: UInt32) {
-        if connections[slot].outbox.readableBytes > settings.maximumOutboxBytes {
+        if connections[slot].outbox.readableBytes > settings.maximumOutboxBytes,
+            connections[slot].isListed,
+            now.monotonicMilliseconds - connections[slot].unreadSince
+                >= settings.stalledReaderMilliseconds
+        {
             connections[slot].outbox.clear()
             close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
         }

@@ -31,6 +31,11 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var context: ChannelHandlerContext?
     /// Received bytes that the core has not consumed yet.
     private var pending = ByteBuffer()
+    /// Some of them have come while the connection was unwritable, and the core has not seen them.
+    private var hasUnseenInput = false
+    private var readAheadShare = 0
+    /// The client has closed its side behind requests that are still pending.
+    private var isInputClosed = false
     private var state = State.new
     /// NIO requested a read while reading was paused.
     private var hasHeldRead = false
@@ -94,6 +99,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             host.disconnect(id, byClient: state != .closing(byClient: false), on: context.eventLoop)
         }
         id = nil
+        host.readAhead.charge(0, to: &readAheadShare)
         closeLimit?.cancel()
         context.fireChannelInactive()
     }
@@ -104,7 +110,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if pending.readableBytes == 0 {
             pending = bytes
         } else {
-            pending.discardReadBytes()
+            if pending.readerIndex >= pending.readableBytes { pending.discardReadBytes() }
             pending.writeBuffer(&bytes)
             buffers.giveBack(&bytes)
         }
@@ -112,7 +118,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             guard takeWord() == false else { return }
             state = .open
         }
-        if !isQueued, scheduler?.hasRoom == true {
+        if !isWritable {
+            keepForLater()
+        } else if !isQueued, scheduler?.hasRoom == true {
             takeTurn()
         } else {
             buffers.giveBack(&pending)
@@ -120,11 +128,22 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
     }
 
+    /// Requests wait while the client has replies to read, but they show that it is alive.
+    private func keepForLater() {
+        buffers.giveBack(&pending)
+        host.readAhead.charge(pending.readableBytes, to: &readAheadShare)
+        hasUnseenInput = true
+        if next == .read { next = .takeMore }
+        if let id { host.enter { core, _, now in core.hasHeard(id, at: now) } }
+    }
+
     /// Passes pending bytes to the core. Frames that it leaves wait for another turn, and for the
     /// client to read the replies.
     private func takeTurn() {
         guard let id else { return }
+        hasUnseenInput = false
         let (outbox, work) = host.receive(&pending, on: id)
+        if readAheadShare > 0 { host.readAhead.charge(pending.readableBytes, to: &readAheadShare) }
         scheduler?.charge(work, to: &account)
         take(outbox)
         buffers.giveBack(&pending)
@@ -144,12 +163,13 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if next == .takeMore, !isWritable { return }
         takeTurn()
         flush()
+        if isInputClosed, next == .read { close(byClient: true) }
         readIfHeld(context)
     }
 
     /// Clients send closeSession and hang up without waiting for the reply.
     private func takeLastTurn() {
-        if isQueued, !isClosing { takeTurn() }
+        if isQueued || hasUnseenInput, !isClosing { takeTurn() }
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -157,8 +177,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         context.fireChannelReadComplete()
     }
 
-    /// A client that does not read its replies is not read from either. A closing connection is
-    /// still read, because TLS waits for the client's close_notify.
+    /// A closing connection is still read, because TLS waits for the client's close_notify.
     func read(context: ChannelHandlerContext) {
         if isClosing || wantsInput {
             context.read()
@@ -175,7 +194,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let event = event as? ChannelEvent, event == .inputClosed {
             takeLastTurn()
-            close(byClient: true)
+            if next == .takeMore { isInputClosed = true } else { close(byClient: true) }
+            flush()
         }
         context.fireUserInboundEventTriggered(event)
     }
@@ -201,7 +221,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     private var wantsInput: Bool {
-        next == .read && isWritable
+        guard isWritable else { return host.readAhead.admitsMore(than: pending.readableBytes) }
+        return next == .read
             && !(isQueued && pending.readableBytes >= Self.maximumQueuedBytes)
     }
 
@@ -213,12 +234,33 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     private func take(_ outbox: ServerCore.Outbox) {
-        next = outbox.next
-        if next == .close { close(after: outbox.bytes) } else { write(outbox.bytes) }
+        next = outbox.next == .read && hasUnseenInput ? .takeMore : outbox.next
+        guard next == .close else { return write(outbox.bytes) }
+        if outbox.discardsBacklog, hasBacklog(with: outbox.bytes) { return reset() }
+        close(after: outbox.bytes)
     }
+
+    /// Whether the client would go on receiving replies for a while.
+    private func hasBacklog(with bytes: ByteBuffer) -> Bool {
+        guard let channel = context?.channel else { return false }
+        return !channel.isWritable
+            || bytes.readableBytes + channel.unacknowledgedByteCount > Self.negligibleBacklogBytes
+    }
+
+    private static let negligibleBacklogBytes = 16 << 10
+    /// A long outbox is written in pieces of this size, each of which counts as progress.
+    private static let pieceByteCount = 2 << 20
 
     private func write(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0, let context, !isClosing else { return }
+        var bytes = bytes
+        while let id, bytes.readableBytes > Self.pieceByteCount,
+            let piece = bytes.readSlice(length: Self.pieceByteCount)
+        {
+            context.write(wrapOutboundOut(piece)).whenSuccess { [host] in
+                host.enter { core, _, now in core.hasDrainedSome(of: id, at: now) }
+            }
+        }
         context.write(wrapOutboundOut(bytes), promise: nil)
         needsFlush = true
     }

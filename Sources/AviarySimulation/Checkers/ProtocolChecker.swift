@@ -26,6 +26,10 @@ struct ProtocolChecker {
     var losses: [Loss] = []
     /// Where they ended.
     var abandoned: [Ledger.Place] = []
+    /// How often a rollback has let an epoch have a second leader, with whom those of the first conflict.
+    private var reusedEpochs = 0
+    /// How often the history has forked.
+    var forkCount: Int { losses.count + reusedEpochs }
     /// See `Replica.restoredAt`; of the history that goes on.
     private(set) var restoredAt: Int64 = 0
     /// Whether a quorum of voters has been without its data at one time.
@@ -75,6 +79,7 @@ struct ProtocolChecker {
                 fail(.leadership2, "\(otherID) has led epoch \(epoch), and now \(id) does")
             }
         }
+        if leaders[epoch] != nil, hadRollback { reusedEpochs += 1 }
         leaders[epoch] = member
         replicas[member].epoch = epoch
     }
@@ -136,7 +141,7 @@ struct ProtocolChecker {
 
     /// A member has begun to serve, in the latest history unless it is astray.
     mutating func joined(_ member: Int) {
-        if !isAstray(member) { replicas[member].lossesSeen = losses.count }
+        if !isAstray(member) { replicas[member].forksSeen = forkCount }
     }
 
     /// Trees with one history have one digest.

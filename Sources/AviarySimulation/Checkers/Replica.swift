@@ -26,7 +26,7 @@ struct Replica {
     /// When it first started without data; nil once it has served.
     var emptySince: Int64?
     /// How many histories had been given up when it last began to serve.
-    var lossesSeen = 0
+    var forksSeen = 0
     /// The epoch of the restore that its history begins with; 0 if there was none. A restore begins another
     /// history, even with the same transactions.
     var restoredAt: Int64 = 0

@@ -114,7 +114,7 @@ extension Simulator {
     /// Goes by what the checker knows, not by what the server says of itself.
     func isCompleteVoter(_ index: Int) -> Bool {
         let replica = checker.replicas[index]
-        return !replica.isRecovering && replica.lossesSeen == checker.losses.count
+        return !replica.isRecovering && replica.forksSeen == checker.forkCount
             && replica.restoredAt == checker.restoredAt
     }
 

@@ -16,11 +16,11 @@ struct Attendance {
     /// A voter without transactions is recovering too if it has stored another history's id: it has nothing that
     /// would show a conflict, and cannot vouch for this history.
     func voters(_ standings: LogSummary.Standing...) -> [ServerID] {
-        let ids = present.compactMap { $0.summary?.history?.value }
-        return present.filter { voter in
+        present.filter { voter in
             guard let summary = voter.summary else { return standings.contains(.complete) }
             let isForeign =
-                summary.last <= .zero && ids.contains { $0 != summary.history?.value ?? $0 }
+                summary.last <= .zero
+                && present.contains { $0.summary?.hasOtherID(than: summary) == true }
             return standings.contains(isForeign ? .recovering : summary.standing)
         }.map(\.id).sorted()
     }

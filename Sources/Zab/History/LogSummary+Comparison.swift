@@ -74,6 +74,12 @@ extension LogSummary {
         history.flatMap { last > .zero && last >= Zxid(epoch: $0.epoch) ? $0 : nil }
     }
 
+    /// Whether both have an id, established or not, and they differ.
+    func hasOtherID(than other: LogSummary) -> Bool {
+        guard let history, let theirs = other.history else { return false }
+        return history.value != theirs.value
+    }
+
     /// Whether this log would win an election against another.
     func isAhead(of other: LogSummary) -> Bool { rank > other.rank }
 

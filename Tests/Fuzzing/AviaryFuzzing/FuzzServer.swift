@@ -31,6 +31,7 @@ final class FuzzServer {
         settings.maximumSessionTimeoutMilliseconds = 40_000
         settings.extendedTypes = true
         settings.maximumOutboxBytes = 64 << 10
+        settings.stalledReaderMilliseconds = 0
         settings.maximumReplyBatchBytes = 4 << 10
         settings.maximumWaitingBytes = 16 << 10
         settings.maximumOutstandingBytes = 64 << 10
