@@ -265,7 +265,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     ///
     /// Rule 8 applies. A member without transactions conflicts with nobody, so it may have taken its list from
     /// another history: members with data do not take it over, and a serving ensemble's list replaces it. Once it has
-    /// served, it takes none that comes with another id.
+    /// an id, only a leader can give it a list with another.
     ///
     /// Source: FastLeaderElection's WorkerReceiver.run, ZooKeeper 3.9.5.
     private mutating func adoptMembers(
@@ -277,11 +277,11 @@ package struct QuorumPeer: ~Copyable, Sendable {
         else { return }
         let own = election.own
         let theirs = LogSummary(of: sender, in: vote) ?? election.peers.summaries[sender]
+        let overrules = !own.hasData && vote.state == .leading && theirs?.hasData == true
         let isForeign =
             theirs.map {
-                $0.conflicts(with: own) || own.hasData && (!$0.hasData || $0.hasOtherID(than: own))
-            } ?? false
-        let overrules = !own.hasData && vote.state == .leading && theirs?.hasData == true
+                $0.conflicts(with: own) || own.hasData && !$0.hasData || $0.hasOtherID(than: own)
+            } == true && !overrules
         guard !isForeign || !settings.applies(.candidateCheck),
             let next = try? EnsembleConfiguration(received: text),
             durable.activate(next, overrules: overrules, into: &effects)

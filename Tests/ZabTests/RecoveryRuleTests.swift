@@ -269,13 +269,13 @@ struct RecoveryRuleTests {
         #expect((bench.peer.membership.committed.voters == list.voters) == isAdopted)
     }
 
-    /// Its ensemble was founded a moment ago, and no client has connected yet.
-    @Test func `a member that has served without a transaction takes no list from an old machine`()
-    {
+    /// Its ensemble was founded a moment ago, and no client has connected yet. A crash may have lost the note that it served.
+    @Test(arguments: [zxid(5, 0), .zero])
+    func `a founder without a transaction takes no list from an old machine`(committed: Zxid) {
+        var own = LogSummary.complete(upTo: zxid(5, 0)).withoutTransactions
+        own.committed = committed
         let old = EnsembleConfiguration(voters: servers(1, 4, 5)).versioned(zxid(9, 2))
-        var bench = PeerBench(1, with: .complete(upTo: .init(epoch: 5)).withoutTransactions) {
-            $0.mayReconfigure = true
-        }
+        var bench = PeerBench(1, with: own) { $0.mayReconfigure = true }
         bench.hear(4, .foreign, members: old)
         #expect(bench.peer.membership.committed.voters == servers(1, 2, 3))
     }
