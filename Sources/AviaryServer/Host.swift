@@ -63,6 +63,8 @@ final class Host: Sendable {
     let treeObserver = Mutex<(any TreeObserver)?>(nil)
     private let voterNotices = Mutex(NoticePace(perMinute: 1))
     private let lastWaiting = Mutex<QuorumPeer.Waiting?>(nil)
+    private let lastLoss = Mutex<Zxid?>(nil)
+    private let leaderRefusal = Mutex(false)
     /// Called on a fatal error.
     private let failed: @Sendable (LaunchError) -> Void
 
@@ -265,6 +267,12 @@ final class Host: Sendable {
 
     var pauses: Distribution { state.withLock { $0.pauses } }
 
+    /// The end of this server's log when it last won an election that may have lost writes.
+    var possibleLoss: Zxid? { lastLoss.withLock { $0 } }
+
+    /// Whether this member has refused a leader that lacks committed transactions, and has had no role since.
+    var hasRefusedLeader: Bool { leaderRefusal.withLock { $0 } }
+
     var diskStatistics: DiskStatistics { disk.statistics }
     var isLogWritable: Bool { disk.isLogWritable }
     var isDataDirWritable: Bool { disk.isDataDirWritable }
@@ -276,6 +284,7 @@ final class Host: Sendable {
     func resetStatistics() {
         enter { core, _, _ in core.resetStatistics() }
         state.withLock { $0.pauses = Distribution() }
+        lastLoss.withLock { $0 = nil }
         learnerQueues.reset()
         ports.withLock { $0.reset() }
         disk.resetStatistics()
@@ -376,8 +385,13 @@ final class Host: Sendable {
         case .treeChanged(let type, let path, let zxid, let audience):
             treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, audience)
         case .kerberosToken(let id): checkKerberosToken(of: id)
-        case .roleChanged(let role): tell(role)
-        case .quorum(let report): logger.log(report, dataArguments: disk.dataArguments)
+        case .roleChanged(let role):
+            if role != .looking { leaderRefusal.withLock { $0 = false } }
+            tell(role)
+        case .quorum(let report):
+            if case .writesMayBeLost(let last, _) = report { lastLoss.withLock { $0 = last } }
+            if case .resigned(.committedMissing) = report { leaderRefusal.withLock { $0 = true } }
+            logger.log(report, dataArguments: disk.dataArguments)
         case .readOnlyBegun: logger.notice("serving in read-only mode until there is a quorum")
         case .unreadableTransaction(let zxid, let error):
             failed(

@@ -4,11 +4,12 @@ import re
 import shutil
 import subprocess
 import unittest
+import urllib.request
 
 import harness
 from harness import damage, rawclient
 from harness.deployment import WAIT_SECONDS, DeploymentCase, wait
-from harness.secured import SecuredCase, kill, members, reason, reconfigure, stored, wipe
+from harness.secured import ADMIN_PORT, SecuredCase, kill, members, reason, reconfigure, stored, wipe
 
 REMEDY = "aviary data recover-quorum"
 # The file `lineage` keeps 64 epochs.
@@ -80,6 +81,35 @@ class Outage(SecuredCase):
         self.assert_all_have(self.early)
         self.behind.wait_for_log("acknowledged writes after it are lost")
         self.assertGreater(self.behind.epoch(), 1000)
+
+        last = re.search(r"are lost last=(\w+)", self.behind.log_text())[1]
+        doctor = ("doctor", self.leader.hosts, "--seconds", "0", "--only", "lost-writes")
+        with self.assertRaises(subprocess.CalledProcessError) as finding:
+            self.aviary(*doctor)
+        self.assertIn(f"writes after {last} are lost", finding.exception.stdout.decode())
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                f"http://{self.behind.ip}:{ADMIN_PORT}/metrics") as page:
+            self.assertRegex(page.read().decode(), r"(?m)^aviary_possible_data_loss 1")
+        self.behind.words("srst")
+        self.assertIn("zk_possible_data_loss\t0\n", self.behind.words("mntr"))
+        self.aviary(*doctor)
+
+    def test_voters_that_have_lost_only_their_lineage_are_not_called_empty(self):
+        for host in (self.leader, self.follower):
+            damage.delete(host.data / "version-2/lineage")
+        leader, *_ = self.start(*self.hosts)
+        self.assert_all_have(self.written)
+        leader.wait_for_log("a quorum of the voters has missing or possibly incomplete data")
+
+    def test_corrupt_history_and_membership_files_are_reported(self):
+        names = ("history", "membership")
+        for name in names:
+            (self.follower.data / "version-2" / name).write_text("junk\n")
+        self.start(*self.hosts)
+        self.assert_all_have(self.written)
+        for name in names:
+            self.follower.wait_for_log(f"ignoring the corrupt file {name};")
+        self.assertNotIn("corrupt", self.leader.log_text())
 
     def test_after_an_accepted_loss_the_only_copy_outlasts_many_elections(self):
         self.aviary("data", "recover-quorum", self.behind.configuration,
@@ -234,7 +264,7 @@ class Founding(SecuredCase):
         self.configure(self.hosts, self.hosts, "foundWithAllVoters=true", "foundingWait=0")
         self.spawn(*pair)
         self.assert_none_serves(*pair)
-        self.assert_explain(pair, "waiting for server 3,", "needs all its voters once")
+        self.assert_explain(pair, "no reachable voter has data; waiting for server 3,", "needs all its voters once")
         self.assertEqual(1, self.start(last)[0].epoch())
 
     def assert_resumes(self, *hosts):
@@ -292,18 +322,46 @@ class DuplicateID(DeploymentCase):
 
 @unittest.skipIf(harness.is_apache(), "Apache ZooKeeper starts with an empty tree")
 class MisplacedFiles(unittest.TestCase):
-    def test_a_server_does_not_start_empty_beside_snapshots_and_logs(self):
+    def stopped_server(self):
         server = harness.Server()
         self.addCleanup(server.stop)
         server.start().client().create("/kept")
         server.terminate()
-        files = server.data / "version-2"
-        shutil.copytree(files, server.data, dirs_exist_ok=True)
-        shutil.rmtree(files)
+        return server
+
+    def assert_refuses(self, server, advice):
         refusal = subprocess.run(harness.command_line(server.template, server.configuration), text=True,
                                  capture_output=True, timeout=20, check=False)
         self.assertEqual(1, refusal.returncode)
-        self.assertIn(f"move snapshots and logs to {files}", refusal.stderr)
+        self.assertIn(advice, refusal.stderr)
+
+    def test_a_server_does_not_start_empty_beside_snapshots_and_logs(self):
+        server = self.stopped_server()
+        files = server.data / "version-2"
+        shutil.copytree(files, server.data, dirs_exist_ok=True)
+        shutil.rmtree(files)
+        self.assert_refuses(server, f"move snapshots and logs to {files}")
+
+    def test_a_server_does_not_start_empty_above_snapshots_and_logs(self):
+        server = self.stopped_server()
+        files = server.data / "version-2"
+        moved = files.rename(server.data / "moved")
+        files.mkdir()
+        moved.rename(files / "version-2")
+        self.assert_refuses(server, f"move all files in {files}/version-2 to {files},")
+
+    def test_a_server_does_not_start_from_a_snapshot_beside_its_logs(self):
+        server = self.stopped_server()
+        restored, logs = server.directory / "restored", server.directory / "logs"
+        subprocess.run([harness.BIN / "aviary", "restore", server.configuration, restored], check=True,
+                       capture_output=True)
+        logs.mkdir()
+        for log in server.data.glob("version-2/log.*"):
+            log.rename(logs / log.name)
+        for snapshot in restored.glob("version-2/snapshot.*"):
+            shutil.copy(snapshot, server.data / "version-2")
+        server.configuration.write_text(f"{server.configuration.read_text()}\ndataLogDir={logs}\n")
+        self.assert_refuses(server, f"no other log; move snapshots and logs to {logs}/version-2")
 
 
 if __name__ == "__main__":
