@@ -51,6 +51,18 @@ extension GSSLibrary {
         return (principal, reply.token)
     }
 
+    /// Whether the key that decrypted an accepted ticket belongs to this principal.
+    func isAccepted(_ context: Handle, as principal: String) throws(KerberosError) -> Bool {
+        let expected = try name(principal)
+        defer { release(name: expected) }
+        var (minor, acceptor, isEqual): (UInt32, Handle, Int32) = (0, 0, 0)
+        defer { release(name: acceptor) }
+        try check(
+            unsafe inquireContext(&minor, context, nil, &acceptor, nil, nil, nil, nil, nil), minor)
+        try check(unsafe compareNames(&minor, acceptor, expected, &isEqual), minor)
+        return isEqual != 0
+    }
+
     /// One initiator step, with mutual authentication. Waits for the KDC unless the credential's
     /// cache has a ticket for the service.
     func initiate(

@@ -27,6 +27,8 @@ struct GSSLibrary: Sendable {
         @convention(c) (
             Out, Handle, Out, Handle, Handle, UInt32, UInt32, In, In, Out, Out, Out, Out
         ) -> UInt32
+    let inquireContext: @convention(c) (Out, Handle, Out, Out, Out, Out, Out, Out, Out) -> UInt32
+    let compareNames: @convention(c) (Out, Handle, Handle, Out) -> UInt32
     let wrapMessage: @convention(c) (Out, Handle, Int32, UInt32, In, Out, Out) -> UInt32
     let unwrapMessage: @convention(c) (Out, Handle, In, Out, Out, Out) -> UInt32
     let releaseBuffer: @convention(c) (Out, Out) -> UInt32
@@ -80,6 +82,8 @@ struct GSSLibrary: Sendable {
         }
         unsafe importName = try symbol("gss_import_name")
         unsafe displayName = try symbol("gss_display_name")
+        unsafe compareNames = try symbol("gss_compare_name")
+        unsafe inquireContext = try symbol("gss_inquire_context")
         unsafe displayStatus = try symbol("gss_display_status")
         unsafe acquireCredential = try symbol("gss_acquire_cred_from")
         unsafe acceptContext = try symbol("gss_accept_sec_context")

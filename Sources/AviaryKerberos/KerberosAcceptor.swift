@@ -4,7 +4,10 @@ package struct KerberosAcceptor: Sendable {
     /// Tickets from Active Directory carry the user's groups, and can come close to this.
     package static let maximumTokenBytes = 64 << 10
 
+    private let principal: String
     private let credential: GSSCredential
+    /// Has no name, so that the library tries every key of the keytab.
+    private let anyKey: GSSCredential
 
     /// Reads the keytab, and so blocks.
     ///
@@ -12,12 +15,33 @@ package struct KerberosAcceptor: Sendable {
     package init(principal: String, keytab: String, replayCache: String?) throws(KerberosError) {
         var store = ["keytab": "FILE:\(keytab)"]
         store["rcache"] = replayCache.map { "file2:\($0)" }
+        self.principal = principal
         credential = try GSSCredential(.accept, as: principal, from: store)
+        anyKey = try GSSCredential(.accept, as: nil, from: store)
+    }
+
+    /// For a named principal, MIT's library insists on the ticket's key version. Java falls back to
+    /// another version, which keytabs from `ktutil addent -k 1` rely on.
+    private func accept(
+        _ token: [UInt8], context: inout GSSLibrary.Handle
+    ) throws(KerberosError) -> (principal: String, reply: [UInt8]) {
+        let library = credential.library
+        do {
+            return try library.accept(token, as: credential.handle, context: &context)
+        } catch {
+            library.release(context: context)
+            context = 0
+            // The first error is the more specific one.
+            guard let accepted = try? library.accept(token, as: anyKey.handle, context: &context),
+                try library.isAccepted(context, as: principal)
+            else { throw error }
+            return accepted
+        }
     }
 
     /// Does not call the library.
     package func begin(on threads: KerberosThreads) -> Exchange {
-        Exchange(credential: credential, context: GSSContext(.new, credential.library, on: threads))
+        Exchange(acceptor: self, context: GSSContext(.new, credential.library, on: threads))
     }
 
     /// One initiator's login.
@@ -38,7 +62,7 @@ package struct KerberosAcceptor: Sendable {
             case offered(principal: String)
         }
 
-        fileprivate let credential: GSSCredential
+        fileprivate let acceptor: KerberosAcceptor
         fileprivate let context: GSSContext<State>
 
         /// No security layer, and Java's buffer size.
@@ -60,14 +84,13 @@ package struct KerberosAcceptor: Sendable {
         private func step(
             _ token: [UInt8], _ handle: inout GSSLibrary.Handle, _ state: inout State?
         ) throws(KerberosError) -> Step {
-            let library = credential.library
+            let library = acceptor.credential.library
             switch state {
             case .new:
                 if token.isEmpty {
                     throw KerberosError("the first token is empty, as with DIGEST-MD5")
                 }
-                let (principal, proof) = try library.accept(
-                    token, as: credential.handle, context: &handle)
+                let (principal, proof) = try acceptor.accept(token, context: &handle)
                 state = .proven(principal: principal)
                 return proof.isEmpty ? try step([], &handle, &state) : .challenge(proof)
             case .proven(let principal):

@@ -306,6 +306,17 @@ class Startup(KerberosCase):
             self.command(0, 'config', 'check', server.configuration, **server.environment)
             self.assertEqual([ALICE], self.identities(server.start(), caller))
 
+    def test_a_keytab_with_another_key_version_works_for_the_named_principal_only(self):
+        keytab = self.realm.directory / 'by-password.keytab'
+        for service in ('own/localhost', 'other/localhost'):
+            self.realm.administer(service, 'addprinc', '-pw', 'first')
+            self.realm.administer(service, 'cpw', '-pw', 'second')
+            subprocess.run(['ktutil'], text=True, check=True, capture_output=True, input=(
+                f'addent -password -p {service} -k 1 -e aes256-cts\nsecond\nwkt {keytab}\nquit\n'))
+        server = self.prepare(jaas=self.realm.section('Server', 'own/localhost', keytab)).start()
+        self.assertEqual([ALICE], self.identities(server, self.caller(service='own/localhost')))
+        self.assertEqual(REFUSED, self.caller(service='other/localhost').log_in(self.connect(server))[-1])
+
     def test_a_server_without_kerberos_does_not_load_the_library(self):
         self.assertNotRegex(subprocess.check_output(['ldd', tools.binary()], text=True), 'krb5|gssapi')
         plain = harness.Server()
