@@ -198,9 +198,15 @@ private final class Pattern: Sendable {
         // Swift would read these POSIX class names as Unicode properties.
         let posix = [
             ("Lower", "a-z"), ("Upper", "A-Z"), ("Alpha", "a-zA-Z"), ("Digit", "0-9"),
-            ("Alnum", "a-zA-Z0-9"),
+            ("Alnum", "a-zA-Z0-9"), ("XDigit", "0-9a-fA-F"), ("Blank", #"\x20\t"#),
+            ("Space", #"\x20\x09-\x0D"#), ("Punct", #"\x21-\x2F\x3A-\x40\x5B-\x60\x7B-\x7E"#),
+            ("Graph", #"\x21-\x7E"#), ("Print", #"\x20-\x7E"#), ("Cntrl", #"\x00-\x1F\x7F"#),
         ]
-        let text = posix.reduce(text) { text, named in
+        // In Java a hyphen after a class, as in `[\w-.]`, is a literal. Swift expects a range.
+        let escaped = text.replacing(#/\\Q.*?(?:\\E|$)|(\\[wWdDsS]|\\[pP]\{\w+\})-|\\./#) { match in
+            match.1.map { $0 + #"\-"# } ?? match.0
+        }
+        let text = posix.reduce(escaped) { text, named in
             text.replacing("\\p{\(named.0)}", with: "[\(named.1)]")
                 .replacing("\\P{\(named.0)}", with: "[^\(named.1)]")
         }
