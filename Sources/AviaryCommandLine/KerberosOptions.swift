@@ -60,7 +60,8 @@ package struct KerberosOptions: ParsableArguments {
     /// Source: ZooKeeperSaslClient, ZooKeeper 3.9.5, which also continues if it cannot read the
     /// file.
     private func jaasLogin(_ properties: [String: String]) throws -> KerberosLogin? {
-        guard let file = properties["java.security.auth.login.config"],
+        guard
+            let file = properties["java.security.auth.login.config"].map(LoginModule.path(ofFile:)),
             properties["zookeeper.sasl.client"]?.lowercased() != "false"
         else { return nil }
         let text: String

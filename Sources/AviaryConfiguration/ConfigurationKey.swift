@@ -68,7 +68,8 @@ extension ConfigurationKey {
     package static let sections: [(title: String, keys: [ConfigurationKey])] = [
         ("Data and disk", files), ("Clients", clients), ("Limits and throttles", limits),
         ("Nodes", nodes), ("The ensemble", ensemble), ("Elections and synchronization", quorum),
-        ("Who may do what", security), ("TLS and SASL between members", encryption),
+        ("Who may do what", security), ("TLS for clients", clientEncryption),
+        ("TLS and SASL between members", memberEncryption),
         ("Kerberos", kerberos + memberKerberos),
         ("Admin server, metrics and audit log", monitoring + metricsEncryption),
         ("Tuning of parts that Aviary does not have", tuning),
@@ -92,6 +93,17 @@ extension ConfigurationKey {
         if name == "observer.syncEnabled" { return "syncEnabled" }
         return named(name) == nil ? key : name
     }
+
+    /// Whether ignoring the key could let somebody in. Ignoring `skipACL` cannot.
+    static func protects(_ key: String) -> Bool {
+        let name = named(canonicalName(of: key))?.name ?? ""
+        return name != "skipACL" && protective.contains(name)
+    }
+
+    private static let protective = Set(
+        (security + clientEncryption + memberEncryption + kerberos + memberKerberos
+            + metricsEncryption).map(\.name)
+            + ["admin.forceHttps", "admin.needClientAuth", "admin.serverAddress", "audit.enable"])
 
     /// The key that matches `name` if case is ignored.
     static func name(meantBy name: String) -> String? {

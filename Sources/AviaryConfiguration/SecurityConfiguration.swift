@@ -11,6 +11,8 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package var superDigest: Secret<String>?
     /// A JAAS file with the users of SASL DIGEST-MD5, or a keytab for Kerberos (`java.security.auth.login.config`).
     package var jaasFile: String?
+    /// The `-D` flags, for `${name}` in the JAAS file.
+    package var javaProperties = Secret<[String: String]>([:])
     /// The section of the JAAS file (`sasl.serverconfig`).
     package var jaasSection = "Server"
     /// A file with the users of SASL DIGEST-MD5, one `user:password` per line. Aviary's own key.

@@ -1,3 +1,4 @@
+import AviaryDigests
 package import AviarySystem
 
 /// Reads the text of a `zoo.cfg`.
@@ -9,38 +10,34 @@ package import AviarySystem
 /// Deviation: ZooKeeper uses the default if a system property is not a number, and silently ignores
 /// unknown keys. Aviary rejects the former and warns about the latter.
 package enum ZooCfg {
-    /// The environment variables that hold JVM options.
-    package static let variables = JavaOptions.variables
-    /// Java itself reads this variable. Its settings are reported, and not applied.
-    package static let ignoredVariable = "JAVA_TOOL_OPTIONS"
-
     /// Reads no file itself.
     ///
     /// - Parameters:
     ///   - file: the file name to use in messages.
-    ///   - environment: may hold `JVMFLAGS` and the like, whose settings apply unless the file
-    ///     overrides them.
+    ///   - flags: their settings apply unless the file overrides them.
     ///   - options: command-line settings, which override all others.
     ///   - exists: whether a file or directory exists.
     ///   - readFile: reads a file that this one refers to: `dynamicConfigFile`, or a member's
     ///     `myid`.
     package static func parse(
-        _ text: String, file: String, environment: [String: String] = [:],
+        _ text: String, file: String, flags: JVMFlags = JVMFlags(),
         options: [(option: String, key: String, value: String)] = [],
         exists: (String) -> Bool = { _ in true },
         readFile: TextFileReader
     ) throws(ConfigurationError) -> (ServerConfiguration, warnings: [ConfigurationWarning]) {
         let entries = try Self.entries(of: text, file: file)
         var reading = ZooCfgReading(file: file)
-        let outside = JavaOptions.entries(in: environment)
+        reading.warnings = flags.warnings
+        reading.configuration.security.javaProperties = Secret(flags.properties)
         try reading.take(
-            outside + entries
+            entries
                 + options.map {
                     PropertiesText.Entry(key: $0.key, value: $0.value, line: 0, source: $0.option)
-                })
+                }, overriding: flags.entries(from: JavaOptions.variables))
         try reading.finish(exists: exists, readFile: readFile)
         reading.warnAboutInactiveKeys()
-        reading.warnAboutIgnored(JavaOptions.entries(in: environment, from: [ignoredVariable]))
+        try reading.checkIgnored(flags.entries(from: JavaOptions.ignoredVariables))
+        try reading.checkJavaTrustStore()
         return (reading.configuration, reading.warnings)
     }
 

@@ -1,5 +1,6 @@
 import AviaryConfiguration
 import AviaryCore
+import AviaryDigests
 import AviaryKerberos
 import AviarySockets
 import AviarySystem
@@ -18,7 +19,7 @@ struct KerberosService {
         guard let file = configuration.security.jaasFile,
             let login = try KerberosLogin(
                 section: section, jaas: try SASLPolicy.read(file), file: file,
-                properties: KerberosLogin.properties(from: ZooCfg.variables))
+                properties: configuration.security.javaProperties.exposed)
         else { return nil }
         self.login = login
         self.configuration = configuration

@@ -10,7 +10,8 @@ import Testing
         options: [(option: String, key: String, value: String)] = []
     ) throws -> (configuration: ServerConfiguration, warnings: [ConfigurationWarning]) {
         try ZooCfg.parse(
-            "dataDir=/data\nclientPort=2181\n\(lines)", file: "zoo.cfg", environment: environment,
+            "dataDir=/data\nclientPort=2181\n\(lines)", file: "zoo.cfg",
+            flags: JVMFlags(environment: environment),
             options: options, readFile: noFiles)
     }
 
@@ -33,6 +34,32 @@ import Testing
         #expect(warnings.map(\.key) == ["skipACL"])
     }
 
+    @Test(arguments: JavaOptions.ignoredVariables)
+    func `a security setting in an ignored variable stops the start`(variable: String) throws {
+        let environment = [variable: "-Dzookeeper.DigestAuthenticationProvider.enabled=false"]
+        let error = #expect(throws: ConfigurationError.self) { try parse(environment: environment) }
+        #expect(error?.file == variable)
+        _ = try parse("DigestAuthenticationProvider.enabled=false", environment: environment)
+    }
+
+    @Test func `members do not fall back to public CAs when a flag names a trust store`() {
+        let text =
+            "dataDir=/d\nclientPort=1\ninitLimit=5\nsyncLimit=2\nsslQuorum=true\n"
+            + "server.1=a:2:3\nserver.2=b:2:3"
+        let flags = JVMFlags(environment: ["JVMFLAGS": "-Djavax.net.ssl.trustStore=/ca.jks"])
+        let error = #expect(throws: ConfigurationError.self) {
+            try ZooCfg.parse(text, file: "zoo.cfg", flags: flags) { _ in "1" }
+        }
+        #expect(error?.reason.contains("ssl.quorum.trustStore.location") == true)
+    }
+
+    @Test(arguments: ["/a b", "=/a b", "file:/a%20b", "file:///a%20b", "=file://localhost/a b"])
+    func `the JAAS file may be a URL`(value: String) throws {
+        let flags = "'-Djava.security.auth.login.config=\(value)'"
+        #expect(
+            try parse(environment: ["JVMFLAGS": flags]).configuration.security.jaasFile == "/a b")
+    }
+
     @Test func `one port for plaintext and TLS is reported`() throws {
         let messages = try parse("server.1=h:2888:3888;2181;2181").warnings.map(\.message)
         #expect(messages.contains { $0.contains("are both 2181") })
@@ -50,9 +77,10 @@ import Testing
         #expect(configuration.fourLetterWords == .words(["ruok", "mntr"]))
         #expect(configuration.core.snapCount == 9)
         #expect(configuration.core.skipACL)
-        #expect(warnings.allSatisfy { $0.isNote })
+        #expect(warnings.allSatisfy { $0.isNote || $0.isAdvisory })
         #expect(
             warnings.map(\.description) == [
+                "zoo.cfg:3: snapCount overrides the different value of JVMFLAGS",
                 "JVMFLAGS: jute.maxbuffer=4000000 applies, since no zoo.cfg overrides it",
                 "JVMFLAGS: 4lw.commands.whitelist=ruok, mntr applies, since no zoo.cfg overrides it",
                 "KAFKA_OPTS: skipACL=yes applies, since no zoo.cfg overrides it",

@@ -133,6 +133,35 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("${app.password}", "secret"), ("a${/}${app.password}", "a/secret"), ("${$}{a}", "${a}"),
+        ("${{a}}", "${{a}}"), ("$a${", "$a${"), (#"a\tb\101\q"#, "a\tbAq"), ("${missing}", nil),
+        ("${empty}", nil),
+    ])
+    func `passwords are read as Java reads them`(written: String, expected: String?) {
+        let text = """
+            S { org.apache.zookeeper.server.auth.DigestLoginModule required
+                user_app="\(written)" username=app password="\(written)"; };
+            """
+        let properties = ["app.password": "secret", "empty": ""]
+        let users = try? SASLUsers.parse(jaas: text, section: "S", file: "", properties: properties)
+        #expect(users == expected.map { ["app": ByteString($0)] })
+        let login = try? SASLUsers.login(jaas: text, section: "S", file: "", properties: properties)
+        #expect(login?.password == expected)
+    }
+
+    @Test func `users of several modules are merged, and Kafka's count only for clients`() throws {
+        let digest = "org.apache.zookeeper.server.auth.DigestLoginModule required"
+        let text = """
+            S { \(digest) user_a=old; \(digest) user_a=new user_b=two;
+                org.apache.kafka.common.security.plain.PlainLoginModule required user_c=three; };
+            """
+        let clients = try SASLUsers.parse(jaas: text, section: "S", file: "")
+        #expect(clients == ["a": "new", "b": "two", "c": "three"])
+        let members = try SASLUsers.parse(jaas: text, section: "S", file: "", isForMembers: true)
+        #expect(members == ["a": "new", "b": "two"])
+    }
+
     @Test func `a file for members alone is a reason to warn only if there are none`() throws {
         let directory = try TemporaryDirectory()
         let file = directory.path + "/jaas.conf"

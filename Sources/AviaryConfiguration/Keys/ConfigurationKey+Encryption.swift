@@ -2,9 +2,16 @@ import AviaryTLS
 
 /// TLS, and authentication between members.
 extension ConfigurationKey {
-    static let encryption =
+    static let clientEncryption = encryption.filter { !$0.isForMembers }
+    static let memberEncryption = encryption.filter(\.isForMembers) + memberSASL
+
+    private static let encryption =
         ports + TLSSide.zooKeeper.flatMap { sharedKeys(of: $0) + checks(of: $0) } + oneSided
-        + memberSASL
+
+    private var isForMembers: Bool {
+        name.hasPrefix(TLSSide.members.prefix) || name.hasPrefix("sslQuorum")
+            || ["portUnification", "fips-mode"].contains(name)
+    }
 
     static let metricsEncryption = sharedKeys(of: .metrics)
 
@@ -53,7 +60,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "sslQuorumReloadCertFiles",
             .none("changed files are always reloaded", unless: "true"),
-            "The same for connections between members.", default: "false")
+            "Whether changed certificates are reloaded.", default: "false")
         ConfigurationKey(
             "fips-mode", .optionalText(\.encryption.fipsMode),
             "Whether DIGEST-MD5 between members, which FIPS does not allow, is refused.",
@@ -164,7 +171,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "ssl.quorum.clientHostnameVerification",
             .none("ssl.quorum.hostnameVerification applies to both directions", unless: "true"),
-            "The same for members.", default: "true")
+            "Whether a connecting member's certificate must be for its address.", default: "true")
         ConfigurationKey(
             "ssl.allowReverseDnsLookup", .boolean(\.encryption.clients.allowReverseDnsLookup),
             "Whether hostname verification may use a reverse DNS lookup.")
@@ -172,7 +179,7 @@ extension ConfigurationKey {
             "ssl.quorum.allowReverseDnsLookup",
             .none(
                 "a member's certificate must have the host of its server.N line", unless: "false"),
-            "The same for members.", default: "false")
+            "Whether hostname verification may use a reverse DNS lookup.", default: "false")
         ConfigurationKey(
             "ssl.handshakeDetectionTimeoutMillis",
             .none("clients have 10 s for their handshake", unless: "5000"),

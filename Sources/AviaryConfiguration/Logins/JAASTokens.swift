@@ -66,6 +66,19 @@ struct JAASTokens {
         rest = rest.dropFirst(2)
     }
 
+    /// Source: java.io.StreamTokenizer, Java 17.
+    private mutating func unescape(_ first: Character) -> Character {
+        let octal: ClosedRange<Character> = "0"..."7"
+        guard octal.contains(first) else { return Self.controls[first] ?? first }
+        let more = rest.prefix(first <= "3" ? 2 : 1).prefix(while: octal.contains)
+        rest = rest.dropFirst(more.count)
+        return UInt8("\(first)\(more)", radix: 8).map { Character(Unicode.Scalar($0)) } ?? first
+    }
+
+    private static let controls: [Character: Character] = [
+        "a": "\u{7}", "b": "\u{8}", "f": "\u{c}", "n": "\n", "r": "\r", "t": "\t", "v": "\u{b}",
+    ]
+
     private mutating func quoted() throws(ConfigurationError) -> String {
         rest.removeFirst()
         var text = ""
@@ -75,7 +88,7 @@ struct JAASTokens {
             case "\\":
                 guard let escaped = rest.popFirst() else { break }
                 if escaped.isNewline { throw error("has a text whose quotes are not closed") }
-                text.append(escaped)
+                text.append(unescape(escaped))
             case _ where character.isNewline: throw error("has a text whose quotes are not closed")
             default: text.append(character)
             }

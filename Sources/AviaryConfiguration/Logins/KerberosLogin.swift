@@ -27,12 +27,7 @@ package struct KerberosLogin: Hashable, Sendable {
             guard let value = module.options.last(where: { $0.name == name })?.value else {
                 return nil
             }
-            return try Self.expand(value, properties) { missing in
-                ConfigurationError(
-                    file: file, line: nil,
-                    reason: "section \(section) uses ${\(missing)}, which is not set; add "
-                        + "-D\(missing)=VALUE to the JVM flags, or write the value in its place")
-            }
+            return try LoginModule.expand(value, properties, section: section, file: file)
         }
         (self.section, self.file) = (section, file)
         principal = try option("principal")
@@ -47,17 +42,9 @@ package struct KerberosLogin: Hashable, Sendable {
         }
     }
 
-    /// Java's system properties, as far as JAAS files use them.
-    ///
-    /// - Parameter variables: the environment variables with JVM flags.
+    /// The `-D` properties in the environment variables with JVM flags.
     package static func properties(from variables: [String]) -> [String: String] {
-        var properties = ["/": "/", "file.separator": "/"]
-        properties["user.home"] = Environment["HOME"]
-        properties["user.name"] = Environment.userName
-        for flags in variables.compactMap({ Environment[$0] }) {
-            for (name, value) in JavaOptions.properties(in: flags) { properties[name] = value }
-        }
-        return properties
+        Dictionary(variables.flatMap { JavaOptions.properties(in: Environment[$0] ?? "") }) { $1 }
     }
 
     /// Whether tickets come from the keytab. With both sources, a keytab that exists wins, because
@@ -77,20 +64,5 @@ package struct KerberosLogin: Hashable, Sendable {
             return String(text.dropFirst(prefix.count))
         }
         return text
-    }
-
-    private static func expand(
-        _ value: String, _ properties: [String: String], missing: (String) -> ConfigurationError
-    ) throws(ConfigurationError) -> String {
-        var (expanded, rest) = ("", value[...])
-        while let start = rest.firstRange(of: "${"),
-            let end = rest[start.upperBound...].firstIndex(of: "}")
-        {
-            let name = String(rest[start.upperBound..<end])
-            guard let replacement = properties[name] else { throw missing(name.onOneLine) }
-            expanded += rest[..<start.lowerBound] + replacement
-            rest = rest[end...].dropFirst()
-        }
-        return expanded + rest
     }
 }

@@ -1,3 +1,6 @@
+import AviarySystem
+import AviaryWire
+
 /// An entry of a section in a JAAS file.
 ///
 /// Source: javax.security.auth.login.Configuration, Java 17.
@@ -17,6 +20,63 @@ package struct LoginModule {
             if name.text == section { return modules }
         }
         return nil
+    }
+
+    /// The path in `java.security.auth.login.config`. Java also takes a URL, and a leading `=` to
+    /// ignore its other login files.
+    package static func path(ofFile value: String) -> String {
+        let text = value.trimmingPrefix("=")
+        guard let scheme = ["file://localhost/", "file:///", "file:/"].first(where: text.hasPrefix)
+        else {
+            return String(text.trimmingPrefix("file:"))
+        }
+        var (bytes, rest) = ([UInt8](), text.utf8.dropFirst(scheme.utf8.count - 1))
+        while let byte = rest.popFirst() {
+            let digits = String(decoding: rest.prefix(2), as: UTF8.self)
+            let escaped = byte == UInt8(ascii: "%") ? UInt8(digits, radix: 16) : nil
+            if escaped != nil { rest = rest.dropFirst(2) }
+            bytes.append(escaped ?? byte)
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// Replaces `${name}` in a value. `${$}`, which Java lacks, is a dollar sign.
+    ///
+    /// Source: sun.security.util.PropertyExpander and ConfigFile, Java 17.
+    package static func expand(
+        _ value: String, _ properties: [String: String], section: String, file: String
+    ) throws(ConfigurationError) -> String {
+        var (expanded, rest) = ("", value[...])
+        while let start = rest.firstRange(of: "${"),
+            let end = rest[start.upperBound...].firstIndex(of: "}")
+        {
+            let name = String(rest[start.upperBound..<end])
+            let literal = name.hasPrefix("{") ? "${\(name)}" : nil
+            guard let replacement = literal ?? properties[name] ?? builtInProperty(name) else {
+                throw ConfigurationError(
+                    file: file, line: nil,
+                    reason: "section \(section) uses ${\(name.onOneLine)}, which is not set; add "
+                        + "-D\(name.onOneLine)=VALUE to the JVM flags, or write the value in its place"
+                )
+            }
+            expanded += rest[..<start.lowerBound] + replacement
+            rest = rest[end...].dropFirst()
+        }
+        expanded += rest
+        guard expanded.isEmpty, !value.isEmpty else { return expanded }
+        throw ConfigurationError(
+            file: file, line: nil,
+            reason: "section \(section) uses \(value.onOneLine), which is empty; give it a value")
+    }
+
+    private static func builtInProperty(_ name: String) -> String? {
+        switch name {
+        case "/", "file.separator": "/"
+        case "$": "$"
+        case "user.home": Environment["HOME"]
+        case "user.name": Environment.userName
+        default: nil
+        }
     }
 
     /// Reads through the section's closing `};`.

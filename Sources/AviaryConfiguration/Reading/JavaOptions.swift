@@ -6,15 +6,37 @@ enum JavaOptions {
     /// The variables that the scripts put on the command line, in the same order.
     static let variables = ["SERVER_JVMFLAGS", "JVMFLAGS", "KAFKA_OPTS"]
 
-    static func entries(
-        in environment: [String: String], from variables: [String] = variables
-    ) -> [PropertiesText.Entry] {
-        variables.flatMap { variable in
-            properties(in: environment[variable] ?? "").compactMap { name, value in
-                key(of: name).map {
-                    PropertiesText.Entry(key: $0, value: value, line: 0, source: variable)
-                }
+    /// Variables that only some launchers or Java itself read. Their settings are not applied.
+    static let ignoredVariables = [
+        "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "JAVA_OPTS", "EXTRA_ARGS",
+    ]
+
+    static func entries(in flags: String, source: String) -> [PropertiesText.Entry] {
+        properties(in: flags).compactMap { name, value in
+            key(of: name).map {
+                PropertiesText.Entry(key: $0, value: value, line: 0, source: source)
             }
+        }
+    }
+
+    /// Names the security setting that a flag may be; nil if it cannot be one. Parts of the flag may
+    /// be `ShellScript.unknown`.
+    static func securityConcern(of flag: String) -> String? {
+        let known = String(flag.prefix { $0 != ShellScript.unknown })
+        if "-D".hasPrefix(known) || argumentFile(in: flag) != nil { return "some flags" }
+        guard let name = properties(in: known).first?.name else { return nil }
+        if key(of: name).map(ConfigurationKey.protects) == true { return name }
+        // The rest of the name is unknown.
+        let isOpen = known != flag && !known.contains("=")
+        let mayProtect = ["zookeeper.", "java.security."].contains {
+            $0.hasPrefix(name) || name.hasPrefix($0)
+        }
+        return isOpen && mayProtect ? name : nil
+    }
+
+    static func argumentFile(in flag: String) -> String? {
+        ["@", "-XX:VMOptionsFile="].first(where: flag.hasPrefix).map {
+            String(flag.dropFirst($0.count))
         }
     }
 
@@ -22,7 +44,8 @@ enum JavaOptions {
     static func properties(in flags: String) -> [(name: String, value: String)] {
         words(of: flags).compactMap { word in
             guard word.hasPrefix("-D") else { return nil }
-            let parts = word.dropFirst(2).split(separator: "=", maxSplits: 1)
+            let parts = word.dropFirst(2).split(
+                separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             return parts.first.map { (String($0), parts.count > 1 ? String(parts[1]) : "") }
         }
     }
@@ -59,8 +82,18 @@ enum JavaOptions {
         "portUnification",
     ]
 
+    /// The inverse of `words(of:)`.
+    static func text(of words: [String]) -> String {
+        words.map { word in
+            guard word.contains(where: { $0.isWhitespace || "\"'".contains($0) }) else {
+                return word
+            }
+            return "'" + word.replacing("'", with: "'\"'\"'") + "'"
+        }.joined(separator: " ")
+    }
+
     /// Splits at unquoted whitespace, and removes the quotes.
-    private static func words(of text: String) -> [String] {
+    static func words(of text: String) -> [String] {
         var words: [String] = []
         var word = ""
         var quote: Character?

@@ -1,3 +1,5 @@
+import AviaryDigests
+
 /// Settings that look like protection, and have no effect.
 extension ZooCfgReading {
     mutating func warnAboutInactiveKeys() {
@@ -17,15 +19,35 @@ extension ZooCfgReading {
         }
     }
 
-    /// Reports those of the entries that are keys of `zoo.cfg` and are not set elsewhere.
-    mutating func warnAboutIgnored(_ entries: [PropertiesText.Entry]) {
+    /// Reports the entries that are keys of `zoo.cfg` and are not set elsewhere.
+    ///
+    /// - Throws: if one would protect the server.
+    mutating func checkIgnored(_ entries: [PropertiesText.Entry]) throws(ConfigurationError) {
+        let message = "is ignored in this variable; set it in zoo.cfg or SERVER_JVMFLAGS"
         for entry in entries where configuration.origins[entry.key] == nil {
             switch ConfigurationKey.named(entry.key)?.use {
             case .setting?, .family?:
-                advise(entry, "is ignored in this variable; set it in zoo.cfg or SERVER_JVMFLAGS")
+                if ConfigurationKey.protects(entry.key) { throw refusal(entry, message) }
+                advise(entry, message)
+            case .refused(let reason, let harmless)? where ConfigurationKey.protects(entry.key):
+                if harmless != entry.value.lowercased() { throw refusal(entry, reason) }
             default: break
             }
         }
+    }
+
+    /// Without a trust store of their own, Apache's members use Java's default, which a flag can
+    /// narrow. Aviary's would trust every public CA.
+    func checkJavaTrustStore() throws(ConfigurationError) {
+        let property = "javax.net.ssl.trustStore"
+        guard configuration.security.javaProperties.exposed[property] != nil,
+            configuration.ensemble != nil, configuration.encryption.isUsedByMembers,
+            configuration.encryption.members.trustStoreLocation == nil
+        else { return }
+        throw ConfigurationError(
+            file: file, line: nil,
+            reason: "-D\(property) is ignored, so members would trust every public CA; name that "
+                + "file in ssl.quorum.trustStore.location")
     }
 
     private mutating func warnAboutKeys(_ prefix: String, without requirement: String) {
@@ -34,7 +56,7 @@ extension ZooCfgReading {
         }
     }
 
-    private mutating func advise(_ entry: PropertiesText.Entry, _ message: String) {
+    mutating func advise(_ entry: PropertiesText.Entry, _ message: String) {
         warn(entry, message)
         warnings[warnings.count - 1].isAdvisory = true
     }

@@ -25,7 +25,11 @@ struct ZooCfgReading {
     }
 
     /// If a key occurs more than once, the last entry wins.
-    mutating func take(_ entries: [PropertiesText.Entry]) throws(ConfigurationError) {
+    mutating func take(
+        _ later: [PropertiesText.Entry], overriding flags: [PropertiesText.Entry] = []
+    ) throws(ConfigurationError) {
+        let entries = flags + later
+        let flagSources = Set(flags.compactMap(\.source))
         memberEntries = withoutRepetitions(
             entries.filter { EnsembleReader.reads($0.key) }, in: file)
         let others = entries.filter { !EnsembleReader.reads($0.key) }.map { entry in
@@ -40,6 +44,9 @@ struct ZooCfgReading {
             if let other, other.source == nil, other.value != entry.value {
                 warn(entry, "replaces the value given on line \(other.line)")
             }
+            if let other, let source = other.source, other.value != entry.value {
+                advise(entry, "overrides the different value of \(source)")
+            }
             lines[entry.key] = entry.line
         }
         configuration.origins = SettingOrigins(
@@ -48,7 +55,7 @@ struct ZooCfgReading {
             try take(entry)
             // An unknown key does not apply, and may be a misspelled one that holds a password.
             let isKnown = ConfigurationKey.named(entry.key) != nil
-            if isKnown, entry.source.map(JavaOptions.variables.contains) == true {
+            if isKnown, entry.source.map(flagSources.contains) == true {
                 warn(entry, "applies, since no zoo.cfg overrides it", isNote: true)
             }
         }
@@ -119,7 +126,8 @@ extension ZooCfgReading {
         if configuration.origins["networkBackup.enabled"] == nil {
             configuration.admin.servesBackups = configuration.admin.servesSnapshots
         }
-        let jaasFile = configuration.security.jaasFile
+        let jaasFile = configuration.security.jaasFile.map(LoginModule.path(ofFile:))
+        configuration.security.jaasFile = jaasFile
         if let mistake = configuration.encryption.mistakeInMemberSASL(
             jaasFile: jaasFile, readFile: readFile)
         {

@@ -49,7 +49,9 @@ extension SASLPolicy {
             // Many JAAS files have only a client section. Apache's server then starts without SASL.
             let hasSection = try SASLUsers.has(section: section, jaas: text, file: file)
             if hasSection || security.asksForSASL {
-                passwords = try SASLUsers.parse(jaas: text, section: section, file: file)
+                passwords = try SASLUsers.parse(
+                    jaas: text, section: section, file: file,
+                    properties: security.javaProperties.exposed)
             } else if isNeeded {
                 warn("\(file) has no section \(section), so that clients cannot log in by SASL")
             }

@@ -31,18 +31,31 @@ package enum SASLUsers {
         return try nonEmpty(passwords, file)
     }
 
-    /// Reads the users of one section of a JAAS file, the `user_NAME="PASSWORD"` options of its
-    /// `DigestLoginModule`. A section that has only Kerberos has none.
+    /// Reads the users of one section of a JAAS file: the `user_NAME="PASSWORD"` options of its
+    /// password modules. Later ones win. A section that has only Kerberos has none.
     ///
-    /// Source: SaslServerCallbackHandler, ZooKeeper 3.9.5; javax.security.auth.login.Configuration,
-    /// Java 17.
+    /// Source: SaslServerCallbackHandler and SaslQuorumServerCallbackHandler, ZooKeeper 3.9.5.
+    ///
+    /// - Parameters:
+    ///   - properties: the values for `${name}`.
+    ///   - isForMembers: members' passwords count only in a `DigestLoginModule`.
     package static func parse(
-        jaas text: String, section: String, file: String
+        jaas text: String, section: String, file: String, properties: [String: String] = [:],
+        isForMembers: Bool = false
     ) throws(ConfigurationError) -> [ByteString: ByteString] {
         if let modules = try LoginModule.all(in: section, jaas: text, file: file) {
-            let names = modules.map(\.name)
-            if names.contains(KerberosLogin.module), !names.contains(digestModule) { return [:] }
-            return try users(of: modules, section, file)
+            let hasKerberos = modules.contains { $0.name == KerberosLogin.module }
+            let known = isForMembers || hasKerberos ? [digestModule] : [digestModule, kafkaModule]
+            let options = modules.filter { known.contains($0.name) }.flatMap(\.options)
+            var passwords: [ByteString: ByteString] = [:]
+            for (name, value) in options where name.hasPrefix("user_") {
+                passwords[ByteString(String(name.trimmingPrefix("user_")))] = ByteString(
+                    try LoginModule.expand(value, properties, section: section, file: file))
+            }
+            if hasKerberos, !modules.contains(where: { $0.name == digestModule }) { return [:] }
+            // An unknown module is the likelier mistake.
+            if passwords.isEmpty { _ = try digestLogin(of: modules, section, file) }
+            return try nonEmpty(passwords, file)
         }
         throw ConfigurationError(
             file: file, line: nil,
@@ -58,7 +71,7 @@ package enum SASLUsers {
     /// Reads the credentials that a server logs in with: `username` and `password` of its
     /// `DigestLoginModule`.
     package static func login(
-        jaas text: String, section: String, file: String
+        jaas text: String, section: String, file: String, properties: [String: String] = [:]
     ) throws(ConfigurationError) -> Login {
         let example =
             "\(section) { \(digestModule) required username=\"member\" password=\"secret\"; };"
@@ -68,8 +81,11 @@ package enum SASLUsers {
                 reason: "has no section \(section); write one as in \(example)")
         }
         let options = try digestLogin(of: modules, section, file).options
-        let user = options.last { $0.name == "username" }?.value ?? ""
-        let password = options.last { $0.name == "password" }?.value ?? ""
+        func option(_ name: String) throws(ConfigurationError) -> String {
+            let value = options.last { $0.name == name }?.value ?? ""
+            return try LoginModule.expand(value, properties, section: section, file: file)
+        }
+        let (user, password) = (try option("username"), try option("password"))
         if user.isEmpty || password.isEmpty {
             throw ConfigurationError(
                 file: file, line: nil,
@@ -88,6 +104,7 @@ package enum SASLUsers {
     }
 
     private static let digestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
+    private static let kafkaModule = "org.apache.kafka.common.security.plain.PlainLoginModule"
 
     private static func digestLogin(
         of modules: [LoginModule], _ section: String, _ file: String
@@ -100,19 +117,6 @@ package enum SASLUsers {
                     + "Aviary knows only \(digestModule) and \(KerberosLogin.module)")
         }
         return module
-    }
-
-    private static func users(
-        of modules: [LoginModule], _ section: String, _ file: String
-    ) throws(ConfigurationError) -> [ByteString: ByteString] {
-        let module = try digestLogin(of: modules, section, file)
-        var passwords: [ByteString: ByteString] = [:]
-        let prefix = "user_"
-        for option in module.options where option.name.hasPrefix(prefix) {
-            let user = ByteString(String(option.name.dropFirst(prefix.count)))
-            passwords[user] = ByteString(option.value)
-        }
-        return try nonEmpty(passwords, file)
     }
 
     private static func nonEmpty(

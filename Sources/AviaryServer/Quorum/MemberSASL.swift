@@ -26,11 +26,16 @@ struct MemberSASL: Sendable {
         else { return nil }
         do throws(ConfigurationError) {
             let text = try SASLPolicy.read(file)
-            passwords = try SASLUsers.parse(jaas: text, section: keys.serverSection, file: file)
+            let properties = configuration.security.javaProperties.exposed
+            passwords = try SASLUsers.parse(
+                jaas: text, section: keys.serverSection, file: file, properties: properties,
+                isForMembers: true)
             kerberos = try MemberKerberos.Settings(configuration)
             login =
                 keys.learnerRequires && kerberos?.tickets == nil
-                ? try SASLUsers.login(jaas: text, section: keys.learnerSection, file: file) : nil
+                ? try SASLUsers.login(
+                    jaas: text, section: keys.learnerSection, file: file, properties: properties)
+                : nil
             isRequired = keys.serverRequires
         } catch {
             throw LaunchError(message: error.description, exitCode: 2)

@@ -142,7 +142,9 @@ struct ContainerSecurity {
             "\"" + text.unicodeScalars.map { escapes[$0] ?? String($0) }.joined() + "\""
         }
         jaas += "\(name) {\n    org.apache.zookeeper.server.auth.DigestLoginModule required"
-        for option in options { jaas += "\n    \(quoted(option.name))=\(quoted(option.value))" }
+        for (name, value) in options {
+            jaas += "\n    \(quoted(name))=\(quoted(value.replacing("${", with: "${$}{")))"
+        }
         jaas += ";\n};\n"
     }
 }

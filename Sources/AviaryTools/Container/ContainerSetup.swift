@@ -75,7 +75,9 @@ package struct ContainerSetup: ParsableArguments {
         if !settings.security.jaas.isEmpty {
             try Self.write(settings.security.jaas, to: jaasFile, isSecret: true)
         }
-        return [config] + (settings.logLevel.map { ["--log-level", $0] } ?? [])
+        // Also if that directory is read-only, and the generated zoo.cfg is elsewhere.
+        return [config, "--env-dir", Self.directory(of: paths.config)]
+            + (settings.logLevel.map { ["--log-level", $0] } ?? [])
     }
 
     /// An existing `myid` is kept.

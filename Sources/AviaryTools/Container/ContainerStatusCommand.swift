@@ -51,11 +51,10 @@ struct ContainerStatusCommand: AsyncParsableCommand {
             let file = [paths.config, paths.fallbackConfig].first(where: Files.exists),
             let text = try FileText.read(file)
         else { return nil }
-        let environment = ZooCfg.variables.reduce(into: [String: String]()) {
-            $0[$1] = Environment[$1]
-        }
+        let flags = try JVMFlags(
+            in: JVMFlags.directory(of: paths.config), environment: { Environment[$0] })
         let (settings, _) = try ZooCfg.parse(
-            text, file: file, environment: environment, exists: Files.exists
+            text, file: file, flags: flags, exists: Files.exists
         ) {
             path throws(TextFileError) in try readTextFile(path)
         }

@@ -76,13 +76,19 @@ struct ContainerVariables {
         values.keys.filter { $0.hasPrefix(prefix) && !consulted.contains($0) }.sorted()
     }
 
-    /// The `ZOO_` variables that nothing has read.
+    /// The `ZOO_` variables that nothing has read, and the `ZOOKEEPER_` ones of Confluent's image.
     ///
-    /// - Throws: if one of them is about security.
+    /// - Throws: if one of them is about security, or lists the members.
     func unsupported() throws -> [String] {
-        // Kubernetes sets the latter two families for a Service named zoo, or zoo-something.
-        let names = unread(withPrefix: "ZOO_").filter { name in
-            !name.contains("_SERVICE_") && !name.contains("_PORT_") && !name.hasSuffix("_PORT")
+        // Kubernetes sets these for a Service named zoo, or zookeeper-something.
+        let names = ["ZOO_", "ZOOKEEPER_"].flatMap(unread).filter { name in
+            !name.contains("_SERVICE_") && name.firstMatch(of: /_PORT_\d+_/) == nil
+                && values[name]?.hasPrefix("tcp://") != true
+        }
+        if names.contains("ZOOKEEPER_SERVERS"), values["ZOO_SERVERS"] == nil {
+            throw ContainerError(
+                "ZOOKEEPER_SERVERS is not supported, and ignoring it could start a standalone server; "
+                    + "list the members in ZOO_SERVERS, and set ZOO_MY_ID")
         }
         if let name = names.first(where: { name in Self.securityTerms.contains { name.contains($0) }
         }) {

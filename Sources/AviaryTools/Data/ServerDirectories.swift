@@ -25,7 +25,8 @@ struct ServerDirectories {
     private static func read(_ path: String) throws(StorageError) -> ServerConfiguration {
         do {
             return try ZooCfg.parse(
-                try readTextFile(path, mayBeLatin1: true), file: path, exists: Files.exists,
+                try readTextFile(path, mayBeLatin1: true), file: path, flags: .stored(beside: path),
+                exists: Files.exists,
                 readFile: { file throws(TextFileError) in try readTextFile(file) }
             ).0
         } catch let error as TextFileError {

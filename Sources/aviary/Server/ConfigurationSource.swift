@@ -14,6 +14,12 @@ struct ConfigurationSource: ParsableArguments {
     @Option(help: "The data directory; overrides the file.", completion: .directory)
     var dataDir: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "The directory of java.env and zookeeper-env.sh. (default: that of the file)",
+            valueName: "directory"), completion: .directory)
+    var envDir: String?
+
     func read() throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {
         let text: String
         do throws(TextFileError) {
@@ -27,16 +33,13 @@ struct ConfigurationSource: ParsableArguments {
         var options: [(option: String, key: String, value: String)] = []
         if let port { options.append(("--port", "clientPort", "\(port)")) }
         if let dataDir { options.append(("--data-dir", "dataDir", dataDir)) }
+        let flags = try JVMFlags(
+            in: envDir ?? zooCfg.map(JVMFlags.directory(of:)), environment: { Environment[$0] })
         var (configuration, warnings) = try ZooCfg.parse(
-            text, file: zooCfg ?? "default settings", environment: Self.environment,
+            text, file: zooCfg ?? "default settings", flags: flags,
             options: options, exists: Files.exists,
             readFile: { path throws(TextFileError) in try readTextFile(path) })
         configuration.file = zooCfg
         return (configuration, warnings)
-    }
-
-    /// The variables that hold options for Java.
-    private static var environment: [String: String] {
-        (ZooCfg.variables + [ZooCfg.ignoredVariable]).reduce(into: [:]) { $0[$1] = Environment[$1] }
     }
 }

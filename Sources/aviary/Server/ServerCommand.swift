@@ -19,7 +19,8 @@ struct ServerCommand: AsyncParsableCommand {
             initLimit, syncLimit and a file myid in dataDir: see docs/ensemble.md.
 
             Settings that ZooKeeper takes from JVMFLAGS or SERVER_JVMFLAGS, as \
-            -Dzookeeper.KEY=VALUE, apply unless the file sets them.
+            -Dzookeeper.KEY=VALUE, apply unless the file sets them. The variables may be set in a \
+            java.env beside the file, which is read but not executed.
 
             Keys that have no effect in Aviary are warned about by name. A value that cannot be \
             used ends the program with status 2 before anything is touched; to see what a file \

@@ -17,6 +17,7 @@ from harness.containers import Container, Images
 from harness.private_network import private_network
 
 USER = 54321
+SASL_REQUIRED = -124
 BITNAMI = {"ALLOW_ANONYMOUS_LOGIN": "yes"}
 
 
@@ -104,6 +105,18 @@ class Image(unittest.TestCase):
         self.assertIn("/data/myid exists and has 1", container.log.read_text())
         self.assertNotIn("replaces the value", container.log.read_text())
 
+    def test_java_env_protects_the_server_also_in_a_read_only_directory(self):
+        conf = self.volume("/conf")
+        (conf / "jaas").write_text(
+            'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_app="${password}"; };')
+        (conf / "java.env").write_text(
+            'export SERVER_JVMFLAGS="-Djava.security.auth.login.config=file:$ZOOCFGDIR/jaas -Dpassword=hush \\\n'
+            '  -Dzookeeper.sessionRequireClientSASLAuth=true"\n')
+        container = self.start(files={"/conf": conf}, ZOOKEEPER_PORT="tcp://zookeeper:2181")
+        self.serving(container)
+        self.assertEqual(SASL_REQUIRED, rawclient.RawClient(("127.0.0.1", 2181)).create("/node").error)
+        self.assertNotRegex(container.log.read_text(), "hush|ZOOKEEPER_PORT")
+
     def test_an_unlisted_id_is_not_stored(self):
         servers = "server.1=localhost:2888:3888;2181 server.2=localhost:2889:3889;2182"
         container = self.start(ZOO_MY_ID="11", ZOO_SERVERS=servers)
@@ -143,7 +156,7 @@ class Image(unittest.TestCase):
             files={"/certs": folder.path}, ZOO_SERVER_ID="2", ZOO_TLS_CLIENT_ENABLE="true",
             ZOO_TLS_CLIENT_KEYSTORE_FILE="/certs/server.p12", ZOO_TLS_CLIENT_KEYSTORE_PASSWORD_FILE="/certs/password",
             ZOO_TLS_CLIENT_TRUSTSTORE_FILE="/certs/ca.crt", ZOO_ENABLE_AUTH="yes", ZOO_SERVER_USERS="alice,bob",
-            ZOO_SERVER_PASSWORDS="one,two", AVIARY_SUPERUSER_PASSWORD="secret"))
+            ZOO_SERVER_PASSWORDS="one,t${w}o", AVIARY_SUPERUSER_PASSWORD="secret"))
         self.assertTrue(certificates.gets_session(3181, folder.context(folder.issue("client", "ca"))))
         client = rawclient.RawClient(("127.0.0.1", 2181))
         self.assertEqual(rawclient.NO_AUTH, client.create("/node").error)
@@ -157,6 +170,8 @@ class Image(unittest.TestCase):
         cases = [
             ({"ZOO_ENABLE_KERBEROS": "yes"}, "ZOO_ENABLE_KERBEROS is not supported"),
             ({"ZOO_TLS_CLIENT_ENABLED": "true"}, "ZOO_TLS_CLIENT_ENABLED is not supported"),
+            ({"ZOOKEEPER_SECURE_CLIENT_PORT": "2182"}, "ZOOKEEPER_SECURE_CLIENT_PORT is not supported"),
+            ({"ZOOKEEPER_SERVERS": "a:2888:3888;b:2888:3888"}, "list the members in ZOO_SERVERS"),
             ({"ZOO_FIPS_MODE": "yes"}, "not FIPS validated"),
             ({"ZOO_ENABLE_AUTH": "on"}, "must be yes or no"),
             ({"ALLOW_ANONYMOUS_LOGIN": "no"}, "needs ZOO_ENABLE_AUTH"),

@@ -1,0 +1,211 @@
+package import AviarySystem
+import AviaryWire
+
+/// The JVM flags that Apache's scripts would start a server with: those in the environment, as
+/// changed by the shell files beside `zoo.cfg`.
+///
+/// Source: zkEnv.sh, ZooKeeper 3.9.5; `environment` is the file of Debian's package.
+package struct JVMFlags {
+    /// In the order in which they are sourced.
+    private static let scripts = ["environment", "zookeeper-env.sh", "java.env"]
+    /// Commands that cannot change a variable of the calling shell, or that `ShellScript` handles.
+    private static let inertCommands: Set = ["[", "[[", "test", "set", ":", "return", "exit"]
+    private static let declarations: Set = ["export", "declare", "typeset", "readonly", "local"]
+    private static let maximumNesting = 8
+
+    private(set) var warnings: [ConfigurationWarning] = []
+    private let environment: (String) -> String?
+    /// The variables that the files have set, and where.
+    private var assigned: [String: (value: String, file: String)] = [:]
+
+    package init(environment: [String: String] = [:]) { self.environment = { environment[$0] } }
+
+    /// - Parameter directory: Apache's `ZOOCFGDIR`; nil reads no shell files.
+    /// - Throws: if a line that only a shell could evaluate may affect security.
+    package init(
+        in directory: String?, environment: @escaping (String) -> String?,
+        readFile: TextFileReader = { path throws(TextFileError) in
+            try readTextFile(path, mayBeLatin1: true)
+        }
+    ) throws(ConfigurationError) {
+        self.environment = environment
+        if let directory {
+            assigned["ZOOCFGDIR"] = (directory, directory)
+            for name in Self.scripts { try source("\(directory)/\(name)", nesting: 0, readFile) }
+        }
+        for variable in JavaOptions.variables + JavaOptions.ignoredVariables {
+            try includeArgumentFiles(of: variable, readFile)
+        }
+    }
+
+    /// For tools that do not run in the server's environment. Files that they cannot evaluate are
+    /// skipped, so that those never prevent a backup.
+    package static func stored(beside file: String) -> JVMFlags {
+        (try? JVMFlags(in: directory(of: file), environment: { _ in nil })) ?? JVMFlags()
+    }
+
+    /// The directory whose shell files belong to a `zoo.cfg`.
+    package static func directory(of file: String) -> String {
+        file.lastIndex(of: "/").map { String(file[..<$0]) } ?? "."
+    }
+
+    /// The `-D` properties that apply.
+    var properties: [String: String] {
+        Dictionary(JavaOptions.variables.flatMap { JavaOptions.properties(in: self[$0] ?? "") }) {
+            $1
+        }
+    }
+
+    /// The server settings in these variables. Their source is the variable, and its file if any.
+    func entries(from variables: [String]) -> [PropertiesText.Entry] {
+        variables.flatMap { variable in
+            let source = assigned[variable].map { "\(variable) in \($0.file)" }
+            return JavaOptions.entries(in: self[variable] ?? "", source: source ?? variable)
+        }
+    }
+
+    private subscript(name: String) -> String? { assigned[name]?.value ?? environment(name) }
+
+    // MARK: Shell files
+
+    /// - Returns: false if there is no such file, which the shell would skip too.
+    @discardableResult
+    private mutating func source(
+        _ file: String, nesting: Int, isConditional: Bool = false, _ readFile: TextFileReader
+    ) throws(ConfigurationError) -> Bool {
+        var script: ShellScript
+        do {
+            script = ShellScript(try readFile(file))
+        } catch {
+            if error.isMissing || FileKind(file) == .directory { return false }
+            throw ConfigurationError(file: file, line: nil, reason: error.reason)
+        }
+        while var command = script.next({ self[$0] }) {
+            if command.isUnfinished {
+                throw ConfigurationError(
+                    file: file, line: command.line, reason: "a quote or bracket is not closed")
+            }
+            if isConditional { command.isConditional = true }
+            try read(command, in: file, nesting: nesting, readFile)
+        }
+        return true
+    }
+
+    private mutating func read(
+        _ command: ShellScript.Command, in file: String, nesting: Int, _ readFile: TextFileReader
+    ) throws(ConfigurationError) {
+        guard let first = command.words.first, !Self.inertCommands.contains(first) else { return }
+        let arguments = command.words.dropFirst()
+        // As in `JVMFLAGS=-Xmx1g -Dname=value`, whose author forgot the quotes.
+        let strays = arguments.filter { $0.hasPrefix("-D") }
+        if first != "echo", let flag = strays.compactMap(JavaOptions.securityConcern).first {
+            throw Self.refusal(flag, file, command)
+        }
+        switch first {
+        case ".", "source":
+            guard let path = arguments.first, !path.contains(ShellScript.unknown),
+                nesting < Self.maximumNesting
+            else { throw Self.refusal("the sourced file", file, command) }
+            let exists = try source(
+                path, nesting: nesting + 1, isConditional: command.isConditional, readFile)
+            if !exists, !command.isConditional {
+                warn(path, "does not exist, and is skipped", file, command)
+            }
+        case "eval", "read": throw Self.refusal(first, file, command)
+        case "unset": for name in arguments { try assign("\(name)=", command, in: file) }
+        case _ where Self.declarations.contains(first):
+            for word in arguments { try assign(word, command, in: file) }
+        case _ where command.words.allSatisfy({ Self.assignment(in: $0) != nil }):
+            for word in command.words { try assign(word, command, in: file) }
+        default:
+            warn("this line", "is skipped: Aviary runs no commands", file, command)
+        }
+    }
+
+    private static func assignment(in word: String) -> (name: String, appends: Bool, value: String)?
+    {
+        let name = word.prefix(while: \.isInShellName)
+        let rest = word.dropFirst(name.count)
+        guard !name.isEmpty, let sign = ["=", "+="].first(where: rest.hasPrefix) else { return nil }
+        return (String(name), sign == "+=", String(rest.dropFirst(sign.count)))
+    }
+
+    private mutating func assign(
+        _ word: String, _ command: ShellScript.Command, in file: String
+    ) throws(ConfigurationError) {
+        guard let (name, appends, given) = Self.assignment(in: word) else { return }
+        let old = self[name] ?? ""
+        var value = appends ? old + given : given
+        if command.isConditional { value = Self.either(old, value) }
+        if (JavaOptions.variables + JavaOptions.ignoredVariables).contains(name) {
+            let words = JavaOptions.words(of: value)
+            let unknown = words.filter { $0.contains(ShellScript.unknown) }
+            if let concern = unknown.lazy.compactMap(JavaOptions.securityConcern).first {
+                throw Self.refusal("\(concern) in \(name)", file, command)
+            }
+            if !unknown.isEmpty {
+                warn(
+                    name, "has flags that only a shell can evaluate; they are skipped", file,
+                    command)
+                value = JavaOptions.text(of: words.filter { !$0.contains(ShellScript.unknown) })
+            }
+        }
+        assigned[name] = (value, file)
+    }
+
+    /// The words of two possible values. Those that only one has are marked as unknown.
+    private static func either(_ one: String, _ other: String) -> String {
+        let (first, second) = (JavaOptions.words(of: one), JavaOptions.words(of: other))
+        let (inFirst, inSecond) = (Set(first), Set(second))
+        let differing =
+            first.filter { !inSecond.contains($0) } + second.filter { !inFirst.contains($0) }
+        return JavaOptions.text(
+            of: first.filter(inSecond.contains) + differing.map { $0 + [ShellScript.unknown] })
+    }
+
+    private static func refusal(
+        _ subject: String, _ file: String, _ command: ShellScript.Command
+    ) -> ConfigurationError {
+        ConfigurationError(
+            file: file, line: command.line,
+            reason:
+                "only a shell can evaluate \(subject.onOneLine), and skipping it could leave the "
+                + "server unprotected; write the flags as plain assignments, or as keys in zoo.cfg")
+    }
+
+    private mutating func warn(
+        _ subject: String, _ message: String, _ file: String, _ command: ShellScript.Command
+    ) {
+        warnings.append(
+            ConfigurationWarning(
+                file: file, line: command.line, key: subject.onOneLine, message: message,
+                isAdvisory: true))
+    }
+
+    // MARK: Argument files
+
+    /// Replaces `@FILE` and `-XX:VMOptionsFile=FILE` by the flags in the file, as Java does.
+    private mutating func includeArgumentFiles(
+        of variable: String, _ readFile: TextFileReader
+    ) throws(ConfigurationError) {
+        var words: [String] = []
+        var lastFile: String?
+        for word in JavaOptions.words(of: self[variable] ?? "") {
+            guard let file = JavaOptions.argumentFile(in: word) else {
+                words.append(word)
+                continue
+            }
+            do {
+                let lines = try readFile(file).split(whereSeparator: \.isNewline)
+                words += lines.flatMap {
+                    JavaOptions.words(of: String($0)).prefix { $0.first != "#" }
+                }
+            } catch {
+                throw ConfigurationError(
+                    file: file, line: nil, reason: "\(error.reason); \(variable) names it")
+            }
+            lastFile = file
+        }
+        if let lastFile { assigned[variable] = (JavaOptions.text(of: words), lastFile) }
+    }
+}
