@@ -95,14 +95,16 @@ extension DoctorCheck {
             member.now.value("tls_crl_bytes").map { (member.name, $0) }
         }
         let longest = known.map(\.1).max() ?? 0
-        return .all(
-            known.filter { $0.1 + revocationByteCount <= longest }.map { name, _ in
-                (
-                    .soon,
-                    "\(name) has shorter revocation lists than other members, and may accept revoked certificates.",
-                    "Copy the current CRL files to it, and check ssl.crlFile and ssl.quorum.crlFile."
-                )
-            })
+        let shorter = known.filter { $0.1 + revocationByteCount <= longest }.map { name, _ in
+            "\(name) has shorter revocation lists than other members, and may accept revoked certificates."
+        }
+        let outdated = facts.serving.filter { $0.now.value("tls_crl_missing_entries") ?? 0 > 0 }.map
+        {
+            "\($0.name) has revocation lists that lack earlier entries, which it still enforces."
+        }
+        let advice =
+            "Copy the current CRL files to it, and check ssl.crlFile and ssl.quorum.crlFile."
+        return .all((shorter + outdated).map { (.soon, $0, advice) })
     }
 
     private static let fewestDays = 30

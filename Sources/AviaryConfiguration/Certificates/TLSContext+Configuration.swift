@@ -26,6 +26,7 @@ extension TLSContext {
         }
         do throws(ConfigurationError) {
             var settings = try configuration.tlsSettings(side, exists: Files.exists)
+            settings.revocationRecordFile = "\(configuration.dataDir)/revoked-\(side)"
             adjust(&settings)
             do throws(TLSFileError) {
                 try self.init(settings, as: roles)

@@ -7,12 +7,16 @@ import Zab
 /// The configuration and environment details that `conf`, `dirs` and `mntr` report.
 package struct ConfigurationText: Sendable {
     package let configuration: ServerConfiguration
-    private let tls: [TLSContext]
+    private let sides: [(side: TLSSide, context: TLSContext)]
+
+    private var tls: [TLSContext] { sides.map(\.context) }
 
     /// - Parameter tls: the TLS contexts for clients and members; nil where TLS is off.
     init(_ configuration: ServerConfiguration, _ tls: [TLSContext?] = []) {
         self.configuration = configuration
-        self.tls = tls.compactMap(\.self)
+        sides = zip([TLSSide.clients, .members], tls).compactMap { side, context in
+            context.map { (side, $0) }
+        }
     }
 
     /// Days until the first of this server's certificates expires; nil if it has none.
@@ -33,6 +37,8 @@ package struct ConfigurationText: Sendable {
     }
 
     var revocationByteCount: Int { tls.map(\.revocationByteCount).reduce(0, +) }
+
+    var missingRevocationCount: Int { tls.map(\.missingRevocationCount).reduce(0, +) }
 
     var hasFailedReload: Bool { tls.contains(where: \.hasFailedReload) }
 
@@ -58,7 +64,8 @@ package struct ConfigurationText: Sendable {
             clientPortListenBacklog=\(configuration.clientPortListenBacklog)
             serverId=\(configuration.ensemble == nil ? "0" : "\(configuration.core.server)")
 
-            """ + (ensemble.map(text) ?? "")
+            """ + sides.map { $0.context.loaded.text(prefix: $0.side.prefix) }.joined()
+                + (ensemble.map(text) ?? "")
     }
 
     /// The ensemble's part of `conf`, without a final newline.

@@ -13,7 +13,8 @@ enum MetricHelp {
     /// Only in `mntr`, for collectors that expect them; Prometheus has them under other names.
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
-        "memory_resident_bytes", "tls_crl_bytes", "leader_id", "possible_data_loss_after_zxid",
+        "memory_resident_bytes", "tls_crl_bytes", "tls_crl_missing_entries", "leader_id",
+        "possible_data_loss_after_zxid",
     ]
 
     /// Gauges that stay while a member is not serving, since they may be the reason.

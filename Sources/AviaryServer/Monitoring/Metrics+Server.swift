@@ -29,6 +29,7 @@ extension Metrics {
             gauge("tls_certificate_days_left", days)
             gauge("tls_reload_failed", configuration.hasFailedReload ? 1 : 0)
             gauge("tls_crl_bytes", configuration.revocationByteCount)
+            gauge("tls_crl_missing_entries", configuration.missingRevocationCount)
         }
         if let count = host.droppedAuditLines { gauge("audit_lines_dropped", count) }
         let fullest = configuration.disks.min {

@@ -1,4 +1,5 @@
 package import AviaryConfiguration
+import AviarySystem
 import AviaryTLS
 package import Logging
 package import NIOCore
@@ -16,6 +17,7 @@ extension TLSContext {
         {
             logger.warning("\(finding.text)")
         }
+        recordRevocations(logger)
         let interval = Self.refreshInterval
         loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
             // Opening a store takes thousands of rounds of hashing.
@@ -23,7 +25,12 @@ extension TLSContext {
                 guard case .active = state else { return }
                 var isNew = false
                 // New revocation lists apply even if new keys loaded with them are rejected.
-                defer { if isNew || self.hasFailedReload { self.closeRevoked(logger) } }
+                defer {
+                    if isNew || self.hasFailedReload {
+                        self.closeRevoked(logger)
+                        self.recordRevocations(logger)
+                    }
+                }
                 do throws(TLSFileError) {
                     isNew = try self.refresh { next throws(TLSFileError) in
                         try checks.checkReload(from: self, to: next)
@@ -42,6 +49,25 @@ extension TLSContext {
         loop.scheduleRepeatedTask(initialDelay: .zero, delay: .hours(24)) { _ in
             guard let expiry = self.expiry else { return }
             logger.warning("\(expiry.text)")
+        }
+    }
+
+    /// Keeps revocations in force across a restart with an outdated list. Blocks.
+    private func recordRevocations(_ logger: Logger) {
+        let record = Array(revocationRecord.utf8)
+        guard let path = settings.revocationRecordFile, !record.isEmpty,
+            (try? Files.read(path, limit: record.count)) != record
+        else { return }
+        let temporary = path + ".tmp"
+        do {
+            let file = try Descriptor.open(temporary, .overwrite)
+            defer { file.close() }
+            try file.write(record)
+            try file.sync()
+            try Files.rename(temporary, to: path)
+        } catch {
+            logger.warning(
+                "cannot record the revocations", metadata: ["file": "\(path)", "error": "\(error)"])
         }
     }
 

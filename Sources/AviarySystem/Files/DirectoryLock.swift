@@ -5,14 +5,16 @@ import Glibc
 package struct DirectoryLock: ~Copyable, Sendable {
     private let descriptor: CInt
 
-    /// - Parameter files: the directory to lock.
-    package init(_ files: borrowing PosixFiles) throws(StorageError) {
+    /// - Parameters:
+    ///   - files: the directory to lock.
+    ///   - waits: block while another process has the lock, instead of failing.
+    package init(_ files: borrowing PosixFiles, waits: Bool = false) throws(StorageError) {
         let directory = files.directory
         descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         if descriptor < 0 {
             throw StorageError(errno, "cannot open \(directory)", "check the disk and its rights")
         }
-        if flock(descriptor, LOCK_EX | LOCK_NB) != 0 {
+        if flock(descriptor, waits ? LOCK_EX : LOCK_EX | LOCK_NB) != 0 {
             let code = errno
             close(descriptor)
             if code != EWOULDBLOCK {

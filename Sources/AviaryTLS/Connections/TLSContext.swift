@@ -11,7 +11,8 @@ package final class TLSContext: Sendable {
         let keys: [TLSRole: KeyEntry]
         let verifier: CertificateVerifier
         let notices: [String]
-        let revocationByteCount: Int
+        let revocations: RevocationList?
+        let loaded: LoadedCertificates
         /// The files' metadata when they were read.
         let stamps: [FileStamp?]
         /// Why the latest reload failed.
@@ -28,7 +29,7 @@ package final class TLSContext: Sendable {
 
     /// - Parameter roles: whether this process uses the files as a client, a server or both.
     package convenience init(_ settings: TLSSettings, as roles: Set<TLSRole>) throws(TLSFileError) {
-        self.init(settings, roles, try Self.read(settings, roles))
+        self.init(settings, roles, try Self.read(settings, roles, revoked: Self.recorded(settings)))
     }
 
     private init(_ settings: TLSSettings, _ roles: Set<TLSRole>, _ material: Material) {
@@ -51,7 +52,21 @@ package final class TLSContext: Sendable {
     package var hasFailedReload: Bool { material.withLock { $0.reloadFailure != nil } }
 
     /// The size of the revocation lists in use.
-    package var revocationByteCount: Int { material.withLock { $0.revocationByteCount } }
+    package var revocationByteCount: Int { material.withLock { $0.revocations?.byteCount ?? 0 } }
+
+    /// How many earlier revocations the current lists lack.
+    package var missingRevocationCount: Int {
+        material.withLock { $0.revocations?.missingCount ?? 0 }
+    }
+
+    /// All revocations in force, one per line.
+    package var revocationRecord: String { revoked.map { $0.line + "\n" }.sorted().joined() }
+
+    package var loaded: LoadedCertificates { material.withLock { $0.loaded } }
+
+    private var revoked: Set<Revocation> {
+        material.withLock { $0.revocations }.map { $0.entries.union($0.retained) } ?? []
+    }
 
     var verifier: CertificateVerifier { material.withLock { $0.verifier } }
 
@@ -68,7 +83,8 @@ package final class TLSContext: Sendable {
         let stamps = Self.stamps(settings)
         if material.withLock({ $0.stamps == stamps && $0.reloadFailure == nil }) { return false }
         do throws(TLSFileError) {
-            let candidate = try TLSContext(settings, as: roles)
+            let candidate = TLSContext(
+                settings, roles, try Self.read(settings, roles, revoked: revoked))
             do throws(TLSFileError) {
                 try check(candidate)
             } catch {
@@ -92,7 +108,7 @@ package final class TLSContext: Sendable {
         let current = material.withLock { $0 }
         // Errors are ignored, because the caller reports why the full reload failed.
         guard current.stamps != Self.stamps(settings),
-            var next = try? Self.read(settings, roles, keeping: current.keys),
+            var next = try? Self.read(settings, roles, revoked: revoked, keeping: current.keys),
             (try? check(TLSContext(settings, roles, next))) != nil
         else { return }
         next.reloadFailure = current.reloadFailure
@@ -132,8 +148,25 @@ package final class TLSContext: Sendable {
         return paths.map(FileBytes.stamp)
     }
 
+    private static func recorded(_ settings: TLSSettings) throws(TLSFileError) -> Set<Revocation> {
+        guard settings.revocationFile != nil, let path = settings.revocationRecordFile,
+            FileBytes.stamp(path) != nil
+        else { return [] }
+        let lines = String(decoding: try FileBytes.read(path), as: UTF8.self).split(
+            whereSeparator: \.isNewline)
+        let entries = lines.compactMap(Revocation.init(line:))
+        guard entries.count == lines.count else {
+            throw TLSFileError(
+                path,
+                "has a line that is not a serial number and an issuer; correct it, or remove the file"
+            )
+        }
+        return Set(entries)
+    }
+
     private static func read(
-        _ settings: TLSSettings, _ roles: Set<TLSRole>, keeping kept: [TLSRole: KeyEntry]? = nil
+        _ settings: TLSSettings, _ roles: Set<TLSRole>, revoked: Set<Revocation>,
+        keeping kept: [TLSRole: KeyEntry]? = nil
     ) throws(TLSFileError) -> Material {
         // Stat before reading, so that a file that changes meanwhile is reloaded next time.
         let stamps = stamps(settings)
@@ -144,6 +177,7 @@ package final class TLSContext: Sendable {
         var revocations: RevocationList?
         if let path = settings.revocationFile {
             revocations = try RevocationList(path, issuers: trust.certificates)
+            revocations?.retain(revoked, path, issuers: trust.certificates)
         }
         var keys: [TLSRole: KeyEntry] = [:]
         var contexts: [TLSRole: NIOSSLContext] = [:]
@@ -160,7 +194,11 @@ package final class TLSContext: Sendable {
             contexts: contexts, keys: keys,
             verifier: CertificateVerifier(trust: trust, revocations: revocations),
             notices: trust.notices + (revocations?.notices ?? []),
-            revocationByteCount: revocations?.byteCount ?? 0, stamps: stamps)
+            revocations: revocations,
+            loaded: LoadedCertificates(
+                own: keys[.server]?.certificate,
+                trusted: settings.trustStore == nil ? [] : trust.certificates,
+                revoked: revocations?.entries ?? []), stamps: stamps)
     }
 
     private static let signatureAlgorithms: [SignatureAlgorithm] = [

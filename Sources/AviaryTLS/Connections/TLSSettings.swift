@@ -19,6 +19,8 @@ package struct TLSSettings: Sendable, Hashable {
     /// Nil selects the system's CAs, or no CAs in a server-only context.
     package var trustStore: StoreFile?
     package var revocationFile: String?
+    /// A file with an earlier run's `TLSContext.revocationRecord`. It need not exist.
+    package var revocationRecordFile: String?
     package var versions: Set<Version> = [.tls12, .tls13]
     /// Java's cipher suite names; empty selects the library's defaults.
     package var cipherSuites: [String] = []

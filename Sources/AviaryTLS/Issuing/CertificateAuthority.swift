@@ -95,6 +95,11 @@ package struct CertificateAuthority: Sendable {
     /// The subject, for messages.
     package var name: String { "\(certificate.subject)" }
 
+    /// As in `LoadedCertificates`.
+    package var fingerprint: String {
+        get throws { LoadedCertificates.fingerprint(of: try certificate.serializeAsPEM().derBytes) }
+    }
+
     package func hasIssued(_ issued: IssuedCertificate) -> Bool {
         let other = issued.certificate
         return other.issuer == certificate.subject

@@ -7,6 +7,8 @@ package struct IssuedCertificate: Sendable, Hashable {
     package let facts: CertificateFacts
     /// In PEM.
     package let text: String
+    /// As in `LoadedCertificates`.
+    package let fingerprint: String
 
     /// All certificates of a PEM file, in order. A file without any is an error.
     package static func all(in path: String) throws(TLSFileError) -> [IssuedCertificate] {
@@ -17,7 +19,8 @@ package struct IssuedCertificate: Sendable, Hashable {
                 let parsed = TLSCertificate(der: block.der)
             else { throw TLSFileError(path, "has a certificate that cannot be read") }
             return IssuedCertificate(
-                certificate: certificate, facts: CertificateFacts(parsed), text: block.text)
+                certificate: certificate, facts: CertificateFacts(parsed), text: block.text,
+                fingerprint: LoadedCertificates.fingerprint(of: block.der))
         }
     }
 
@@ -26,9 +29,13 @@ package struct IssuedCertificate: Sendable, Hashable {
         try all(in: path)[0]
     }
 
-    /// In hexadecimal.
-    package var serialNumber: String {
-        certificate.serialNumber.bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(
-            separator: ":")
+    /// Whether a file of revocation lists has it. Signatures are not checked.
+    package func isListed(in path: String) throws(TLSFileError) -> Bool {
+        try RevocationList(path, issuers: []).entries.contains {
+            $0.serial == serialNumber && $0.issuer == facts.issuer
+        }
     }
+
+    /// In hexadecimal.
+    package var serialNumber: String { certificate.serialNumber.bytes.hexadecimal(separator: ":") }
 }

@@ -25,6 +25,12 @@ struct RevocationList: Sendable {
     }
 
     private var lists: [List] = []
+    private(set) var entries: Set<Revocation> = []
+    /// Entries of earlier lists that these lack. They stay in force.
+    private(set) var retained: Set<Revocation> = []
+    /// How many of those should still be listed, since their CA is still in use.
+    private(set) var missingCount = 0
+    private var issuerNames: Set<String> = []
     /// The total size of the lists in DER.
     private(set) var byteCount = 0
     /// Notices for the operator. The lists apply regardless.
@@ -63,11 +69,26 @@ struct RevocationList: Sendable {
                 )
             }
             lists.append(list)
+            entries.formUnion(Revocation.all(in: der, issuer: name))
+            issuerNames.insert(name)
             byteCount += der.count
         }
     }
 
+    /// Keeps earlier entries in force, so that an outdated copy of a list readmits nobody.
+    mutating func retain(_ earlier: Set<Revocation>, _ path: String, issuers: [TLSCertificate]) {
+        retained = earlier.subtracting(entries)
+        let inUse = issuerNames.union(issuers.map(\.shownName))
+        let missing = retained.filter { inUse.contains($0.issuer) }
+        missingCount = missing.count
+        guard let example = missing.map(\.serial).min() else { return }
+        notices.append(
+            "\(path) lacks \(missing.count) of the earlier revocations, such as serial \(example); they "
+                + "stay in force. Is it an outdated copy?")
+    }
+
     func contains(_ certificate: TLSCertificate) -> Bool {
         lists.contains { unsafe aviary_crl_contains($0.handle, certificate.handle) }
+            || !retained.isEmpty && retained.contains(Revocation(of: certificate))
     }
 }

@@ -52,19 +52,17 @@ struct CertificateReport {
             try addFile(
                 "\(folder.path)/zoo.cfg",
                 clients: clients.map(\.path) + (client.map { [$0] } ?? []),
-                members: others.map(\.path))
+                members: others.map(\.path), of: folder)
         }
         for file in clients {
             try addFile("\(ensemble.path)/\(file.holder)/client.properties", clients: [])
         }
-        let administrator =
-            "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: SecuredEnsemble.administrator))"
-        asker.keyStore = StoreFile("\(administrator)/\(SecuredEnsemble.administrator).pem")
-        asker.trustStore = StoreFile("\(administrator)/ca.pem")
+        asker = ensemble.administratorSettings
     }
 
-    private mutating func addFile(_ file: String, clients: [String], members: [String] = []) throws
-    {
+    private mutating func addFile(
+        _ file: String, clients: [String], members: [String] = [], of folder: ServerFolder? = nil
+    ) throws {
         let text: String
         do throws(TextFileError) {
             text = try readTextFile(file, mayBeLatin1: true)
@@ -81,7 +79,7 @@ struct CertificateReport {
             if let own = try? settings.settings() { asker = own }
             return
         }
-        let (configuration, _) = try ForeignConfiguration.read(file)
+        let (configuration, _) = try ForeignConfiguration.read(file, in: folder)
         let review = EncryptionReview(configuration, keys: Set(values.keys))
         var lines = review.findings.map { Line(side: "\($0.side)", finding: $0.finding) }
         for client in clients {

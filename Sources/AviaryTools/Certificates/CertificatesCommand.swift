@@ -3,11 +3,13 @@ import ArgumentParser
 package struct CertificatesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "certificates",
-        abstract: "Check, renew and revoke TLS certificates, and rotate their CAs.",
+        abstract: "Check, list, renew and revoke TLS certificates, and rotate their CAs.",
         discussion: """
             Examples:
               aviary certificates check /etc/zookeeper/conf/zoo.cfg
                   Find mistakes in its keys and certificates.
+              aviary certificates list orders
+                  What is issued and revoked, and what the servers have loaded.
               aviary certificates renew orders
                   Replace the certificates that expire soon, in a directory made by aviary init.
               aviary certificates revoke orders app
@@ -18,7 +20,8 @@ package struct CertificatesCommand: ParsableCommand {
                   Issue certificates for one more server and client.
             """,
         subcommands: [
-            CheckCertificatesCommand.self, RenewCommand.self, RevokeCommand.self,
+            CheckCertificatesCommand.self, ListCertificatesCommand.self, RenewCommand.self,
+            RevokeCommand.self,
             RotateCACommand.self,
         ])
 }

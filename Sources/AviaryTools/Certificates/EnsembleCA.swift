@@ -14,7 +14,8 @@ struct EnsembleCA {
 
         var trustFile: String { "\(rawValue)-ca.pem" }
         var revocationFile: String { "\(rawValue)-crl.pem" }
-        var revocationKey: String { self == .clients ? "ssl.crlFile" : "ssl.quorum.crlFile" }
+        var keyPrefix: String { self == .clients ? "ssl." : "ssl.quorum." }
+        var revocationKey: String { keyPrefix + "crlFile" }
     }
 
     enum Stage: String, CaseIterable {
@@ -95,6 +96,11 @@ struct EnsembleCA {
             .joined()
     }
 
+    func hasRevoked(_ certificate: IssuedCertificate) throws -> Bool {
+        guard Files.exists(revocationPath) else { return false }
+        return try certificate.isListed(in: revocationPath)
+    }
+
     /// Stores the lists with these certificates added.
     func revoke(_ certificates: [IssuedCertificate]) throws {
         try FileText.replace(revocationPath, with: try revocationText(adding: certificates))
@@ -104,10 +110,35 @@ struct EnsembleCA {
 
     private var firstName: String { "\(issuer.organization) \(side) CA" }
 
+    /// The number in the name of a CA; the first has none.
+    private static func generation(of name: String) -> Int {
+        name.prefix { $0 != "," }.split(separator: " ").last.flatMap { Int($0) } ?? 1
+    }
+
+    /// Whether a CA of this name comes from a later rotation than the one that issues here.
+    func isSuperseded(by name: String) -> Bool {
+        name.hasPrefix("CN=\(firstName)")
+            && Self.generation(of: name) > Self.generation(of: issuer.name)
+    }
+
+    /// The folder that keeps the files of the CA before the newest, once it is retired.
+    var retiredFolder: String {
+        "\(folder)/retired-\(side)-\(Self.generation(of: trusted[trusted.count - 1].name) - 1)"
+    }
+
+    /// Copies the old CA's files, so that it can be trusted again.
+    func archive() throws {
+        guard stage == .issuing, !Files.exists(retiredFolder) else { return }
+        var new = NewFolder()
+        new.add(side.trustFile, try trusted[0].certificateText)
+        new.add(keyFile, try trusted[0].keyText, isSecret: true)
+        new.add(side.revocationFile, try revocationText())
+        try new.write(to: retiredFolder)
+    }
+
     /// Makes the next CA. It needs a name of its own, because revocation lists name their CA.
     mutating func addNext() throws {
-        let last = issuer.name.prefix { $0 != "," }.split(separator: " ").last
-        let number = (last.flatMap { Int($0) } ?? 1) + 1
+        let number = Self.generation(of: issuer.name) + 1
         let next = try CertificateAuthority(
             "\(firstName) \(number)", organization: issuer.organization)
         try FileText.replace(

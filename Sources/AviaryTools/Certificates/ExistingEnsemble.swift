@@ -33,9 +33,10 @@ struct ExistingEnsemble {
 
 /// Reads a `zoo.cfg` on whatever machine it is.
 enum ForeignConfiguration {
+    /// - Parameter own: the folder that holds the files until they are copied to the paths in `zoo.cfg`.
     /// - Returns: the configuration, with the first member as this server where there is no `myid` here.
     static func read(
-        _ path: String
+        _ path: String, in own: ServerFolder? = nil
     ) throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {
         let text: String
         do throws(TextFileError) {
@@ -47,8 +48,10 @@ enum ForeignConfiguration {
         // The server will not run in this working directory, so only what is beside the file counts.
         let folder = path.lastIndex(of: "/").map { path[...$0] } ?? ""
         var (configuration, warnings) = try ZooCfg.parse(
-            text, file: path, exists: { $0.hasPrefix(folder) && Files.exists($0) },
+            own?.relocating(text) ?? text, file: path, flags: .stored(beside: path),
+            exists: { $0.hasPrefix(folder) && Files.exists($0) },
             readFile: { file throws(TextFileError) in
+                if let id = own?.server.id, id != 0, file.hasSuffix("/myid") { return "\(id)" }
                 do throws(TextFileError) {
                     let content = try readTextFile(file)
                     guard file.hasSuffix("/myid") else {

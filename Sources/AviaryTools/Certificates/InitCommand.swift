@@ -236,8 +236,9 @@ package struct InitCommand: ParsableCommand {
                     + "with the settings of the others: aviary init \(Words.forShell(directory)) "
                     + "--servers HOST --clients NAME")
         }
-        return try EnsembleGrowth(SecuredEnsemble(existing: directory))
-            .add(servers: servers, clients: clientNames)
+        return try SecuredEnsemble.locked(directory) {
+            try EnsembleGrowth($0).add(servers: servers, clients: clientNames)
+        }
     }
 }
 

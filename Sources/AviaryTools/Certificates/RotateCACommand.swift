@@ -1,19 +1,22 @@
 import ArgumentParser
 import AviaryCommandLine
+import AviarySystem
 import AviaryTLS
 import AviaryText
 
-struct RotateCACommand: ParsableCommand {
+struct RotateCACommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rotate-ca",
         abstract: "Replace the CAs and all certificates, without an outage.",
         discussion: """
             A rotation has three steps. Each lists the files to copy; every server and client \
-            must have loaded them before the next step. An interrupted step can be run again.
+            must have loaded them before the next step. The command asks the servers, and \
+            refuses a step that they are not ready for; it warns of those that it cannot ask. \
+            Clients cannot be asked. An interrupted step can be run again.
 
               add      makes new CAs, which are trusted beside the old ones
               reissue  replaces every certificate with one from the new CAs
-              retire   removes the old CAs from the trust stores, and deletes their keys
+              retire   removes the old CAs from the trust stores, and archives them
 
             Examples:
               aviary certificates rotate-ca orders add
@@ -22,7 +25,7 @@ struct RotateCACommand: ParsableCommand {
                   Only the members' CA, which no client knows.
 
             Exit status: 0 the files are written, and remain to be copied; 2 wrong usage, a step \
-            out of order, or a file could not be read or written.
+            out of order or ahead of the servers, or a file could not be read or written.
             """)
 
     enum Step: String, CaseIterable, ExpressibleByArgument {
@@ -40,13 +43,22 @@ struct RotateCACommand: ParsableCommand {
     @Option(help: ArgumentHelp("Rotate one CA only.", valueName: "ca"))
     var only: EnsembleCA.Side?
 
+    @Flag(help: "Do not ask the servers what they have loaded.")
+    var offline = false
+
     @Flag(help: "One JSON object for scripts.")
     var json = false
 
-    func run() throws {
+    func run() async throws {
+        let deployment = try await SecuredEnsemble.open(directory).deployment(isOffline: offline)
         try SecuredEnsemble.change(at: directory) { ensemble, output in
             let sides = try sides(of: ensemble)
+            try deployment.checkDirectoryIsCurrent(directory)
             for side in sides { try checkOrder(side, ensemble) }
+            for side in sides { try checkServers(side, ensemble, deployment) }
+            for warning in deployment.warnings {
+                writeToStandardError("aviary: \(warning); continuing without checking its files\n")
+            }
             let paths = try sides.flatMap { try takeStep($0, &ensemble) }
             if json {
                 return output.json { writer in
@@ -89,6 +101,26 @@ struct RotateCACommand: ParsableCommand {
         }
     }
 
+    /// Servers must trust the new CA before it issues, and use its certificates before the old one
+    /// is retired.
+    private func checkServers(
+        _ side: EnsembleCA.Side, _ ensemble: SecuredEnsemble, _ deployment: Deployment
+    ) throws {
+        guard step != .add, let next = ensemble[side].trusted.last else { return }
+        let behind = try deployment.servers(side) { server, loaded in
+            guard step == .retire else { return loaded.trusted.contains(try next.fingerprint) }
+            return try ensemble.certificateFiles.filter { $0.holder == server && $0.side == side }
+                .flatMap { try [$0.certificate()] + $0.replacedCertificates() }
+                .contains { $0.fingerprint == loaded.certificate && next.hasIssued($0) }
+        }
+        if behind.isEmpty { return }
+        let previous: Step = step == .retire ? .reissue : .add
+        throw UsageError(
+            "the files of the step \(previous) are not loaded yet on \(behind.joined(separator: ", ")); "
+                + "copy them, wait 10 seconds, and try again. To list them, run: \(command(previous))"
+        )
+    }
+
     /// - Returns: the files to copy.
     private func takeStep(_ side: EnsembleCA.Side, _ ensemble: inout SecuredEnsemble) throws
         -> [String]
@@ -104,6 +136,7 @@ struct RotateCACommand: ParsableCommand {
             try ensemble.renew(try outdated(side, ensemble))
             return ensemble.certificateFiles.filter { $0.side == side && $0.isActive }.map(\.path)
         case .retire:
+            try ensemble[side].archive()
             try ensemble[side].advance(to: .retiring)
             let paths = try ensemble.publishTrust(side)
             try ensemble[side].finishRetiring()
@@ -126,7 +159,8 @@ struct RotateCACommand: ParsableCommand {
         return switch step {
         case .add: "Added \(name)"
         case .reissue: "Reissued the certificates with \(name)"
-        case .retire: "Retired the CA before \(name)"
+        case .retire:
+            "Only \(name) is trusted now; the old CA is kept in \(authority.retiredFolder)"
         }
     }
 

@@ -6,19 +6,41 @@ import AviaryTLS
 
 /// Renewing, revoking, and handing out what the CAs say.
 extension SecuredEnsemble {
-    /// Runs a command on an existing directory.
+    /// Runs a command on an existing directory, which is locked meanwhile.
     static func change(at directory: String, _ body: (inout SecuredEnsemble, Output) throws -> Void)
         throws
     {
+        try requireExisting(directory)
+        try runCommand { output in try locked(directory) { try body(&$0, output) } }
+    }
+
+    /// Reads an existing directory without locking it.
+    static func open(_ directory: String) throws -> SecuredEnsemble {
+        try requireExisting(directory)
+        do {
+            return try SecuredEnsemble(existing: directory)
+        } catch {
+            throw exit(for: error)
+        }
+    }
+
+    private static func requireExisting(_ directory: String) throws {
         guard exists(at: directory) else {
             throw ToolExit.unusable(
                 "\(directory) was not made by aviary init: it has no folder authority; certificates "
                     + "of another CA are renewed and revoked there")
         }
-        try runCommand { output in
-            var ensemble = try SecuredEnsemble(existing: directory)
-            try body(&ensemble, output)
-        }
+    }
+
+    /// Reads the directory after other commands have finished changing it.
+    static func locked<Value>(
+        _ directory: String, _ body: (inout SecuredEnsemble) throws -> Value
+    ) throws -> Value {
+        let lock = try DirectoryLock(PosixFiles(reading: directory), waits: true)
+        var ensemble = try SecuredEnsemble(existing: directory)
+        let value = try body(&ensemble)
+        _ = consume lock
+        return value
     }
 
     /// Turns the errors of a command into its message and exit status.
@@ -26,16 +48,29 @@ extension SecuredEnsemble {
         let output = Output()
         do {
             try body(output)
-        } catch let error as UsageError {
-            throw ToolExit.unusable(error.reason)
-        } catch let error as StorageError {
-            throw ToolExit.unusable(error.message)
-        } catch let error as TLSFileError {
-            throw ToolExit.unusable(error.description)
-        } catch let error as ConfigurationError {
-            throw ToolExit.unusable(error.description)
+        } catch {
+            throw exit(for: error)
         }
         try output.finish()
+    }
+
+    private static func exit(for error: any Error) -> any Error {
+        switch error {
+        case let error as UsageError: ToolExit.unusable(error.reason)
+        case let error as StorageError: ToolExit.unusable(error.message)
+        case let error as TLSFileError: ToolExit.unusable(error.description)
+        case let error as ConfigurationError: ToolExit.unusable(error.description)
+        default: error
+        }
+    }
+
+    /// - Throws: an exit code, after printing the reason.
+    func deployment(isOffline: Bool) async throws -> Deployment {
+        do {
+            return isOffline ? Deployment() : try await Deployment(of: self)
+        } catch {
+            throw Self.exit(for: error)
+        }
     }
 
     /// Issues all certificates before it changes the first file.

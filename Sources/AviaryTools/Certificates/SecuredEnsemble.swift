@@ -119,6 +119,15 @@ struct SecuredEnsemble {
 
     static func folder(ofClient name: String) -> String { "\(clientsFolder)/\(name)" }
 
+    /// The files with which the administrator connects.
+    var administratorSettings: TLSSettings {
+        let folder = "\(path)/\(Self.folder(ofClient: Self.administrator))"
+        var settings = TLSSettings()
+        settings.keyStore = StoreFile("\(folder)/\(Self.administrator).pem")
+        settings.trustStore = StoreFile("\(folder)/\(Self.clientTrustFile)")
+        return settings
+    }
+
     func connectString() throws(TLSFileError) -> String {
         let file = "\(path)/\(Self.connectFile)"
         do throws(TextFileError) {

@@ -33,6 +33,15 @@ struct ServerFolder {
 
     var layout: ServerLayout { ServerLayout(settings) }
 
+    /// A `zoo.cfg` with the paths that its TLS files have here, instead of those on the server.
+    func relocating(_ text: String) -> String {
+        let place = layout.place
+        return PropertiesText.rewriting(text) { key, lines in
+            key?.hasPrefix("ssl.") == true && !place.isEmpty
+                ? lines.replacing("=\(place)", with: "=\(path)/") : lines
+        }
+    }
+
     /// The line that lists it as a member.
     var line: String {
         let key = "server.\(server.id)"

@@ -11,9 +11,9 @@ struct PortQuestion: Sendable {
 
     private static let limit = TimeAmount.seconds(5)
 
-    private struct Meeting: Sendable {
+    struct Meeting: Sendable {
         var look: TLSLook
-        /// To the word `srvr`; nil: there is none.
+        /// To the four letter word; nil: there is none.
         var answer: String?
         /// Why there is none.
         var failure: String?
@@ -44,6 +44,11 @@ struct PortQuestion: Sendable {
                         + "ssl.enabledProtocols=TLSv1.3,TLSv1.2 at the server"))
         }
         return findings + certificate(first.look) + [admission(first)]
+    }
+
+    /// Sends a word, whatever certificate the port shows.
+    func send(_ word: String) async throws(TLSFileError) -> Meeting {
+        await meet(try TLSContext(client, as: [.client]), word: word)
     }
 
     /// Until the end of the certificate that it shows; nil: it shows none.
@@ -113,7 +118,7 @@ struct PortQuestion: Sendable {
 
     // MARK: One connection
 
-    private func meet(_ context: TLSContext) async -> Meeting {
+    private func meet(_ context: TLSContext, word: String = "srvr") async -> Meeting {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let end = loop.makePromise(of: Meeting.self)
         let name = host.name
@@ -124,7 +129,7 @@ struct PortQuestion: Sendable {
                         let meeting = Meeting(look: look, failure: look.failure?.description)
                         guard look.failure == nil else { return end.succeed(meeting) }
                         do {
-                            let exchange = Self.exchange(after: meeting, end)
+                            let exchange = Self.exchange(word, after: meeting, end)
                             try channel.pipeline.syncOperations.addHandler(exchange)
                         } catch {
                             end.succeed(meeting)
@@ -145,9 +150,9 @@ struct PortQuestion: Sendable {
 
     /// In TLS 1.3 a client learns only by an answer that its certificate is accepted.
     private static func exchange(
-        after meeting: Meeting, _ end: EventLoopPromise<Meeting>
+        _ word: String, after meeting: Meeting, _ end: EventLoopPromise<Meeting>
     ) -> WordExchange {
-        WordExchange("srvr") { text, error in
+        WordExchange(word) { text, error in
             var meeting = meeting
             meeting.failure = error.flatMap { TLSFailure(explaining: $0)?.description }
             if !text.isEmpty { meeting.answer = text }

@@ -1,4 +1,5 @@
 """What `aviary certificates` and a later `aviary init` do to a directory, and what a server makes of its settings."""
+import concurrent.futures
 import os
 import re
 import shutil
@@ -64,6 +65,26 @@ class Revoking(DirectoryCase):
             self.assertIn('is revoked', self.verdict(certificate))
         self.findings('orders', code=0)
 
+    def states(self):
+        listed = self.value('certificates', 'list', 'orders', '--offline')['certificates']
+        return [(row['subject'].split(',')[0], row['state']) for row in listed if '/clients/' in row['file']]
+
+    def test_the_list_has_every_certificate_with_its_state(self):
+        self.ends(0, 'certificates', 'renew', 'orders', 'app')
+        self.ends(0, 'certificates', 'revoke', 'orders', 'jobs')
+        self.assertEqual([('CN=admin', 'current'), ('CN=app', 'current'), ('CN=app', 'replaced'),
+                          ('CN=jobs', 'revoked')], self.states())
+
+    def test_simultaneous_revocations_are_all_listed(self):
+        names = [f'client{number}' for number in range(6)]
+        self.ends(0, 'init', 'orders', '--clients', ','.join(names))
+        with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+            list(pool.map(lambda name: self.ends(0, 'certificates', 'revoke', 'orders', name), names))
+        revoked = [name for name, state in self.states() if state == 'revoked']
+        self.assertEqual([f'CN={name}' for name in names], revoked)
+        self.assertEqual((self.orders / 'authority/clients-crl.pem').read_text(),
+                         (self.orders / '192.0.2.3/clients-crl.pem').read_text())
+
     def test_only_replaced_certificates_or_one_file_can_be_revoked(self):
         self.assertIn('no record', self.refused('certificates', 'revoke', 'orders', 'app', '--replaced'))
         old, jobs = self.keep('clients/app/app.pem', 'old.pem'), self.keep('clients/jobs/jobs.pem', 'jobs.pem')
@@ -116,6 +137,80 @@ class Renewing(DirectoryCase):
         self.ends(2, 'init', 'other', '--clients', 'my app')
 
 
+class Deploying(InitCase):
+    """A server that runs from a copy of its folder, as on another machine."""
+
+    def setUp(self):
+        super().setUp()
+        self.orders = self.init('--clients', 'app,jobs', '--at', self.folder / 'remote')
+        self.remote = shutil.copytree(self.orders / 'localhost', self.folder / 'remote')
+        self.stale = shutil.copytree(self.orders, self.folder / 'stale')
+        self.start()
+
+    def start(self):
+        self.server = self.serve(self.remote / 'zoo.cfg')
+        self.wait_until_serving(self.remote / 'zoo.cfg')
+
+    def copy(self, source):
+        for file in source.glob('localhost/*.pem'):
+            shutil.copy(file, self.remote)
+
+    def restart(self):
+        """Quicker than waiting for a reload."""
+        self.server.kill()
+        self.server.wait()
+        self.start()
+
+    def step(self, code, step, directory='orders'):
+        run = self.run_tool('certificates', 'rotate-ca', directory, step)
+        self.assertEqual(code, run.returncode, run.stderr)
+        return run.stderr
+
+    def pending(self):
+        [server] = self.value('certificates', 'list', 'orders')['servers']
+        return [os.path.basename(path) for path in server['pending']]
+
+    def test_a_rotation_does_not_run_ahead_of_the_servers(self):
+        self.assertEqual('', self.step(0, 'add'))
+        for step, previous, file in (('reissue', 'add', 'clients-ca.pem'), ('retire', 'reissue', 'server.pem')):
+            self.assertIn(f'step {previous} are not loaded yet on localhost', self.step(2, step))
+            self.assertEqual([file], self.pending())
+            self.copy(self.orders)
+            self.restart()
+            self.assertEqual([], self.pending())
+            self.assertEqual('', self.step(0, step))
+        self.assertIn('use the current copy', self.step(2, 'add', 'stale'))
+        self.server.kill()
+        self.server.wait()
+        self.assertIn('localhost cannot be reached', self.step(0, 'add'))
+
+    def test_a_server_that_refuses_the_new_administrator_is_behind(self):
+        for step in ('add', 'reissue'):
+            self.ends(0, 'certificates', 'rotate-ca', 'orders', step, '--offline')
+        self.assertIn('not loaded yet on localhost', self.step(2, 'retire'))
+
+    def test_a_list_from_a_stale_copy_readmits_nobody(self):
+        app = shutil.copytree(self.orders / 'clients/app', self.folder / 'app')
+        self.ends(0, 'certificates', 'revoke', 'orders', 'app')
+        self.assertEqual(['clients-crl.pem'], self.pending())
+        self.copy(self.orders)
+        self.restart()
+        self.ends(0, 'certificates', 'revoke', 'stale', 'jobs')
+        self.copy(self.stale)
+        harness.wait_until(lambda: 'lacks 1 of the earlier' in (self.folder / 'remote.log').read_text(), 60, 'a reload')
+        address = (self.orders / 'clients/servers.txt').read_text().strip()
+        for step in (lambda: None, self.restart):
+            step()
+            for client in (app, self.orders / 'clients/jobs'):
+                self.assert_found('does not accept', client / 'client.properties', '--ask', address)
+            self.assertIn('lack earlier entries', self.ends(
+                1, 'doctor', '--client-dir', self.orders / 'clients/admin', '--seconds', 0, '--only', 'revocations'))
+
+    def test_the_check_of_a_directory_reads_its_own_files(self):
+        self.ends(0, 'init', 'others', '--servers', THREE, '--at', '/nonexistent/aviary', '--data-dir', '/nonexistent')
+        self.findings('others', code=0)
+
+
 @only_in_full
 class RunningRotation(InitCase):
 
@@ -126,7 +221,7 @@ class RunningRotation(InitCase):
             self.serve(configuration)
         self.wait_until_serving(*configurations)
         for step in ('add', 'reissue'):
-            self.ends(0, 'certificates', 'rotate-ca', 'orders', step, '--only', 'members')
+            self.ends(0, 'certificates', 'rotate-ca', 'orders', step, '--only', 'members', '--offline')
         for configuration in configurations:
             log = self.folder / f'{configuration.parent.name}.log'
             harness.wait_until(lambda log=log: 'reloaded the certificates' in log.read_text(), 60, 'a reload')
@@ -141,32 +236,44 @@ class RunningRotation(InitCase):
 class Rotating(DirectoryCase):
 
     def rotate(self, step, *words):
-        return self.value('certificates', 'rotate-ca', 'orders', step, *words)['files']
+        return self.value('certificates', 'rotate-ca', 'orders', step, '--offline', *words)['files']
+
+    def refused_step(self, step):
+        return self.refused('certificates', 'rotate-ca', 'orders', step, '--offline')
 
     def test_steps_keep_their_order_can_be_repeated_and_keep_revocations(self):
         app, jobs = self.keep('clients/app/app.pem', 'app.pem'), self.keep('clients/jobs/jobs.pem', 'jobs.pem')
         self.ends(0, 'certificates', 'revoke', 'orders', 'jobs')
-        self.assertIn('orders add', self.refused('certificates', 'rotate-ca', 'orders', 'reissue'))
+        self.assertIn('orders add', self.refused_step('reissue'))
         for step, wrong in (('add', 'retire'), ('reissue', 'add')):
             listed, files = self.rotate(step), self.files()
             self.assertEqual((listed, files), (self.rotate(step), self.files()))
-            self.assertIn('the next step', self.refused('certificates', 'rotate-ca', 'orders', wrong))
+            self.assertIn('the next step', self.refused_step(wrong))
             self.ends(0, 'init', 'orders', '--clients', f'after-{step}')
             self.assertEqual('accepted', self.verdict(app))
             self.assertIn('is revoked', self.verdict(jobs))
             self.findings('orders', code=0)
         self.rotate('retire')
         self.assertIn('which is not in', self.verdict(app))
+        self.take_a_step_back(app, jobs)
         self.assertFalse((self.orders / 'clients/jobs/jobs.pem').exists())
         self.ends(0, 'certificates', 'renew', 'orders', 'jobs')
         self.findings('orders', code=0)
-        self.assertIn('clients CA 3', self.ends(0, 'certificates', 'rotate-ca', 'orders', 'add'))
+        self.assertIn('clients CA 3', self.ends(0, 'certificates', 'rotate-ca', 'orders', 'add', '--offline'))
+
+    def take_a_step_back(self, app, jobs):
+        for name in ('clients-ca.pem', 'clients-crl.pem'):
+            with open(self.orders / '192.0.2.1' / name, 'a', encoding='utf-8') as file:
+                file.write((self.orders / 'authority/retired-clients-1' / name).read_text())
+        self.assertEqual('accepted', self.verdict(app))
+        self.assertIn('is revoked', self.verdict(jobs))
+        self.assertEqual(0o600, (self.orders / 'authority/retired-clients-1/clients-ca-key.pem').stat().st_mode & 0o777)
 
     def test_interrupted_steps_finish_when_they_are_run_again(self):
         authority = self.orders / 'authority'
         self.assertFalse([file for file in self.rotate('add', '--only', 'members') if 'clients' in file])
         (authority / 'members-ca-added.pem').rename(authority / 'members-ca-issuing.pem')
-        self.assertIn('orders reissue', self.refused('certificates', 'rotate-ca', 'orders', 'retire'))
+        self.assertIn('orders reissue', self.refused_step('retire'))
         self.rotate('reissue')
         (authority / 'members-ca-issuing.pem').rename(authority / 'members-ca-retiring.pem')
         shutil.copy(authority / 'members-ca-retiring.pem', authority / 'members-ca-key.pem')

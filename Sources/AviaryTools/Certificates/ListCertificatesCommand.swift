@@ -1,0 +1,146 @@
+import ArgumentParser
+import AviaryCommandLine
+import AviarySystem
+import AviaryTLS
+import AviaryText
+
+struct ListCertificatesCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List the certificates that are issued, revoked and deployed.",
+        discussion: """
+            A certificate is current, replaced (renewed, but still valid), revoked, or retired \
+            with its CA. Each server is asked whether it has loaded the certificate, trust store \
+            and revocation list of its folder. Clients cannot be asked.
+
+            Examples:
+              aviary certificates list orders
+              aviary certificates list orders --offline --json
+
+            Exit status: 0 the certificates were listed; 2 wrong usage, or a file could not be read.
+            """)
+
+    @Argument(help: "A directory made by aviary init.", completion: .directory)
+    var directory: String
+
+    @Flag(help: "Do not ask the servers.")
+    var offline = false
+
+    @Flag(help: "One JSON object for scripts.")
+    var json = false
+
+    private struct Row {
+        let file: String
+        let certificate: IssuedCertificate
+        let state: String
+    }
+
+    private struct ServerRow {
+        let name: String
+        /// Its files that it has not loaded; nil if that is unknown.
+        let pending: [String]?
+        let text: String
+    }
+
+    func run() async throws {
+        let ensemble = try SecuredEnsemble.open(directory)
+        let deployment = try await ensemble.deployment(isOffline: offline)
+        try SecuredEnsemble.runCommand { output in
+            let rows = try ensemble.certificateFiles.flatMap { try self.rows(of: $0, ensemble) }
+            let servers = try deployment.reports.map { try row(of: $0, $1, ensemble) }
+            if json { return output.json { write(rows, servers, to: &$0) } }
+            let width = rows.map(\.file.count).max() ?? 0
+            output.line(output.bold("\("file".padded(to: width))  state     expires     serial"))
+            for row in rows {
+                output.line(
+                    "\(row.file.padded(to: width))  \(row.state.padded(to: 8))  "
+                        + "\(row.certificate.facts.lastDay)  \(row.certificate.serialNumber)")
+            }
+            if !servers.isEmpty { output.line("") }
+            for server in servers { output.line("\(server.name) \(server.text)") }
+        }
+    }
+
+    private func rows(of file: CertificateFile, _ ensemble: SecuredEnsemble) throws -> [Row] {
+        let (authority, latest) = (ensemble[file.side], try file.certificate())
+        return try ([latest] + file.replacedCertificates().reversed()).withoutRepetitions.map {
+            certificate in
+            let state =
+                if !authority.hasIssued(certificate) {
+                    "retired"
+                } else if try authority.hasRevoked(certificate) {
+                    "revoked"
+                } else {
+                    certificate == latest ? "current" : "replaced"
+                }
+            return Row(file: file.path, certificate: certificate, state: state)
+        }
+    }
+
+    private func row(
+        of server: String, _ report: Deployment.Report, _ ensemble: SecuredEnsemble
+    ) throws -> ServerRow {
+        let problem: String? =
+            switch report {
+            case .loaded: nil
+            case .refusesAdministrator: "refuses the administrator's certificate"
+            case .ahead(let issuer):
+                "has a certificate from \(issuer), which this directory does not know"
+            case .unknown(let reason): reason
+            }
+        if let problem { return ServerRow(name: server, pending: nil, text: problem) }
+        let pending = try ensemble.certificateFiles.filter { $0.holder == server }.flatMap { file in
+            try report.loaded(file.side).map { try self.pending(file, $0, ensemble) } ?? []
+        }
+        let text =
+            pending.isEmpty
+            ? "has loaded all its files" : "has not loaded \(pending.joined(separator: ", "))"
+        return ServerRow(name: server, pending: pending, text: text)
+    }
+
+    private func pending(
+        _ file: CertificateFile, _ loaded: LoadedCertificates, _ ensemble: SecuredEnsemble
+    ) throws -> [String] {
+        let folder = "\(ensemble.path)/\(file.holder)/"
+        let (trust, revocations) = (folder + file.side.trustFile, folder + file.side.revocationFile)
+        var settings = TLSSettings()
+        settings.keyStore = StoreFile(file.path)
+        settings.trustStore = StoreFile(trust)
+        settings.revocationFile = Files.exists(revocations) ? revocations : nil
+        let own = try TLSContext(settings, as: [.server]).loaded
+        return [
+            (file.path, own.certificate == loaded.certificate),
+            (trust, own.trusted == loaded.trusted),
+            (revocations, own.revocations == loaded.revocations),
+        ].filter { !$0.1 }.map(\.0)
+    }
+
+    private func write(_ rows: [Row], _ servers: [ServerRow], to writer: inout JSONWriter) {
+        writer.beginObject()
+        writer.beginArray("certificates")
+        for row in rows {
+            writer.beginObject()
+            writer.add("file", row.file)
+            writer.add("subject", row.certificate.facts.name)
+            writer.add("issuer", row.certificate.facts.issuer)
+            writer.add("serial", row.certificate.serialNumber)
+            writer.add("lastDay", row.certificate.facts.lastDay)
+            writer.add("state", row.state)
+            writer.endObject()
+        }
+        writer.endArray()
+        writer.beginArray("servers")
+        for server in servers {
+            writer.beginObject()
+            writer.add("name", server.name)
+            if let pending = server.pending {
+                writer.add("pending", pending)
+            } else {
+                writer.add("problem", server.text)
+            }
+            writer.endObject()
+        }
+        writer.endArray()
+        writer.endObject()
+    }
+}
