@@ -193,13 +193,17 @@ struct EnsembleAddCommand: AsyncParsableCommand {
 
     @OptionGroup var options: EnsembleChangeOptions
 
-    @Flag(help: "Keep it an observer, which serves clients and never votes.")
+    @Flag(
+        help:
+            "Keep it an observer, which serves clients and never votes, as :observer in its line does."
+    )
     var observer = false
 
     @OptionGroup var member: NewMember
 
     func run() async throws {
-        try await options.run(.add(member.parse(), isObserver: observer))
+        let new = try member.parse()
+        try await options.run(.add(new, isObserver: observer || new.isObserver))
     }
 }
 
@@ -216,7 +220,12 @@ struct EnsembleReplaceCommand: AsyncParsableCommand {
     @OptionGroup var member: NewMember
 
     func run() async throws {
-        try await options.run(.replace(ServerID(old), with: member.parse()))
+        let new = try member.parse()
+        guard !new.isObserver else {
+            throw ValidationError(
+                "replace makes the new server a voter; for an observer, use add and remove.")
+        }
+        try await options.run(.replace(ServerID(old), with: new))
     }
 }
 

@@ -79,6 +79,14 @@ class Reconfigured(unittest.TestCase):
         self.assertEqual(dict.fromkeys((2, 3, 4), 'participant'), ensemble.roles())
         self.assertEqual([], ensemble.disagreements()[:20])
 
+    def test_the_role_in_a_new_members_line_is_not_overridden(self):
+        ensemble = self.start([AVIARY] * 3, [AVIARY])
+        ensemble.join(4)
+        line = ensemble.line(4).replace(':participant', '').replace(';', ':observer;')
+        self.assertEqual(2, ensemble.command('replace', 1, line)[0])
+        self.does(ensemble, 'add', line)
+        self.assertEqual('observer', ensemble.roles()[4])
+
     def test_what_would_break_an_ensemble_is_refused(self):
         ensemble = self.start([AVIARY] * 3, [AVIARY])
         self.assertIn('cannot be reached', self.refuses(ensemble, 'add', ensemble.line(4)))
