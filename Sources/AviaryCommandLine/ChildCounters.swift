@@ -14,7 +14,7 @@ package struct ChildCounters: Sendable {
         package let cause: ClientError
     }
 
-    /// More steps would take many minutes and fill the servers' logs.
+    /// The limit for all parents together. More steps would take many minutes and fill the servers' logs.
     private static let maximumSteps: Int64 = 10_000_000
     /// Well below the servers' default request limit of 1 MB.
     private static let requestByteCount = 64 << 10
@@ -38,37 +38,73 @@ package struct ChildCounters: Sendable {
         if count > 0 { wanted[parent] = max(count, wanted[parent] ?? 0) }
     }
 
-    /// To be called once the nodes exist.
+    /// The work that remains to be done.
+    package struct Plan: Sendable {
+        fileprivate var advances: [(parent: Path, steps: Int)] = []
+        /// One line for each parent whose counter is advanced, or is too far behind.
+        package fileprivate(set) var notes: [String] = []
+
+        /// To be called once the nodes exist. Shows its progress on a terminal.
+        package func apply(_ zk: ZooKeeper) async throws(Failure) {
+            let progress = Progress()
+            defer { progress.finish() }
+            var left = advances.reduce(0) { $0 + $1.steps }
+            for (parent, steps) in advances {
+                do throws(ClientError) {
+                    try await ChildCounters.advance(parent, by: steps, zk) { count in
+                        left -= count
+                        progress.show("advancing sequence counters: \(left) steps left")
+                    }
+                } catch {
+                    throw Failure(parent: parent, steps: steps, cause: error)
+                }
+            }
+        }
+    }
+
+    /// Reads the live counters, and changes nothing.
     ///
-    /// - Returns: a warning for each counter that is too far behind to be advanced.
-    package func restore(_ zk: ZooKeeper) async throws(Failure) -> [String] {
-        var warnings: [String] = []
+    /// - Parameter created: the nodes that will be created first, each of which advances its parent's
+    ///   counter by one.
+    package func plan(afterCreating created: [Path], _ zk: ZooKeeper) async throws(ClientError)
+        -> Plan
+    {
+        let newChildren = Dictionary(
+            created.compactMap { $0.parent.map { ($0, Int64(1)) } }, uniquingKeysWith: +)
+        let new = Set(created)
+        var (plan, budget) = (Plan(), Self.maximumSteps)
         var parents = wanted.sorted { $0.key < $1.key }[...]
         while !parents.isEmpty {
             let batch = parents.prefix(Self.window).map { ($0, $1, zk.submit(.exists($0))) }
             parents = parents.dropFirst(batch.count)
             for (parent, wanted, stat) in batch {
-                var steps = wanted
-                do throws(ClientError) {
-                    guard let current = try await stat.value?.createdChildren else { continue }
-                    steps -= current
-                    if steps > Self.maximumSteps {
-                        warnings.append(
-                            "New sequential nodes below \(parent.shown) are numbered from "
-                                + "\(current) on, not from \(wanted): that is more than "
-                                + "\(Self.maximumSteps) steps away")
-                    } else {
-                        try await advance(parent, by: Int(steps), zk)
-                    }
-                } catch {
-                    throw Failure(parent: parent, steps: Int(steps), cause: error)
+                guard
+                    let live = try await stat.value?.createdChildren
+                        ?? (new.contains(parent) ? 0 : nil)
+                else { continue }
+                let current = live + (newChildren[parent] ?? 0)
+                let steps = wanted - current
+                if steps > budget {
+                    plan.notes.append(
+                        "New sequential nodes below \(parent.shown) are numbered from "
+                            + "\(current) on, not from \(wanted): that is more than "
+                            + "\(Self.maximumSteps) steps away, counting all parents")
+                } else if steps > 0 {
+                    budget -= steps
+                    plan.advances.append((parent, Int(steps)))
+                    plan.notes.append(
+                        "Advancing the sequence counter of \(parent.shown) to \(wanted) creates and "
+                            + "deletes \(Words.count(Int(steps), "temporary node")); --skip-counters omits that"
+                    )
                 }
             }
         }
-        return warnings
+        return plan
     }
 
-    private func advance(_ parent: Path, by steps: Int, _ zk: ZooKeeper) async throws(ClientError) {
+    private static func advance(
+        _ parent: Path, by steps: Int, _ zk: ZooKeeper, submitted: (Int) -> Void
+    ) async throws(ClientError) {
         let child = parent / "import-counts-on"
         let perRequest = max(1, Self.requestByteCount / (2 * child.bytes.count + 100))
         var left = steps
@@ -82,6 +118,7 @@ package struct ChildCounters: Sendable {
                 multi.delete(child)
             }
             pending.append(zk.submit(.multi(multi)))
+            submitted(count)
             if pending.count == Self.window { _ = try await pending.removeFirst().value }
         }
         for answer in pending { _ = try await answer.value }

@@ -133,6 +133,8 @@ package struct RestoreCommand: ParsableCommand {
             var restoration = Restoration(try settings())
             var tree = try restoration.prepare(snapshots: files, logs: logs)
             let last = tree.lastProcessedZxid
+            try point.checkTime(
+                reached: last, snapshots: files, logs: logs, in: try source.snapshots())
             let time = try LogCursor.time(of: last, in: logs)
             let epoch = keepZxid ? nil : try target.chooseEpoch(named: epoch, files, logs)
             if let epoch { tree.beginEpoch(epoch) }

@@ -1,5 +1,9 @@
 import ArgumentParser
+import AviaryCore
 import AviaryStorage
+import AviarySystem
+import AviaryText
+import AviaryWire
 
 /// The options that select a point in a backup's history.
 struct RestorePoint: ParsableArguments {
@@ -24,6 +28,37 @@ struct RestorePoint: ParsableArguments {
 
     var target: Restoration.Target {
         toZxid.map { .zxid($0.zxid) } ?? toTime.map { .time($0.milliseconds) } ?? .end
+    }
+
+    /// Refuses a time after a backup was taken, or in the future: the source would supply an older
+    /// state than the one asked for.
+    ///
+    /// - Parameters:
+    ///   - last: the last transaction up to that time.
+    ///   - directory: the one that holds the snapshots.
+    func checkTime<Source: FileSystem & ~Copyable>(
+        reached last: Zxid, snapshots: borrowing Source, logs: borrowing Source,
+        in directory: String
+    ) throws(StorageError) {
+        guard let asked = toTime?.milliseconds else { return }
+        // A backup writes its marker last. A server removes it, and its files are current.
+        let taken = (try? Files.status(of: "\(directory)/\(SelfContainedMark.name)"))?.modified
+        let end = ((taken ?? Clock.now.wallMilliseconds / 1000) + 1) * 1000
+        let isAtEnd = (try? SelfContainedMark.check(last, in: snapshots)) != nil
+        guard isAtEnd, asked > end,
+            try asked > LogCursor.time(of: last, in: logs)?.milliseconds ?? end
+        else {
+            return
+        }
+        let reason =
+            taken.map {
+                "is after the backup was taken, at \(Timestamp(milliseconds: $0 * 1000).text)"
+            }
+            ?? "is in the future"
+        throw StorageError(
+            .missing,
+            "\(Timestamp(milliseconds: asked).text) \(reason); leave out --to-time to restore its latest state, \(last)"
+        )
     }
 
     /// Says on standard error how an ambiguous zxid or time was read.

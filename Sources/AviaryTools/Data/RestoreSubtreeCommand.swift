@@ -50,6 +50,9 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
     @Flag(help: "Replace the data and ACL of existing nodes that differ.")
     var overwrite = false
 
+    @Flag(help: "Do not advance sequence counters; new sequential nodes may then reuse numbers.")
+    var skipCounters = false
+
     @Flag(help: "Print what would change, and change nothing.")
     var dryRun = false
 
@@ -101,16 +104,20 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         var restoration = Restoration(settings)
         let files = try Place.open(try directories.snapshots(), progress)
         let logs = try Place.open(try directories.logs(), progress)
-        return try restoration.prepare(snapshots: files, logs: logs).snapshot
+        let tree = try restoration.prepare(snapshots: files, logs: logs)
+        try point.checkTime(
+            reached: tree.lastProcessedZxid, snapshots: files, logs: logs,
+            in: try directories.snapshots())
+        return tree.snapshot
     }
 
     private func run(_ restore: SubtreeRestore, _ zk: ZooKeeper) async throws {
         if let problem = try await restore.obstacle(in: zk) { throw ToolExit.unusable(problem) }
         let changes = try await restore.plan(zk)
+        let counters = skipCounters ? nil : try await restore.planCounters(after: changes, zk)
+        for note in counters?.notes ?? [] { writeToStandardError("aviary: \(note)\n") }
         if !dryRun {
-            for warning in try await restore.apply(changes, zk) {
-                writeToStandardError("aviary: \(warning)\n")
-            }
+            try await restore.apply(changes, counters, zk)
             if let left = try await restore.plan(zk).first(where: { $0.action != .keep }) {
                 throw ToolExit.found(
                     "\(left.node.path.shown) was changed again during the restore; stop the client "

@@ -108,10 +108,22 @@ struct SubtreeRestore: Sendable {
         return changes
     }
 
+    /// The sequence counters that are still behind after the changes.
+    func planCounters(after changes: [Change], _ zk: ZooKeeper) async throws(ClientError)
+        -> ChildCounters.Plan
+    {
+        var counters = ChildCounters()
+        for node in nodes where node.path.isWithin(subtree.newPath) {
+            counters.add(
+                node.path, createdChildren: Int64(node.stat.cversion),
+                isContainer: node.stat.owner.isContainer)
+        }
+        return try await counters.plan(
+            afterCreating: changes.filter { $0.action == .create }.map(\.node.path), zk)
+    }
+
     /// A node that a client has changed since the plan makes this fail, instead of being overwritten.
-    ///
-    /// - Returns: warnings.
-    func apply(_ changes: [Change], _ zk: ZooKeeper) async throws -> [String] {
+    func apply(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper) async throws {
         for batch in Self.batches(changes) {
             var creations: [Pending<CreatedNode>] = []
             var updates: [Pending<Stat>] = []
@@ -127,14 +139,8 @@ struct SubtreeRestore: Sendable {
             for creation in creations { _ = try await creation.value }
             for update in updates { _ = try await update.value }
         }
-        var counters = ChildCounters()
-        for node in nodes where node.path.isWithin(subtree.newPath) {
-            counters.add(
-                node.path, createdChildren: Int64(node.stat.cversion),
-                isContainer: node.stat.owner.isContainer)
-        }
         do throws(ChildCounters.Failure) {
-            return try await counters.restore(zk)
+            try await counters?.apply(zk)
         } catch {
             throw ToolExit.unusable(
                 "the nodes were restored, but new sequential nodes below \(error.parent.shown) may "

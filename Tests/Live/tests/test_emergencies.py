@@ -109,6 +109,28 @@ class SeparateLogDisk(ToolCase):
         self.ends(0, *command, "--as", "/copy")
         self.assertEqual(before, self.shell("export /copy"))
 
+    def test_the_preview_names_the_work_on_sequence_counters(self):
+        self.shell("create /orders", "create /orders/0000000500")
+        self.ends(0, "backup", self.zoo_cfg, "out")
+        command = ("data", "restore-subtree", "out", "/orders", "--server", self.server.hosts, "--as")
+        preview = self.run_tool(*command, "/copy", "--dry-run").stderr
+        self.assertIn("/copy to 501 creates and deletes 500 temporary nodes", preview)
+        self.assertEqual(preview, self.run_tool(*command, "/copy").stderr)
+        self.ends(0, *command, "/skipped", "--skip-counters")
+        listed = self.shell("create -s /copy/n", "create -s /skipped/n", "ls /copy", "ls /skipped")
+        self.assertEqual(["501", "1"], re.findall(r"n0*(\d+)", listed))
+
+    def test_a_time_that_the_source_does_not_cover_is_refused(self):
+        self.shell("create /app old")
+        self.ends(0, "backup", self.zoo_cfg, "out")
+        taken = int((self.folder / "out/version-2/self-contained").stat().st_mtime)
+        self.ends(0, "restore", "out", "new", "--dry-run", "--to-time", taken + 1)
+        for source, reason in (("out", "after the backup was taken"), (self.zoo_cfg, "in the future")):
+            for words in (("restore", source, "new"),
+                          ("data", "restore-subtree", source, "/app", "--server", self.server.hosts)):
+                run = self.run_tool(*words, "--to-time", taken + 3600)
+                self.assertEqual((1, True), (run.returncode, reason in run.stderr), run.stderr)
+
     def corrupt(self, path):
         """Flips a bit in the transaction that created the node. Returns it, and its file."""
         broken = self.value("log", self.zoo_cfg, "--path", path)

@@ -1,5 +1,7 @@
 """Queues, locks and elections that the shell exports and imports go on where they stood."""
 import json
+import random
+import re
 import subprocess
 
 import harness
@@ -69,6 +71,32 @@ class Counts(TransferCase):
         self.forget_counts()
         self.shell('import', self.path + '-old', self.file)
         self.assertEqual(6, self.add(self.path + '-old'))
+
+    def test_the_preview_of_a_random_tree_counts_the_writes_of_the_import(self):
+        for seed in range(5):
+            draw, paths, copy = random.Random(seed), [''], f'{self.path}-{seed}'
+            for _ in range(12):
+                paths.append(f'{draw.choice(paths)}/{draw.choice(("n", "item-"))}{draw.randrange(99):010}')
+            self.file.write_text(''.join(json.dumps({'path': path or '/', 'data': ''}) + '\n'
+                                         for path in dict.fromkeys(paths)))
+            preview = self.shell('import', '--dry-run', copy, self.file)
+            self.assertEqual(preview.stderr, self.shell('import', copy, self.file).stderr, seed)
+            promised = re.findall(r'(?:Would create|deletes) (\d+)', preview.stdout + preview.stderr)
+            self.assertEqual(sum(map(int, promised)), 1 + sum(self.add(copy + path) for path in set(paths)), seed)
+
+    def test_counters_can_be_skipped(self):
+        self.make_queue(5, taken=4)
+        self.shell('export', self.path, self.file)
+        self.assertEqual('', self.shell('import', '--skip-counters', self.path + '-copy', self.file).stderr)
+        self.assertEqual(1, self.add(self.path + '-copy'))
+
+    def test_a_file_that_would_fail_halfway_changes_nothing(self):
+        for paths, reason in ((['/', '/a/b'], 'does not create it before'), (['/', '/a/b', '/a'], 'does not exist'),
+                              (['/', '/a', '/a'], 'twice')):
+            self.file.write_text(''.join(json.dumps({'path': path, 'data': ''}) + '\n' for path in paths))
+            for options in (['--dry-run'], []):
+                self.assertIn(reason, self.shell('import', *options, self.path, self.file, code=1).stderr)
+            self.shell('stat', self.path, code=1)
 
     def test_a_queue_that_is_empty_keeps_its_count(self):
         self.make_queue(5, taken=5)

@@ -25,10 +25,11 @@ extension Command {
     }
 
     private static let importTree = Command(
-        "import", "[--overwrite] [--dry-run] path file",
+        "import", "[--overwrite] [--skip-counters] [--dry-run] path file",
         "Makes the nodes of an export below path, which stands for the node that was exported.",
         options: [
             CommandOption("overwrite", "replace data and ACL of nodes that exist"),
+            CommandOption("skip-counters", "do not advance the counters of sequential nodes"),
             CommandOption("dry-run", "say what would be done, do nothing"),
         ], minimumArguments: 2
     ) { shell, invocation async throws(ShellError) in
@@ -52,13 +53,14 @@ extension Command {
         }
         try await shell.importNodes(
             records, below: top, overwrite: invocation.has("overwrite"),
-            dryRun: invocation.has("dry-run"))
+            skipsCounters: invocation.has("skip-counters"), dryRun: invocation.has("dry-run"))
     }
 }
 
 extension Shell {
     fileprivate func importNodes(
-        _ records: [ExportedNode], below top: Path, overwrite: Bool, dryRun: Bool
+        _ records: [ExportedNode], below top: Path, overwrite: Bool, skipsCounters: Bool,
+        dryRun: Bool
     ) async throws(ShellError) {
         let targets = try records.map { record throws(ShellError) in
             try ShellPath.checked(record.target(below: top))
@@ -73,6 +75,10 @@ extension Shell {
                 "\(first) exists already; nothing was imported. Take another path, or --overwrite")
         }
         let replaced = targets.count { exists.contains($0) }
+        try await checkParents(of: targets, existing: exists)
+        let counters =
+            skipsCounters ? nil : try await planCounters(of: records, at: targets, existing: exists)
+        for note in counters?.notes ?? [] { console.error(note) }
         if dryRun {
             answer(
                 .text(
@@ -91,24 +97,50 @@ extension Shell {
             if pending.count == 256 { try await finish(pending.removeFirst()) }
         }
         for answer in pending { try await finish(answer) }
-        try await restoreCounters(of: records, at: targets)
+        if let counters { try await restore(counters) }
         answer(
             .text(
                 "Created \(Words.count(targets.count - replaced, "node")), replaced \(replaced)",
                 "message"))
     }
 
-    private func restoreCounters(
-        of records: [ExportedNode], at targets: [Path]
-    ) async throws(ShellError) {
+    /// Each new node must be listed once, and after its parent unless that exists.
+    private func checkParents(of targets: [Path], existing: Set<Path>) async throws(ShellError) {
+        var known = existing
+        for target in targets where !existing.contains(target) {
+            if let parent = target.parent, known.insert(parent).inserted,
+                try await ask(.exists(parent)) == nil
+            {
+                throw ShellError(
+                    "\(parent.shown) does not exist, and the file does not create it before \(target.shown); nothing was imported"
+                )
+            }
+            guard known.insert(target).inserted else {
+                throw ShellError("\(target.shown) is in the file twice; nothing was imported")
+            }
+        }
+    }
+
+    private func planCounters(
+        of records: [ExportedNode], at targets: [Path], existing: Set<Path>
+    ) async throws(ShellError) -> ChildCounters.Plan {
         var counters = ChildCounters()
         for (record, target) in zip(records, targets) {
             counters.add(
                 target, createdChildren: record.createdChildren,
                 isContainer: record.kind == .container)
         }
+        do throws(ClientError) {
+            return try await counters.plan(
+                afterCreating: targets.filter { !existing.contains($0) }, client)
+        } catch {
+            throw ShellError(error)
+        }
+    }
+
+    private func restore(_ counters: ChildCounters.Plan) async throws(ShellError) {
         do throws(ChildCounters.Failure) {
-            for warning in try await counters.restore(client) { console.error(warning) }
+            try await counters.apply(client)
         } catch {
             throw ShellError(
                 "The nodes were imported, but new sequential ones below \(error.parent.shown) may "
@@ -135,7 +167,9 @@ extension Shell {
 enum WholeFile {
     static func read(_ file: String) throws(ShellError) -> [UInt8] {
         do throws(Errno) {
-            return try Files.read(file, limit: 1 << 30)
+            let limit = 1 << 30
+            guard try Files.status(of: file).size <= limit else { throw .fileTooLarge }
+            return try Files.read(file, limit: limit)
         } catch {
             if error == .fileTooLarge {
                 throw ShellError("\(file) is longer than 1 GiB; import it in parts")
