@@ -3,11 +3,11 @@ package import AviaryWire
 extension QuorumPeer {
     /// What the disk held when the process started.
     package struct Recovered: Sendable {
-        /// The end of the log, of which all would outlive a crash.
+        /// The end of the log, all of which is durable.
         package var lastZxid: Zxid
         package var acceptedEpoch: Int64 = 0
         package var currentEpoch: Int64 = 0
-        /// The zxid of the oldest snapshot that the log can be cut back to.
+        /// The zxid of the oldest snapshot that the log can be truncated to.
         package var floor = Zxid.zero
         /// The last entries of the log without a gap, up to `lastZxid`; may be empty.
         package var proposals: [Proposal] = []
@@ -23,14 +23,14 @@ extension QuorumPeer {
     }
 
     package enum Role: Hashable, Sendable {
-        /// Neither leads nor follows: serves nobody.
+        /// Neither leading nor following, and not serving clients.
         case looking
         case leading
         case following(ServerID)
         case observing(ServerID)
     }
 
-    /// The learners of a leader. Synced are those that hear each proposal.
+    /// A leader's learners. The synced ones are those to which proposals are forwarded.
     package struct LearnerCounts: Sendable {
         package var all = 0
         package var syncedFollowers = 0
@@ -56,52 +56,53 @@ extension QuorumPeer {
 
         // The election port.
         indirect case vote(Notification, from: ServerID)
-        /// The connection to another's election port broke, or came about.
+        /// The connection to another server's election port went down, or came up.
         case voterLost(ServerID)
         case voterFound(ServerID)
 
-        // The own disk.
-        /// All entries up to here will outlive a crash.
+        // The local disk.
+        /// All entries up to here are durable.
         case persisted(Zxid)
         case epochsSaved
         /// Nothing after this zxid is in the log, or in the tree.
         case truncated(after: Zxid)
-        /// The snapshot that was received is all there is, on disk and as the tree.
+        /// The received snapshot has replaced all data, on disk and in memory.
         case snapshotInstalled(Zxid)
         /// More of that snapshot has been written.
         case installProgressed
 
-        // The quorum port, to a leader.
+        // The quorum port, on a leader.
         case learnerConnected(LinkID)
         case learnerLost(LinkID)
-        /// It has taken a part of the tree that it is sent.
+        /// The learner has read more of the snapshot that it is being sent.
         case learnerProgressed(LinkID)
         /// The answer to `awaitDrain`.
         case learnerDrained(LinkID)
-        /// A part of a message has come from it.
+        /// Part of a message has arrived from the learner.
         case learnerSending(LinkID)
-        /// In order, and without an acknowledgement behind anything else: what is acknowledged is
-        /// committed within the step, what is asked for is done after it.
+        /// In order, with all acknowledgements first: commits happen within the step, and requests
+        /// are processed after it.
         case receivedFromLearner([LearnerMessage], LinkID)
-        /// What `readLog` asked for: one batch, from the last entry at or before the one zxid, and at
-        /// most through the other. Nil if the log does not reach back so far, or if a snapshot would be cheaper
-        /// and nothing was sent yet.
+        /// What `readLog` asked for: one batch, from the last entry at or before `from`, and at
+        /// most up to `through`. Nil if the log does not reach back so far, or if a snapshot would
+        /// be cheaper and nothing was sent yet.
         case logRead([Proposal]?, LinkID)
 
-        // The quorum port, to a learner.
+        // The quorum port, on a learner.
         case leaderConnected(LinkID)
         case leaderLost(LinkID)
-        /// A part of its tree or of a message has come.
+        /// Part of the leader's snapshot or of a message has arrived.
         case leaderProgressed(LinkID)
         /// In order.
         case receivedFromLeader([LeaderMessage], LinkID)
-        /// The stream after `snap` has come whole, signature and all. Its zxid is that of `snap`.
+        /// The whole stream after `snap` has arrived, including its signature. Its zxid is that of
+        /// `snap`.
         case snapshotReceived(Zxid, LinkID)
 
         // The core.
         /// Only a leader is told to propose.
         case propose(Proposal)
-        /// A learner has asked for a sync, and everything that was asked before it is proposed.
+        /// A learner has requested a sync, and all earlier requests have been proposed.
         case answerSync(LinkID)
         /// A client of this leader has asked for a sync, which waits for `nextSyncRound`.
         case confirmLeadership
@@ -116,24 +117,25 @@ extension QuorumPeer {
     package enum Effect: Hashable, Sendable {
         // Disk, in order.
         case append(Proposal)
-        /// Move damaged files out of the way, unless that was done: a leader has their content. Not answered.
+        /// Move damaged files out of the way, unless that was done: a leader has their content. No
+        /// event follows.
         case quarantine
         /// Both epoch files; answered by `epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
-        /// This member is complete again: remove what marks it as recovering. Not answered.
+        /// This member is complete again: remove what marks it as recovering. No event follows.
         case finishRecovery
-        /// This recovering member must not count as new after a restart. Not answered.
+        /// This recovering member must not count as new after a restart. No event follows.
         case noteEnsembleExists
-        /// Where the history that is logged from here on comes from. Not answered: durable before what
-        /// is ordered after it.
+        /// Saves the lineage of the history that is logged from now on. No event follows, but it is
+        /// durable before any later effect.
         indirect case saveSummary(LogSummary)
         /// Everything up to here is committed. It may be lost in a crash of the machine.
         case noteCommitted(Zxid)
         /// Drop what is in the log after a zxid, every snapshot of a later one, and the tree if it
         /// holds more; answered by `truncated`. If it fails, the process must not go on.
         case truncate(after: Zxid)
-        /// Make the snapshot that was received all there is: no entry of the old log may be read
-        /// on top of it. Answered by `snapshotInstalled`.
+        /// Replace all data with the received snapshot: no entry of the old log may be replayed on
+        /// top of it. Answered by `snapshotInstalled`.
         case installSnapshot(Zxid)
 
         // Tree.
@@ -142,21 +144,21 @@ extension QuorumPeer {
         /// The same, though it is not known to be committed; no snapshot may be written before this
         /// server leads (the dirty snapshot of ZooKeeper's Leader.lead).
         case adopt(upTo: Zxid)
-        /// Other members are decided or proposed. Not answered: where they may change, this is durable
-        /// before what is ordered after it.
+        /// A configuration was committed or proposed. No event follows, but if reconfiguration is
+        /// enabled, it is durable before any later effect.
         indirect case configured(Membership)
-        /// All that came before this epoch is applied; its transactions are numbered after this.
+        /// Everything before this epoch is applied; new zxids follow this one.
         case startEpoch(Zxid)
         case changed(Role)
 
         // The election port.
         indirect case vote(Notification, to: ServerID)
 
-        // The quorum port, of a leader. What is sent on one link keeps its order.
-        /// Learners are welcome from now on.
+        // The quorum port, on a leader. Messages on one link keep their order.
+        /// Start accepting learners.
         case listen
         case sendToLearner(LeaderMessage, LinkID)
-        /// The same to several.
+        /// Send one message to several learners.
         case sendToLearners(LeaderMessage, [LinkID])
         /// Send `snap` with this zxid and the tree as it is now.
         case sendSnapshot(Zxid, LinkID)
@@ -164,10 +166,10 @@ extension QuorumPeer {
         /// Answered by `learnerDrained` when the socket has taken everything that was sent before.
         case awaitDrain(LinkID)
         case disconnectLearner(LinkID)
-        /// All of them, and those that come until the next `listen`.
+        /// Disconnect all learners, and any that connect before the next `listen`.
         case disconnectLearners
 
-        // The quorum port, of a learner. Links are numbered by the peer.
+        // The quorum port, on a learner. Links are numbered by the peer.
         case connect(to: ServerID, LinkID)
         case sendToLeader(LearnerMessage, LinkID)
         case disconnectLeader(LinkID)

@@ -1,16 +1,16 @@
 package import AviaryWire
 
 extension QuorumPeer {
-    /// Why a server does not lead or follow any more.
+    /// Why a server has stopped leading or following.
     package enum Resignation: Hashable, Sendable {
         case diskStalled
         /// A quorum has another tree than this server.
         case digestMismatch
 
         // A leader's reasons.
-        /// Too few voters followed in time, or follow still.
+        /// Too few voters connected in time, or are still following.
         case noQuorum
-        /// Enough voters wish for another leader.
+        /// Too many voters prefer another leader or are unreachable.
         case notWanted
         case zxidsUsedUp
         /// An operator has asked for another leader.
@@ -20,43 +20,43 @@ extension QuorumPeer {
         /// A voter has accepted a later epoch, and can only follow in one that is later still.
         case voterAhead(ServerID, epoch: Int64)
 
-        // A learner's.
+        // A learner's reasons.
         /// This server has accepted a later epoch than the leader's.
         case epochPassed(Int64)
         case leaderLost
         case leaderSilent
         /// The leader answers but makes no progress, and another voter is ready for an election.
         case leaderStalled
-        /// The leader sent what makes no sense at this point.
+        /// The leader sent a message that is invalid at this point.
         case unexpected(String)
         /// The leader asks for a truncation that cannot be done, and sends no snapshot instead.
         case historyRefused
         /// The leader lacks transactions that this server knows to be committed.
         case committedMissing(Conflict)
-        /// After a reconfiguration this server has another part, or another leader.
+        /// A reconfiguration changed this server's role or leader.
         case reconfigured(leader: ServerID)
     }
 
-    /// Why a leader ends the link to a learner.
+    /// Why a leader disconnects a learner.
     package enum Dismissal: Hashable, Sendable {
-        /// The learner sent what makes no sense at this point.
+        /// The learner sent a message that is invalid at this point.
         case unexpected(String)
         /// The learner has a later version of the ensemble's configuration.
         case newerConfiguration(Zxid)
-        /// It has this server's own number.
+        /// It has this server's own id.
         case sameNumber
-        /// It came again over another link.
+        /// It reconnected over another link.
         case replaced
         /// It has accepted a later epoch.
         case epochAhead(Int64)
-        /// Its log is later than the leader's, so that it should lead.
+        /// Its log is ahead of the leader's, so it should lead.
         case shouldLead(Zxid)
         /// It knows transactions to be committed that the leader lacks.
         case otherHistory
         case silent
         /// It has not acknowledged a proposal in time.
         case slow(Zxid)
-        /// Enough observers are brought up to date already.
+        /// Too many observers are already synchronizing.
         case tooMany
         /// The log no longer has what it lacks, or cannot be read.
         case logUnavailable(after: Zxid)
@@ -64,23 +64,25 @@ extension QuorumPeer {
         case sessionMoved(SessionID)
     }
 
-    /// Two servers whose committed transactions are not of one history.
+    /// Two servers whose committed histories have diverged.
     package struct Conflict: Hashable, Sendable {
         package let other: ServerID
         /// What this server knows to be committed.
         package let committed: Zxid
-        /// What the other one does; its log's end if it does not tell.
+        /// What the other server knows to be committed, or the end of its log if it does not report
+        /// that.
         package let theirs: Zxid
     }
 
     /// What an operator should know.
     package enum Report: Hashable, Sendable {
-        /// The role is that which ends.
+        /// The current role has ended.
         case resigned(Resignation)
         case dismissed(ServerID?, LinkID, Dismissal)
-        /// Another server's history is not this one's: neither follows the other.
+        /// Another server's history has diverged from this one's: neither follows the other.
         case conflict(Conflict)
-        /// The same of a server that has a leader, while this one has none: it stays out.
+        /// As `conflict`, but the other server has a leader and this one has none, so this one
+        /// stays out of the ensemble.
         case excluded(Conflict)
         /// This server founds an ensemble, although these voters were not heard.
         case foundedWithout([ServerID])
@@ -93,5 +95,5 @@ extension QuorumPeer {
     }
 }
 
-/// The name of an enum's case, without what it holds.
+/// The name of an enum's case, without its associated values.
 func caseName(_ value: some Any) -> String { String("\(value)".prefix { $0 != "(" }) }

@@ -1,37 +1,36 @@
 package import AviaryWire
 
-/// One member's part in the protocol. It knows no tree and no world: it is told events and orders
-/// effects, which are in `QuorumPeer+Effects.swift`.
+/// One member's ZAB state machine. It has no data tree and does no I/O: it takes events and emits
+/// effects, which are declared in `QuorumPeer+Effects.swift`.
 ///
 /// Source: QuorumPeer.run, ZooKeeper 3.9.5.
 package struct QuorumPeer: ~Copyable, Sendable {
     /// What the member is doing.
     fileprivate enum Part: Hashable, Sendable {
-        /// Left when the peer starts.
+        /// Until the peer starts.
         case idle
-        /// Left when the election is decided. Why the last leadership or following ended is in
-        /// `lastResignation`.
+        /// Until the election is decided. Why the last role ended is in `lastResignation`.
         case looking
-        /// Left when there is no quorum.
+        /// Until the leader steps down.
         case leading
-        /// Left when the leader is lost.
+        /// Until the leader is lost.
         case learning
-        /// Left for `looking` when the disk has done what it was told.
+        /// Until pending disk operations are complete; `looking` follows.
         case leaving
     }
 
-    /// A part with what matters only in it. Not an enum, out of which and back into which a leader
-    /// would be moved with each event.
+    /// The current role and its state. Not an enum with payloads, because each event would move the
+    /// leader out of it and back.
     fileprivate struct Phase: ~Copyable, Sendable {
         private(set) var part: Part
         /// Nil unless it leads.
         private(set) var leader: Leader?
-        /// Nil unless it learns.
+        /// Nil unless it follows or observes.
         private(set) var learner: Learner?
     }
 
     private let settings: QuorumSettings
-    /// An ensemble of one that knows no epochs and never elects: what is called standalone.
+    /// A standalone server: an ensemble of one, without epochs or elections.
     private let isAlone: Bool
     private var durable: DurableState
     private var election: FastLeaderElection
@@ -39,13 +38,14 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var lastLink = LinkID(0)
     fileprivate var phase = Phase(.idle)
     package private(set) var role = Role.looking
-    /// Why this server does not lead or follow any more.
+    /// Why this server last stopped leading or following.
     package private(set) var lastResignation: Resignation?
-    /// A voter has accepted this epoch, and was not heard before this server had chosen an earlier one.
+    /// The next epoch must exceed this one, which a voter reported only after this server had
+    /// chosen a lower one.
     private var epochToPass: Int64 = 0
-    /// Roles in a row that ended before they served.
+    /// How many roles in a row ended before they served.
     private var failures = 0
-    /// Who leads next, without an election.
+    /// The leader that a reconfiguration designated, which needs no election.
     private var appointed: ServerID?
     package private(set) var statistics = QuorumStatistics()
     /// When this server began to look for a leader, and when it had one.
@@ -98,7 +98,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             adoptMembers(from: notification, of: sender, at: now, into: &effects)
             elect(.received(notification, from: sender), at: now, into: &effects)
         case .propose(let proposal):
-            // Unless the leader resigns, there is nothing to settle.
+            // Unless the leader steps down, there is nothing to settle.
             if phase.propose(proposal, at: now, &durable, into: &effects) { return }
             return settle(at: now, into: &effects)
         case .voterLost(let server): elect(.lost(server), at: now, into: &effects)
@@ -113,10 +113,11 @@ package struct QuorumPeer: ~Copyable, Sendable {
         settle(at: now, into: &effects)
     }
 
-    /// The event `propose` without its list of effects, for all transactions but reconfigurations. The caller appends the
-    /// proposal to the log and sends it.
+    /// A fast path for the event `propose` that builds no effects, for all transactions but
+    /// reconfigurations. The caller appends the proposal to the log and sends it.
     ///
-    /// - Returns: the links to send it on; nil, with nothing changed, if it takes the event.
+    /// - Returns: the links to send it on; nil, with nothing changed, if the caller must use the
+    ///   event instead.
     package mutating func broadcast(_ proposal: Proposal, at now: Instant) -> [LinkID]? {
         phase.broadcast(proposal, at: now, &durable)
     }
@@ -140,7 +141,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
         return true
     }
 
-    /// What keeps the voters from electing a leader; nil if nothing does but their number.
+    /// What keeps the voters from electing a leader; nil if nothing does, or they are merely too
+    /// few.
     package var waiting: Waiting? { phase.part == .looking ? election.waiting : nil }
 
     /// How far the log is known to be committed; nil if this process has not served.
@@ -170,13 +172,13 @@ package struct QuorumPeer: ~Copyable, Sendable {
             hasLegacyVoters: election.peers.hasLegacyVoters(in: membership.verifier))
     }
 
-    /// Whether those that have all transactions could decide in a configuration. False unless this
+    /// Whether the synchronized followers form a quorum of a configuration. False unless this
     /// server leads.
     package func canDecide(in next: EnsembleConfiguration) -> Bool {
         phase.leader?.canDecide(in: next) ?? false
     }
 
-    /// Of this server's learners; nil unless it leads.
+    /// The ACK latencies of this server's learners; nil unless it leads.
     package var acknowledgementTimes: AcknowledgementTimes? { phase.leader?.acknowledgementTimes }
 
     package mutating func resetStatistics() {
@@ -187,7 +189,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// Nil unless this server leads.
     package var learnerCounts: LearnerCounts? { phase.leader?.learnerCounts(membership) }
 
-    /// The members that learn from this server; none unless it leads.
+    /// This server's learners; empty unless it leads.
     package var learners: [LearnerView] { phase.leader?.learnerViews ?? [] }
 
     private mutating func start(at now: Instant, into effects: inout [Effect]) {
@@ -251,7 +253,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         for effect in ordered {
             switch effect {
             case .send(let notification, let server):
-                // While the disk catches up, this server looks without a vote to show.
+                // No vote is sent until the disk has caught up.
                 if phase.part == .leaving { continue }
                 effects.append(.vote(notification, to: server))
             case .decided(let vote): take(vote, at: now, into: &effects)
@@ -260,12 +262,12 @@ package struct QuorumPeer: ~Copyable, Sendable {
         }
     }
 
-    /// Takes over a later version of the ensemble's configuration, before this server would lead
-    /// with an older one. While it has a leader, it hears of other members from that one.
+    /// Adopts a newer version of the ensemble's configuration, before this server would lead with
+    /// an older one. While it has a leader, it gets configurations from that leader.
     ///
-    /// Rule 8 applies. A member without transactions conflicts with nobody, so it may have taken its list from
-    /// another history: members with data do not take it over, and a serving ensemble's list replaces it. Once it has
-    /// an id, only a leader can give it a list with another.
+    /// Rule 8 applies. A member without transactions conflicts with nobody, so it may have taken
+    /// its list from another history: members with data do not adopt it, and a serving ensemble's
+    /// list replaces it. Once it has an id, only a leader can give it a list with another.
     ///
     /// Source: FastLeaderElection's WorkerReceiver.run, ZooKeeper 3.9.5.
     private mutating func adoptMembers(
@@ -311,7 +313,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         }
     }
 
-    /// Sees what the step has made of the phase: a role to announce, or a part that is over.
+    /// Acts on the result of a step: announces a new role, or leaves one that has ended.
     private mutating func settle(at now: Instant, into effects: inout [Effect]) {
         if let link = phase.learner?.link { lastLink = link }
         if role == .looking, let serving = phase.serving {
@@ -402,7 +404,7 @@ extension QuorumPeer.Phase {
         self.learner = learner
     }
 
-    /// What the member serves as.
+    /// The role in which the member serves; nil if it does not.
     fileprivate var serving: QuorumPeer.Role? {
         if leader?.isBroadcasting == true { return .leading }
         return learner?.role ?? nil
@@ -435,7 +437,7 @@ extension QuorumPeer.Phase {
         return leader?.propose(proposal, at: now, &durable, into: &effects) ?? false
     }
 
-    /// Tells the one part that is played what has happened. What is meant for another is late.
+    /// Passes an event to the current role. Events meant for another role are stale.
     fileprivate mutating func step(
         _ event: QuorumPeer.Event, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]

@@ -9,7 +9,7 @@ import Zab
 struct DataDirectory: ~Copyable {
     struct Locks: ~Copyable {
         let data: DirectoryLock
-        /// Nil if the log lies with the data.
+        /// Nil if the log is in the data directory.
         let log: DirectoryLock?
     }
 
@@ -20,7 +20,7 @@ struct DataDirectory: ~Copyable {
     /// Transactions that were replayed.
     let replayed: Int
     let statistics: DiskStatistics
-    /// What was out of the ordinary.
+    /// Unusual findings, for the log.
     let notes: [String]
     /// What a member of an ensemble needs besides; nil in a standalone server.
     let member: MemberFiles?
@@ -68,12 +68,13 @@ struct DataDirectory: ~Copyable {
         var store = SnapshotStore(
             files: dataFiles, logFiles: try PosixFiles(directory: logPath),
             compression: configuration.snapshotCompression)
-        // A log without a snapshot is not believed, so there is one before the first entry.
+        // Recovery does not trust a log without a snapshot, so one is written before the first
+        // entry.
         if recovery.isNew { try store.write(tree.snapshot) }
 
         var member: MemberFiles?
         if let startup {
-            // Its word counts once.
+            // The `initialize` file is valid for one start only.
             if !recovery.isUninitialized { try? Files.remove(configuration.initializeFile) }
             member = MemberFiles(
                 startup.state, epochFiles: try PosixFiles(directory: dataPath),

@@ -1,11 +1,11 @@
 package import Zab
 
-/// What the log and the snapshots took since the start or the last `srst`; times in milliseconds.
+/// Timings of the log and the snapshots since startup or the last `srst`, in milliseconds.
 package struct DiskStatistics: Sendable {
     package var syncTimes = Distribution()
-    /// Those above `fsync.warningthresholdms`.
+    /// Syncs slower than `fsync.warningthresholdms`.
     package var slowSyncs = 0
-    /// Transactions of one sync.
+    /// Transactions per sync.
     var batchSizes = Distribution()
     var log = LogQueue()
     var snapshotTimes = Distribution()
@@ -18,14 +18,14 @@ package struct DiskStatistics: Sendable {
     /// The transactions that wait for the log thread.
     struct LogQueue: Sendable {
         var count = 0
-        /// How many there were each time that the thread came for more.
+        /// The queue's length each time that the thread drained it.
         var sizes = Distribution()
         /// How long the first of them had waited.
         var waits = Distribution()
-        /// What a sync took, and both together.
+        /// The time of each sync; `waitsAndFlushes` includes the wait.
         var flushes = Distribution()
         var waitsAndFlushes = Distribution()
-        /// From taking them to their being durable.
+        /// The time from dequeuing until they are durable.
         var work = Distribution()
     }
 }

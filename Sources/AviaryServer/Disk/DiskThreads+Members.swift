@@ -7,11 +7,12 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// What a member of an ensemble is ordered to do; a standalone server only installs a snapshot.
+/// The disk operations of an ensemble member. Of these, a standalone server only installs
+/// snapshots.
 extension DiskThreads {
     /// Appends the first transaction of an epoch.
     ///
-    /// - Returns: false if the server stops, or can never go on.
+    /// - Returns: false if the server stops, or the failure is permanent.
     func enterEpoch(with first: Proposal, _ batch: inout Batch, _ host: Host) -> Bool {
         let isReady = persist(host) { log throws(StorageError) in
             try member.withLock { member throws(StorageError) in
@@ -70,7 +71,8 @@ extension DiskThreads {
         }
     }
 
-    /// Of use after a disk was lost, and not needed: a failure is no reason to stop.
+    /// Records the commit point. It helps after a disk is lost but is not required, so a failure
+    /// does not stop the server.
     func note(committed zxid: Zxid) {
         guard pendingNote.withLock({ exchange(&$0, with: zxid) }) == nil else { return }
         noteThread.submit { _ in
@@ -91,7 +93,8 @@ extension DiskThreads {
         }
     }
 
-    /// After an orderly stop, the loss of any committed transaction leaves a trace.
+    /// Syncs the commit point, so that after a clean shutdown the loss of any committed transaction
+    /// is detectable.
     func recordAtStop(_ committed: Zxid) {
         do throws(StorageError) {
             try member.withLock { member throws(StorageError) in
@@ -145,7 +148,8 @@ extension DiskThreads {
         }
     }
 
-    /// A member that goes back may have been right, and its leader may have lost data.
+    /// Warns if the zxid goes backwards: this member may have been right, and its leader may have
+    /// lost data.
     private func report(
         _ replaced: ReplacedFiles?, from last: Zxid, to zxid: Zxid, _ message: Logger.Message
     ) {

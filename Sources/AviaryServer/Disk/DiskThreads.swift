@@ -16,10 +16,10 @@ final class DiskThreads: Sendable {
     private let snapshotThread = NIOThreadPool(numberOfThreads: 1)
     /// Reads the log for learners, which an election may be waiting for.
     let historyThread = NIOThreadPool(numberOfThreads: 1)
-    /// Notes what is committed in `dataDir`, so that the log never waits for that disk.
+    /// Records the commit point in `dataDir`, so that the log never waits for that disk.
     let noteThread = NIOThreadPool(numberOfThreads: 1)
     let pendingNote = Mutex<Zxid?>(nil)
-    /// The notes are the only regular writes to `dataDir`, so they show the state of its disk.
+    /// Commit points are the only regular writes to `dataDir`, so they show the state of its disk.
     let dataDirHealth = Mutex(Health())
     /// Nil once the threads have ended.
     private let locks: Mutex<DataDirectory.Locks?>
@@ -37,7 +37,7 @@ final class DiskThreads: Sendable {
     /// This server's directories as arguments of `aviary data`, quoted for a shell.
     let dataArguments: String
     let logger: Logger
-    /// What to do when nothing more can be made durable.
+    /// Called after a permanent storage failure.
     let failed: @Sendable (StorageError) -> Void
 
     init(
@@ -70,12 +70,12 @@ final class DiskThreads: Sendable {
 
     func resetStatistics() { measured.withLock { $0 = DiskStatistics() } }
 
-    /// What a snapshot may take of the disk, which is the log's in the first place.
+    /// Throttles snapshots, so that the log has priority on the disk.
     private static let snapshotBytesPerSecond = 16 << 20
-    /// From 0, as all other threads have, to 19.
+    /// The snapshot thread's nice value, from 0 (as all other threads) to 19.
     private static let snapshotNiceness: Int32 = 5
 
-    /// Gives unused memory back, on the thread that has the time for it.
+    /// Returns unused memory to the system, on the snapshot thread, where a delay is harmless.
     func tidyMemory() {
         snapshotThread.submit { state in
             guard case .active = state else { return }
@@ -87,7 +87,7 @@ final class DiskThreads: Sendable {
     /// snapshot, and after a truncation or a replacement it would be of a history that is gone.
     func cancelSnapshots() { cancellations.add(1, ordering: .sequentiallyConsistent) }
 
-    /// Waits for the log, and leaves the directories to the next server.
+    /// Waits for the log, and unlocks the directories.
     func stop(committed: Zxid?) async throws {
         defer { locks.withLock { $0 = nil } }
         try await logThread.shutdownGracefully()
@@ -98,7 +98,7 @@ final class DiskThreads: Sendable {
         if let committed { recordAtStop(committed) }
     }
 
-    /// The host has orders for the log thread, which was idle.
+    /// Wakes the idle log thread to execute the host's pending operations.
     func wake(_ host: Host) {
         logThread.submit { state in
             guard case .active = state else { return }
@@ -106,7 +106,7 @@ final class DiskThreads: Sendable {
         }
     }
 
-    /// Writes all that has gathered with one sync, tells the core, and looks for more.
+    /// Group commit: writes everything queued with one sync, notifies the core, and repeats.
     private func carryOutOrders(of host: Host) {
         while let (lists, waitingSince) = host.takeDiskOrders() {
             var batch = Batch(waitingSince: waitingSince, takenAt: Clock.now.monotonicMilliseconds)
@@ -116,7 +116,7 @@ final class DiskThreads: Sendable {
         }
     }
 
-    /// - Returns: false if the server stops, or can never go on.
+    /// - Returns: false if the server stops, or the failure is permanent.
     private func carryOut(_ orders: [StepEffects.Disk], in batch: inout Batch, _ host: Host) -> Bool
     {
         var next = 0
@@ -143,8 +143,8 @@ final class DiskThreads: Sendable {
         }
     }
 
-    /// Takes the entries from `next` on up to another order or the first of another epoch, in one hold of
-    /// the log.
+    /// Appends the entries from `next` until another kind of operation or a new epoch, taking the
+    /// log's lock once.
     private func append(
         _ orders: [StepEffects.Disk], _ next: inout Int, _ batch: inout Batch
     ) {
@@ -173,7 +173,7 @@ final class DiskThreads: Sendable {
         }
     }
 
-    /// - Returns: false if the server stops, or can never go on.
+    /// - Returns: false if the server stops, or the failure is permanent.
     private func flush(_ batch: inout Batch, _ host: Host) -> Bool {
         let start = Clock.now.monotonicMilliseconds
         guard persist(host, { log throws(StorageError) in try log.flush() }) else { return false }
@@ -185,9 +185,9 @@ final class DiskThreads: Sendable {
         return true
     }
 
-    /// Does something with the log until it succeeds: what was appended is kept meanwhile.
+    /// Retries a log operation until it succeeds. Appended entries are kept meanwhile.
     ///
-    /// - Returns: false if the server stops, or can never go on.
+    /// - Returns: false if the server stops, or the failure is permanent.
     @discardableResult
     func persist(
         _ host: Host, _ body: (inout TransactionLog<PosixFiles>) throws(StorageError) -> Void
@@ -217,9 +217,10 @@ final class DiskThreads: Sendable {
 
     private static let retrySeconds: UInt32 = 1
 
-    /// Removes what leaders' histories have replaced: writes come first.
+    /// Deletes the `replaced.*` files to free space for the log.
     ///
-    /// - Returns: false if there is nothing of it, or a snapshot is being written, which takes its time.
+    /// - Returns: false if there are none, or a snapshot is being written, which would take too
+    ///   long to wait for.
     private func makeRoom() -> Bool {
         let hasRoom = snapshots.withLockIfAvailable { store in
             do throws(StorageError) {
@@ -265,7 +266,7 @@ final class DiskThreads: Sendable {
         }
     }
 
-    /// To be called now and then from another thread: whether the disk has stopped answering.
+    /// Checks whether a disk has stalled. To be called periodically from another thread.
     func lookAtHealth(of host: Host) {
         let now = Clock.now.monotonicMilliseconds
         if dataDirHealth.withLock({ $0.newlyStalled(at: now) }) != nil {
@@ -287,7 +288,7 @@ final class DiskThreads: Sendable {
         let ordered = cancellations.load(ordering: .sequentiallyConsistent)
         snapshotThread.submit { state in
             guard case .active = state else { return }
-            // Of this thread alone: what clients wait for comes first.
+            // Affects only this thread, so that client requests have priority.
             setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, Self.snapshotNiceness)
             let isCancelled = {
                 self.cancellations.load(ordering: .sequentiallyConsistent) != ordered

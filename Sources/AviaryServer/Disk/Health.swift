@@ -1,17 +1,17 @@
-/// Whether the log's disk does what it is told.
+/// Tracks a disk's stalls and write failures.
 struct Health: Sendable {
     /// Since when the log thread waits for the disk, in monotonic milliseconds.
     var busySince: Int64?
     /// Writes do not become durable for now.
     private(set) var isStalled = false
     private var toldAt: Int64?
-    /// Whether the operator is to be told of the last failure.
+    /// Whether the last failure should be logged.
     private(set) var isToldNow = false
 
     private static let stalledMilliseconds: Int64 = 5000
     private static let tellAgainMilliseconds: Int64 = 10_000
 
-    /// - Returns: whether the disk was in trouble before.
+    /// - Returns: whether the disk was stalled or failing before.
     mutating func succeeded() -> Bool {
         defer {
             busySince = nil
@@ -21,7 +21,7 @@ struct Health: Sendable {
         return isStalled
     }
 
-    /// - Returns: whether this is the first failure since it last went well.
+    /// - Returns: whether this is the first failure since the last success.
     mutating func failed(at now: Int64) -> Bool {
         defer { isStalled = true }
         isToldNow = toldAt.map { now - $0 >= Self.tellAgainMilliseconds } ?? true
@@ -29,7 +29,8 @@ struct Health: Sendable {
         return !isStalled
     }
 
-    /// - Returns: for how long the disk has not answered, if that is news; in milliseconds.
+    /// - Returns: for how many milliseconds the disk has been stalled; nil unless the stall is
+    ///   newly detected.
     mutating func newlyStalled(at now: Int64) -> Int64? {
         guard !isStalled, let busySince, now - busySince > Self.stalledMilliseconds else {
             return nil

@@ -10,13 +10,13 @@ struct LogCursor: Sendable {
     var position: LogHistory.Position?
 }
 
-/// Where a learner's missing history is read, beside the threads that write there.
+/// Reads a learner's missing history from the log, concurrently with the threads that write it.
 struct HistoryFiles: Sendable {
     let directory: String
     let logDirectory: String
 
-    /// The next batch. The first is nil if all of the range is more than a part of the newest snapshot
-    /// (`snapshotSizeFactor`), which is sent then.
+    /// The next batch. The first is nil if the whole range exceeds `snapshotSizeFactor` times the
+    /// size of the newest snapshot; a snapshot is then sent instead.
     func read(
         _ range: ClosedRange<Zxid>, at cursor: LogCursor, snapshotPart: Double
     ) throws(StorageError) -> LogHistory.Batch? {
@@ -29,6 +29,6 @@ struct HistoryFiles: Sendable {
             in: PosixFiles(reading: logDirectory))
     }
 
-    /// So much is always worth reading.
+    /// A range of up to this size is always read from the log.
     private static let minimumByteCount = 1 << 20
 }

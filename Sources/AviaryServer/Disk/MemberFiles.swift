@@ -66,7 +66,7 @@ struct MemberFiles: ~Copyable, Sendable {
         try log.enterEpoch(of: zxid, announcingIn: &epochFiles)
     }
 
-    /// The tree as snapshots and log have it.
+    /// Rebuilds the tree from the snapshots and the log.
     func recoverTree(
         from snapshots: inout SnapshotStore<PosixFiles>
     ) throws(StorageError) -> DataTree {

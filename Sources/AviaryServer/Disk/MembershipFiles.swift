@@ -6,15 +6,15 @@ import Zab
 
 /// A copy of `StoredMembership` where ZooKeeper keeps the members: beside the `zoo.cfg`.
 ///
-/// - `zoo.cfg.dynamic.<version>`: those that are decided. The `zoo.cfg` names the file.
-/// - `zoo.cfg.dynamic.next`: those that are proposed.
-/// - `zoo.cfg.bak`: the `zoo.cfg` as it was when it had the members itself.
+/// - `zoo.cfg.dynamic.<version>`: the committed configuration. The `zoo.cfg` names the file.
+/// - `zoo.cfg.dynamic.next`: the proposed configuration.
+/// - `zoo.cfg.bak`: the `zoo.cfg` as it was when it still listed the members.
 ///
-/// Source: QuorumPeerConfig.writeDynamicConfig and editStaticConfig, ZooKeeper 3.9.5. Deviation: the
-/// comments and the order of a `zoo.cfg` stay.
+/// Source: QuorumPeerConfig.writeDynamicConfig and editStaticConfig, ZooKeeper 3.9.5. Deviation:
+/// the comments and the order of a `zoo.cfg` stay.
 struct MembershipFiles: ~Copyable, Sendable {
     private var files: PosixFiles
-    /// Of the `zoo.cfg`.
+    /// The file name of the `zoo.cfg`.
     private let name: String
     private var path: String { "\(files.directory)/\(name)" }
     private var saved = Zxid.zero
@@ -32,7 +32,7 @@ struct MembershipFiles: ~Copyable, Sendable {
         try PosixFiles.replace("\(path).bak", with: try text, like: path)
     }
 
-    /// Returns when what is decided and what is proposed would outlive a crash.
+    /// Returns when the committed and the proposed configuration are durable.
     mutating func save(_ membership: Membership) throws(StorageError) {
         let committed = membership.committed
         // A start needs this server's own line, and the real address of a member that is listed as a wildcard.

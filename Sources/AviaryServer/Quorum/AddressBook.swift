@@ -12,12 +12,12 @@ final class AddressBook {
 
     private struct Entry {
         var known: [SocketAddress]?
-        /// Nil unless a look-up is running.
+        /// Nil unless a lookup is running.
         var running: EventLoopPromise<Answer>?
         var isSlow = false
     }
 
-    /// How long a dial waits for a fresh answer when an earlier one is known.
+    /// How long a connection attempt waits for a fresh lookup if an earlier result is cached.
     private static let freshAnswerWait = TimeAmount.milliseconds(100)
     private static let slowLookUp = TimeAmount.seconds(1)
     private static let refreshInterval = TimeAmount.seconds(30)
@@ -43,7 +43,7 @@ final class AddressBook {
         mailbox = Mailbox(loop)
     }
 
-    /// Keeps the addresses of these hosts at hand, and forgets others.
+    /// Keeps these hosts' addresses cached, and forgets others.
     func track(_ hosts: [String]) {
         entries = entries.filter { hosts.contains($0.key) || $0.value.running != nil }
         for host in hosts where Self.literal(host) == nil { lookUp(host) }

@@ -2,7 +2,7 @@ import AviaryKerberos
 import AviaryWire
 import NIOCore
 
-/// The side that calls another member, and authenticates by SASL GSSAPI.
+/// The connecting side of SASL GSSAPI authentication between members.
 ///
 /// Source: SaslQuorumAuthLearner, ZooKeeper 3.9.5. Deviation: the called member has to prove its
 /// identity too.
@@ -10,13 +10,13 @@ final class CallingKerberosMember: MemberExchange {
     private enum State {
         /// Until the first token is made.
         case new
-        /// Until the called member has proven its identity.
+        /// Until the other member has proven its identity.
         case negotiating
         /// Until it has confirmed the login.
         case awaitingVerdict
     }
 
-    /// The first token takes time.
+    /// Nil, because the first token is produced asynchronously.
     let opening: AuthenticationPacket? = nil
     private let initiator: KerberosInitiator
     private let loop: any EventLoop

@@ -1,12 +1,12 @@
 import AviaryWire
 import NIOCore
 
-/// What has come on a link of the election port and is not yet taken.
+/// Bytes received on an election link that have not been parsed yet.
 struct ElectionBuffer {
-    /// A frame of which the length is right; its content need not be.
+    /// A frame with a valid length, whose content may still be malformed.
     enum Frame {
         case vote(Notification)
-        /// It makes no sense to this version; the next may.
+        /// This version cannot parse it; the next frame may be fine.
         case unreadable(WireError)
     }
 
@@ -56,7 +56,7 @@ struct ElectionBuffer {
         }
     }
 
-    /// Holds on to no more memory than what waits in it needs.
+    /// Frees the buffer if it is empty.
     mutating func tidy() {
         if bytes.readableBytes == 0 { bytes = ByteBuffer() }
     }

@@ -11,7 +11,7 @@ final class ElectionLink: ChannelInboundHandler {
     private let channel: any Channel
     /// The other side, for the log.
     private(set) var remote: String
-    /// Nil until the other side has said who it is, and is welcome.
+    /// Nil until the peer has sent its id and been accepted.
     var server: ServerID?
     let admits: MemberSecurity.Admission
     private var received = ElectionBuffer()
@@ -23,8 +23,8 @@ final class ElectionLink: ChannelInboundHandler {
     private var deadline: Scheduled<Void>?
 
     /// - Parameters:
-    ///   - server: who it is, if this side has made the connection.
-    ///   - admits: whether the other side may be who it says.
+    ///   - server: the peer's id, if this side made the connection.
+    ///   - admits: whether the peer may use the id that it claims.
     init(
         _ links: ElectionLinks, _ channel: any Channel, server: ServerID? = nil,
         admits: @escaping MemberSecurity.Admission = { _ in true }
@@ -36,7 +36,7 @@ final class ElectionLink: ChannelInboundHandler {
         self.server = server
     }
 
-    /// - Parameter timeout: how long the other side may take to say who it is.
+    /// - Parameter timeout: how long the other side may take to send its id.
     func start(handshakeTimeout timeout: TimeAmount? = nil) throws {
         try channel.pipeline.syncOperations.addHandler(self)
         if let timeout {
@@ -47,11 +47,12 @@ final class ElectionLink: ChannelInboundHandler {
         do {
             try channel.syncOptions?.setOption(.autoRead, value: true)
         } catch ChannelError.ioOnClosedChannel {
-            // It has left already: a server with a smaller number only asks to be called.
+            // Already closed: a server with a smaller id connects only to request a connection
+            // back.
         }
     }
 
-    /// The socket is asked to take these bytes at once; only when it has may the next be given.
+    /// Writes and flushes one message. The next may be written only after this write completes.
     func write(_ bytes: ByteBuffer) {
         precondition(!isWriting, "one message is sent at a time")
         isWriting = true
@@ -61,7 +62,7 @@ final class ElectionLink: ChannelInboundHandler {
         }
     }
 
-    /// Ends the link; nobody is told.
+    /// Closes the link without reporting an event.
     func discard() {
         if isOver { return }
         isOver = true
@@ -106,7 +107,7 @@ final class ElectionLink: ChannelInboundHandler {
 
     // MARK: Reading
 
-    /// False if the link is over, or more bytes are needed to tell.
+    /// Reads the initial message. False if the link is closed, or more bytes are needed.
     private func isIntroduced() throws(WireError) -> Bool {
         if server != nil { return true }
         if received.beginsStatusRequest {
@@ -120,7 +121,8 @@ final class ElectionLink: ChannelInboundHandler {
         return !isOver
     }
 
-    /// The link remains a stranger's, within the limits on their number and time.
+    /// The link still counts as unidentified, so the limits on the number and lifetime of such
+    /// links apply.
     private func reply(to request: StatusRequest) {
         isReplying = true
         guard admits(request.server), let words = links.words else {

@@ -11,21 +11,21 @@ import Zab
 ///
 /// Source: QuorumCnxManager, ZooKeeper 3.9.5.
 final class ElectionLinks {
-    /// What there is between this server and another.
+    /// The connection state for one other server.
     private struct Peer {
         var link: ElectionLink?
-        /// The one message that waits to be sent; an older one is of no interest.
+        /// The one message waiting to be sent; a newer one replaces it.
         var newest: Notification?
         /// What was sent last. It may have been lost with its connection.
         var last: Notification?
         var attempt: MemberDial?
         /// Where to connect if the attempt under way fails: the peer has asked for it since.
         var askedBack: [PeerAddress.Endpoint]?
-        /// Runs while a server with a larger id, which was asked to, has time to connect back. It
-        /// may have connected of itself before it heard: that link is about to be replaced, and its
-        /// end is no news.
+        /// Runs while waiting for a server with a larger id to connect back. It may have connected
+        /// on its own before it got the request: that link is about to be replaced, so its loss is
+        /// not reported.
         var connectBackLimit: Scheduled<Void>?
-        /// Whether the machine was told that there is a link.
+        /// Whether the link was reported to the state machine.
         var isFound = false
         /// Why the server could not be reached, as it was logged last.
         var lastFailure: String?
@@ -163,7 +163,7 @@ final class ElectionLinks {
         }
     }
 
-    /// With TLS both sides say that they leave, so this one reads until then.
+    /// With TLS both sides send close_notify, so this side must read while it closes.
     private func leave(_ channel: any Channel) {
         channel.setOption(.autoRead, value: true).whenComplete { _ in channel.close(promise: nil) }
     }
@@ -179,7 +179,7 @@ final class ElectionLinks {
         }
     }
 
-    /// It did not connect, and there is something to tell it.
+    /// Asks again if the server did not connect back and a vote is waiting for it.
     private func askAgain(_ server: ServerID) {
         guard let peer = peers[server], peer.link == nil, peer.newest != nil, !peer.isBusy,
             let member = members[server]
@@ -206,7 +206,7 @@ final class ElectionLinks {
         return bytes
     }
 
-    // MARK: Being connected to
+    // MARK: Incoming connections
 
     func accept(_ channel: any Channel, _ admits: @escaping MemberSecurity.Admission) throws {
         guard !isStopped, strangers.count < settings.maximumStrangers else {
@@ -222,7 +222,7 @@ final class ElectionLinks {
         strangers[ObjectIdentifier(link)] = link
     }
 
-    /// The other side has said who it is. The link is kept, or over.
+    /// Handles the peer's initial message, and keeps or closes the link.
     func introduced(_ link: ElectionLink, _ message: InitialMessage) {
         strangers[ObjectIdentifier(link)] = nil
         var server = message.server
@@ -251,7 +251,7 @@ final class ElectionLinks {
 
     /// An observer that was given no id.
     private static let anonymous = ServerID(.max)
-    /// More than any server has; each is connected to.
+    /// More than any real server has. Each address causes a connection attempt.
     private static let maximumAddresses = 8
 
     private func isWelcome(_ server: ServerID) -> Bool {
@@ -259,7 +259,7 @@ final class ElectionLinks {
         return peers.keys.count { members[$0] == nil } < settings.maximumOutsiders
     }
 
-    /// The smaller id has lost what link there was, or would not call.
+    /// A server with a smaller id connects only if it has lost its link, so any old one is dropped.
     private func connectBack(to server: ServerID, _ addresses: [ByteString]) {
         peers[server]?.link?.discard()
         peers[server]?.link = nil
@@ -278,7 +278,7 @@ final class ElectionLinks {
         }
     }
 
-    // MARK: Links that come and go
+    // MARK: Links going up and down
 
     private func install(_ link: ElectionLink, to server: ServerID) {
         var peer = peers[server] ?? Peer()
@@ -310,7 +310,7 @@ final class ElectionLinks {
 
     func isFound(_ server: ServerID) -> Bool { peers[server]?.link != nil }
 
-    /// Tells that there is no link and none about to come, if that is so.
+    /// Reports the link as down, if there is none and no attempt is under way.
     private func settle(_ server: ServerID) {
         guard let peer = peers[server], peer.link == nil, !peer.isBusy else { return }
         peers[server]?.isFound = false
@@ -320,7 +320,7 @@ final class ElectionLinks {
         if members[server] != nil { events.report(.quorum(.voterLost(server))) }
     }
 
-    /// Who is not a member cannot fill the log by coming and going.
+    /// Keeps non-members from flooding the log by reconnecting.
     private func level(_ server: ServerID) -> Logger.Level {
         members[server] == nil ? .debug : .info
     }

@@ -7,8 +7,8 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// Tries changed certificates on the other members' election ports before they are used. Only those know which
-/// certificate they have by now, and whom they trust.
+/// Tries changed certificates on the other members' election ports before they are used. Only those
+/// members know their current certificates and trust stores.
 package struct HandshakeTrial: Sendable {
     let host: Host
     let own: ServerID

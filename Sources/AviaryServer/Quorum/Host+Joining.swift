@@ -39,7 +39,7 @@ extension Host {
         try await openPorts(attempts: configuration.electionPortBindRetry)
     }
 
-    /// The process before may still hold a port.
+    /// Retries, because the previous process may still hold a port.
     ///
     /// Source: QuorumCnxManager.Listener, ZooKeeper 3.9.5.
     private func openPorts(attempts: Int) async throws(LaunchError) {

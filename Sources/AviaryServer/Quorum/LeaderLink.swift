@@ -19,7 +19,7 @@ final class LeaderLink: ChannelInboundHandler {
     private let settings: PeerLinkSettings
     private let decoder: QuorumPacketDecoder
     private var packets = PacketBuffer()
-    /// What comes is a tree until this has all of it, and not packets.
+    /// Non-nil while the incoming bytes are a snapshot stream instead of packets.
     private var tree: IncomingTree?
     private var isOver = false
 
@@ -44,7 +44,7 @@ final class LeaderLink: ChannelInboundHandler {
         try channel.syncOptions?.setOption(.autoRead, value: true)
     }
 
-    /// Large reads: there are trees and batches of proposals to come.
+    /// Large reads, for snapshots and batches of proposals.
     private static let allocator = AdaptiveRecvByteBufferAllocator(
         minimum: 1024, initial: 4096, maximum: 256 << 10)
 
@@ -62,7 +62,7 @@ final class LeaderLink: ChannelInboundHandler {
         if !isOver { writer.flush() }
     }
 
-    /// Ends the link; nobody is told.
+    /// Closes the link without reporting an event.
     func discard() {
         if isOver { return }
         isOver = true
@@ -75,7 +75,7 @@ final class LeaderLink: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         if isOver { return }
-        // Out of the object while it is worked on: there each access would be checked for others.
+        // Moved to a local variable, to avoid an exclusivity check on each access.
         var packets = PacketBuffer()
         swap(&packets, &self.packets)
         packets.append(unwrapInboundIn(data))
@@ -138,7 +138,7 @@ final class LeaderLink: ChannelInboundHandler {
         tree = IncomingTree(zxid, reader)
     }
 
-    /// - Returns: whether the tree is whole.
+    /// - Returns: whether the snapshot is complete.
     private func takeTree(
         from packets: inout PacketBuffer, into events: inout [PeerLinks.Event]
     ) throws(StorageError) -> Bool {
@@ -170,7 +170,8 @@ final class LeaderLink: ChannelInboundHandler {
     }
 }
 
-/// A class, as it is asked for before each packet, and to look into an optional structure copies it.
+/// A class, because it is checked before each packet, and unwrapping an optional struct would copy
+/// it.
 private final class IncomingTree {
     let zxid: Zxid
     var reader: SnapshotStreamReader?

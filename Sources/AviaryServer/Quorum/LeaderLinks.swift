@@ -5,7 +5,7 @@ import Logging
 import NIOCore
 import Zab
 
-/// The way to the server that this one follows. There is one at a time; the machine numbers them.
+/// The connection to the leader. There is one at a time, and the state machine assigns its id.
 final class LeaderLinks {
     private enum State {
         case none
@@ -36,7 +36,7 @@ final class LeaderLinks {
         self.logger = logger
     }
 
-    // MARK: Orders
+    // MARK: Effects
 
     func connect(to server: ServerID, _ id: LinkID) {
         drop()
@@ -73,7 +73,7 @@ final class LeaderLinks {
         if currentID == id { drop() }
     }
 
-    /// Ends what there is; nobody is told.
+    /// Closes the connection or cancels the attempt, without reporting an event.
     func drop() {
         guard let id = currentID else { return }
         events.withdraw { $0.isOfLeader(id) }
@@ -97,7 +97,7 @@ final class LeaderLinks {
         }
     }
 
-    // MARK: What came of it
+    // MARK: Outcomes
 
     private func ended(
         _ result: Result<any Channel, MemberDial.Failure>, to server: ServerID, _ id: LinkID

@@ -6,13 +6,13 @@ import Logging
 import NIOCore
 import Zab
 
-/// What has passed between this server and a learner since it came.
+/// The traffic between this server and a learner since it connected.
 package struct LearnerTraffic: Sendable {
     package let learner: ServerID
     package let remote: String
     /// In milliseconds since 1970.
     package let since: Int64
-    /// Messages, here and below.
+    /// This and the next three count messages.
     package let received: Int
     package let requests: Int
     package let sent: Int
@@ -34,24 +34,25 @@ final class LearnerLink: ChannelInboundHandler {
     private let admits: MemberSecurity.Admission
     private var packets = PacketBuffer()
     private let decoder: QuorumPacketDecoder
-    /// Who it says it is.
+    /// The server id that it claims.
     private var server: ServerID?
     /// Whether it has sent a packet.
     private var isIntroduced = false
     private var isOver = false
     private var deadline: Scheduled<Void>?
-    /// Whether it waits in the list of those to be flushed.
+    /// Whether it is on the list of links to flush.
     var isTouched = false
     var logCursor = LogCursor()
-    /// Messages that have come, and those of them after the learner was brought up to date.
+    /// All received messages, and those that count as requests, such as pings and forwarded writes.
     private var received = (all: 0, requests: 0)
-    /// When it came, in milliseconds since 1970.
+    /// When it connected, in milliseconds since 1970.
     private let since = Clock.wallMilliseconds
 
-    /// The longest data in the first packet: a stranger gets no more memory than this.
+    /// Decodes the first packet. Its limit bounds the memory that an unidentified connection can
+    /// use.
     private static let introduction = QuorumPacketDecoder(maximumLength: 4096)
 
-    /// - Parameter admits: whether the other side may be who it says.
+    /// - Parameter admits: whether the peer may use the id that it claims.
     init(
         _ links: LearnerLinks, _ channel: any Channel, id: LinkID, _ settings: PeerLinkSettings,
         _ admits: @escaping MemberSecurity.Admission
@@ -68,7 +69,7 @@ final class LearnerLink: ChannelInboundHandler {
         decoder = QuorumPacketDecoder(maximumLength: settings.maximumPacketLength)
     }
 
-    /// Nil until it has said who it is.
+    /// Nil until the learner has sent its id.
     var traffic: LearnerTraffic? {
         guard let server, isIntroduced else { return nil }
         return LearnerTraffic(
@@ -81,7 +82,7 @@ final class LearnerLink: ChannelInboundHandler {
         setDeadline(limit, "this server is not the leader")
     }
 
-    /// The learner may speak now.
+    /// Starts reading from the learner.
     func welcome(for limit: TimeAmount) {
         setDeadline(limit, "handshake timed out")
         do {
@@ -90,7 +91,7 @@ final class LearnerLink: ChannelInboundHandler {
             fail(plainText(of: error))
         }
         if packets.bytes.readableBytes == 0 { return }
-        // Orders are being carried out, and nothing may be reported within them.
+        // Deferred, because no event may be delivered while effects are being executed.
         channel.eventLoop.assumeIsolated().execute { self.take(ByteBuffer()) }
     }
 
@@ -102,7 +103,7 @@ final class LearnerLink: ChannelInboundHandler {
         checkQueue()
     }
 
-    /// The same with bytes that other links may be sent too.
+    /// Queues encoded messages, whose bytes may be shared with other links.
     ///
     /// - Parameter count: how many messages they are.
     func queue(_ bytes: ByteBuffer, of count: Int) {
@@ -130,7 +131,7 @@ final class LearnerLink: ChannelInboundHandler {
         if !isOver { writer.flush() }
     }
 
-    /// Ends the link; nobody is told.
+    /// Closes the link without reporting an event.
     func discard() {
         if isOver { return }
         if isIntroduced { log(.info, "learner disconnected", reason: "disconnected by the leader") }
@@ -150,8 +151,8 @@ final class LearnerLink: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         if isOver { return }
         if links.isAnnounced(self) { return take(unwrapInboundIn(data)) }
-        // One that is parked is read from only if it has closed its side, or has sent this with the end of
-        // its handshake.
+        // A parked link gets a read only if the peer has closed its side, or sent data along with
+        // the end of its handshake.
         packets.append(unwrapInboundIn(data))
         if packets.bytes.readableBytes > Self.maximumEarlyBytes {
             fail("it sent too much before completing the handshake")
@@ -162,7 +163,7 @@ final class LearnerLink: ChannelInboundHandler {
 
     private func take(_ bytes: ByteBuffer) {
         guard !isOver, links.isAnnounced(self) else { return }
-        // Out of the object while it is worked on: there each access would be checked for others.
+        // Moved to a local variable, to avoid an exclusivity check on each access.
         var packets = PacketBuffer()
         swap(&packets, &self.packets)
         packets.append(bytes)
@@ -217,7 +218,7 @@ final class LearnerLink: ChannelInboundHandler {
         context.close(promise: nil)
     }
 
-    /// - Returns: false if the link is over, as the other side may not be who it says.
+    /// - Returns: false if the link was closed, because the peer may not use the id that it claims.
     private func introduced(_ message: LearnerMessage) -> Bool {
         switch message {
         case .followerInfo(let info, _), .observerInfo(let info, _): server = info?.server
@@ -242,7 +243,7 @@ final class LearnerLink: ChannelInboundHandler {
         return true
     }
 
-    // MARK: The end
+    // MARK: Closing
 
     private func setDeadline(_ limit: TimeAmount, _ reason: String) {
         deadline?.cancel()

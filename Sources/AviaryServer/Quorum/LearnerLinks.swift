@@ -7,8 +7,8 @@ import Zab
 
 /// The connections of learners to this server's quorum port.
 ///
-/// Deviation: ZooKeeper opens the port when a server begins to lead, and learners that are earlier
-/// try again. Here it is open always, and who is early waits a moment.
+/// Deviation: ZooKeeper opens the port when a server begins to lead, and learners that connect too
+/// early retry. Here it is always open, and early connections are parked briefly.
 final class LearnerLinks {
     /// What becomes of a learner that connects.
     private enum Welcome {
@@ -23,20 +23,20 @@ final class LearnerLinks {
     let logger: Logger
     private let settings: PeerLinkSettings
     private var welcome = Welcome.parking
-    /// This server has a leader, or looks for its connection: then only observers may be welcome.
+    /// This server is connected or connecting to a leader, so it accepts only observers, if any.
     private(set) var follows = false
     private var lastLink: UInt64 = 0
-    /// Those that the machine knows.
+    /// The links that were reported to the state machine.
     private var links: [LinkID: LearnerLink] = [:]
     private var parked: [LinkID: LearnerLink] = [:]
-    /// Parked, or without a packet sent.
+    /// Links that are parked, or have not sent a packet.
     private var strangers: Set<LinkID> = []
     private var touched: [LearnerLink] = []
-    /// Who has asked for something last.
+    /// The learner that forwarded the latest request.
     private var asker: LinkID?
     private var sparse = NoticePace(perMinute: 1)
     private var isStopped = false
-    /// Where it is noted what waits for learners.
+    /// Collects statistics of the send queues.
     var queues: LearnerQueues?
 
     init(_ settings: PeerLinkSettings, events: LinkEvents, logger: Logger) {
@@ -45,7 +45,7 @@ final class LearnerLinks {
         self.logger = logger
     }
 
-    /// On the quorum port, where one comes who wants this server to lead.
+    /// Accepts a connection on the quorum port, from a learner that expects this server to lead.
     func acceptToLead(
         _ channel: any Channel, _ admits: @escaping MemberSecurity.Admission
     ) throws {
@@ -76,7 +76,7 @@ final class LearnerLinks {
 
     var traffic: [LearnerTraffic] { links.values.compactMap(\.traffic) }
 
-    // MARK: Orders
+    // MARK: Effects
 
     func listen() {
         welcome = .listening
@@ -85,7 +85,7 @@ final class LearnerLinks {
         for link in early { announce(link) }
     }
 
-    /// Who wants to follow this server has to look for another.
+    /// Rejects learners, including parked ones, because this server follows another.
     func refuse() {
         follows = true
         welcome = .refusing
@@ -93,7 +93,7 @@ final class LearnerLinks {
         parked = [:]
     }
 
-    /// This server follows nobody any more.
+    /// Parks new connections again, because this server no longer follows.
     func park() {
         follows = false
         if welcome == .refusing { welcome = .parking }
@@ -117,7 +117,7 @@ final class LearnerLinks {
         }
     }
 
-    /// Sends what there is of a broadcast, whose next messages are for these.
+    /// Sends the messages collected so far, and starts a new broadcast to `ids`.
     func send(_ broadcast: inout Broadcast, before ids: [LinkID] = []) {
         if broadcast.bytes.readableBytes > 0 {
             for id in broadcast.ids {
@@ -154,7 +154,8 @@ final class LearnerLinks {
     }
 
     func flush() {
-        // Its client is answered when the asker's own log has the write, so it hears first.
+        // Flush the requesting learner first: it answers its client only once its own log has the
+        // write.
         if let asker, let index = touched.firstIndex(where: { $0.id == asker }) {
             touched.swapAt(0, index)
         }
@@ -186,7 +187,7 @@ final class LearnerLinks {
         link.discard()
     }
 
-    // MARK: What links say
+    // MARK: Callbacks from links
 
     func isAnnounced(_ link: LearnerLink) -> Bool { links[link.id] != nil }
 
@@ -209,7 +210,7 @@ final class LearnerLinks {
 }
 
 extension PeerLinks.Event {
-    /// Whether it is about this link on which a learner came.
+    /// Whether the event concerns this learner link.
     fileprivate func isOfLearner(_ link: LinkID) -> Bool {
         guard case .quorum(let event) = self else { return false }
         return switch event {

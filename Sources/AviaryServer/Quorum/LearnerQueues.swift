@@ -2,19 +2,19 @@ import AviaryWire
 import Synchronization
 import Zab
 
-/// What waits to be taken by the learners of this server, for monitoring.
+/// Statistics of the send queues to this server's learners, for monitoring.
 final class LearnerQueues: Sendable {
     struct Queue: Sendable {
         let learner: ServerID
-        /// Messages that went out together.
+        /// Messages per flush.
         var sizes = Distribution()
-        /// Until the socket had taken them, in milliseconds.
+        /// Time until the socket accepted them, in milliseconds.
         var waits = Distribution()
     }
 
     private let queues = Mutex<[Queue]>([])
 
-    /// By the learners' numbers.
+    /// Sorted by server id.
     var all: [Queue] { queues.withLock { $0 }.sorted { $0.learner < $1.learner } }
 
     func reset() { queues.withLock { $0 = [] } }

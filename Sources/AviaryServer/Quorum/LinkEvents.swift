@@ -1,6 +1,6 @@
 import NIOCore
 
-/// What the links have to tell, in the order in which it happened.
+/// Delivers the links' events in order.
 final class LinkEvents {
     private let loop: any EventLoop
     private let receive: ([PeerLinks.Event]) -> Void
@@ -12,15 +12,15 @@ final class LinkEvents {
         self.receive = receive
     }
 
-    /// Tells it soon, never before the caller returns: who gives orders is not told within them what
-    /// came of them.
+    /// Delivers an event after the caller has returned, so that executing effects never reenters
+    /// the state machine.
     func report(_ event: PeerLinks.Event) {
         waiting.append(event)
         guard waiting.count == 1 else { return }
         loop.assumeIsolated().execute { self.deliver([]) }
     }
 
-    /// Tells it now, after what was reported before.
+    /// Delivers events now, after any that were reported earlier.
     func deliver(_ batch: [PeerLinks.Event]) {
         if isStopped { return }
         guard !waiting.isEmpty else {
@@ -33,7 +33,7 @@ final class LinkEvents {
         receive(events)
     }
 
-    /// Keeps to itself what is of no interest any more.
+    /// Drops undelivered events that are obsolete.
     func withdraw(_ isPointless: (PeerLinks.Event) -> Bool) {
         waiting.removeAll(where: isPointless)
     }

@@ -3,8 +3,8 @@ import AviaryStorage
 import AviaryWire
 import NIOCore
 
-/// What is on its way out on one link of the quorum port, in order. A tree is made into bytes only
-/// as fast as the other side takes them; what is sent after it waits until it is through.
+/// The ordered send queue of one quorum link. A snapshot is serialized only as fast as the peer
+/// reads it, and later messages wait behind it.
 final class LinkWriter {
     private enum Item {
         case packets(ByteBuffer, messages: Int)
@@ -12,33 +12,33 @@ final class LinkWriter {
         case mark
     }
 
-    /// Called when the other side has taken a piece of a tree.
+    /// Called when the socket has accepted a chunk of a snapshot.
     var progressed: (() -> Void)?
     /// Called when the socket has taken everything before a mark.
     var drained: (() -> Void)?
-    /// Called now and then when the other side has taken everything: with how many messages went out in
-    /// one flush, and how long they took.
+    /// Called for a sample of flushes, once the queue is empty, with the number of messages in the
+    /// flush and the time that they took.
     var measured: ((_ messages: Int, TimeAmount) -> Void)?
-    /// A flush that is measured, until everything is taken.
+    /// The flush being measured, until the queue is empty.
     private var sample: (messages: Int, since: NIODeadline)?
     private var lastSample = NIODeadline.uptimeNanoseconds(0)
     private static let betweenSamples = TimeAmount.milliseconds(10)
-    /// Since the last flush.
+    /// Messages since the last flush.
     private var messageCount = 0
-    /// In `collected`.
+    /// Messages in `collected`.
     private var collectedCount = 0
-    /// All that there ever were, and those that the socket has not taken yet.
+    /// All messages so far, and those that the socket has not accepted yet.
     private(set) var messages = (all: 0, queued: 0)
     private let channel: any Channel
-    /// Since the last flush.
+    /// Bytes appended since the last flush.
     private var collected = ByteBuffer()
-    /// Behind a tree.
+    /// Items queued behind a snapshot.
     private var waiting: [Item] = []
     private var stream: SnapshotStreamWriter?
     private var lastWrite: EventLoopFuture<Void>?
     private var isGoingOn = false
     private var isClosed = false
-    /// What the socket has not taken yet, in bytes, without what is left of a tree.
+    /// Bytes that the socket has not accepted yet, excluding the unserialized rest of a snapshot.
     private(set) var queuedByteCount = 0
 
     private static let pieceByteCount = 256 << 10
@@ -55,7 +55,8 @@ final class LinkWriter {
         queuedByteCount += collected.writerIndex - before
     }
 
-    /// Bytes that other links may be sent too: with nothing to stand behind, they are shared.
+    /// Appends encoded messages. If the buffer is empty, their bytes are shared with other links
+    /// instead of copied.
     ///
     /// - Parameter count: how many messages they are.
     func append(_ bytes: ByteBuffer, of count: Int) {
@@ -107,7 +108,6 @@ final class LinkWriter {
         measured?(sample.messages, .now() - sample.since)
     }
 
-    /// The socket takes more, or no more.
     func writabilityChanged() {
         goOn()
     }
@@ -119,7 +119,7 @@ final class LinkWriter {
         channel.close(promise: nil)
     }
 
-    /// Ends a buffer: what comes next does not belong to it.
+    /// Moves the collected bytes to the queue.
     private func settle() {
         guard collected.readableBytes > 0 else { return }
         var next = ByteBuffer()
@@ -129,7 +129,8 @@ final class LinkWriter {
         if case .packets(var last, let messages) = waiting.last,
             last.readableBytes < Self.longestItem
         {
-            // Taken out, so that there is one owner and nothing is copied but the new bytes.
+            // Removed first, so that the buffer is uniquely referenced and only the new bytes are
+            // copied.
             waiting.removeLast()
             last.writeImmutableBuffer(next)
             waiting.append(.packets(last, messages: messages + count))
@@ -165,10 +166,10 @@ final class LinkWriter {
         return isMore
     }
 
-    /// The other connections of the loop get their turn between two pieces.
+    /// Yields to the event loop's other connections between two chunks.
     private func goOnLater() {
         isGoingOn = true
-        // A task for now would run before the sockets are looked at.
+        // A task without a delay would run before the loop polls its sockets.
         let soon = TimeAmount.microseconds(20)
         channel.eventLoop.assumeIsolated().scheduleTask(in: soon) { [weak self] in
             self?.isGoingOn = false

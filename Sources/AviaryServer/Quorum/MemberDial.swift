@@ -14,17 +14,17 @@ import Zab
 /// Source: Learner.connectToLeader with multiple addresses, ZooKeeper 3.9.5.
 final class MemberDial {
     struct Failure: Error, CustomStringConvertible {
-        /// Which addresses were tried and what came of each.
+        /// The addresses that were tried, and each one's error.
         let description: String
         /// Whether the member had accepted the connection.
         let wasConnected: Bool
     }
 
-    /// How long each part may take.
+    /// The timeout of each step.
     struct Limits {
         let connecting: TimeAmount
         let handshake: TimeAmount
-        /// For TCP to get anything through; zero: the system's own limit.
+        /// The TCP user timeout; zero means the system's default.
         var silence = TimeAmount.zero
     }
 
@@ -34,7 +34,7 @@ final class MemberDial {
     private let greeting: ByteBuffer?
     private var limits: Limits?
     private var failures: [String] = []
-    /// The one that has answered first.
+    /// The first connection to succeed.
     private var channel: (any Channel)?
     private var finished: ((Result<any Channel, Failure>) -> Void)?
 

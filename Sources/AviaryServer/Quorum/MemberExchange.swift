@@ -4,19 +4,20 @@ import AviaryKerberos
 import AviaryWire
 import NIOCore
 
-/// What two members say to each other before a link begins.
+/// An authentication handshake between two members, before the link's own messages.
 protocol MemberExchange {
-    /// What this side says first.
+    /// The packet that this side sends first.
     var opening: AuthenticationPacket? { get }
 
-    /// Takes what belongs to the exchange from the bytes that have come.
+    /// Consumes the handshake's part of the received bytes.
     ///
     /// - Parameter isEnd: nothing more will come.
     mutating func take(
         _ bytes: inout ByteBuffer, isEnd: Bool
     ) throws(MemberRefusal) -> MemberExchangeStep
 
-    /// Puts back what was taken and belongs to the link, after a `later` step has ended the exchange.
+    /// Puts back consumed bytes that belong to the link, after a `later` step has ended the
+    /// exchange.
     func restore(_ bytes: inout ByteBuffer)
 
     /// What the exchange waits for, if not the other side.
@@ -32,11 +33,11 @@ struct MemberExchangeStep: Equatable {
     var answer: AuthenticationPacket?
     /// Whatever bytes are left are for the link.
     var isOver = false
-    /// The step itself, if another thread works it out. Fails with a `MemberRefusal`.
+    /// The pending result, if another thread computes the step. Fails with a `MemberRefusal`.
     var later: EventLoopFuture<MemberExchangeStep>?
 }
 
-/// Why a member is sent away, or not spoken to any longer.
+/// Why a connection with a member is rejected or abandoned.
 struct MemberRefusal: Error, Hashable {
     /// With the remedy; "it" is the other side.
     let reason: String
@@ -49,10 +50,10 @@ struct MemberRefusal: Error, Hashable {
     }
 }
 
-/// The side that was called. It lets the caller authenticate by SASL, or demands it.
+/// The accepting side. It lets the caller authenticate by SASL, or demands it.
 ///
-/// Source: SaslQuorumAuthServer, ZooKeeper 3.9.5. Deviation: who fails is sent away also where nobody has
-/// to authenticate; Apache's callers leave then.
+/// Source: SaslQuorumAuthServer, ZooKeeper 3.9.5. Deviation: a caller that fails is rejected even
+/// if authentication is optional; Apache's callers disconnect in that case anyway.
 struct AcceptedMember: MemberExchange {
     private enum State {
         /// The caller is to say which server it is.
@@ -74,7 +75,7 @@ struct AcceptedMember: MemberExchange {
     private var exchange: DigestMD5?
     private let isRequired: Bool
     private var state: State
-    /// Is given back at the end, for the link.
+    /// Saved, and handed to the link when the handshake ends.
     private var initialMessage = ByteBuffer()
 
     /// - Parameter isElection: the caller first says which server it is.
@@ -96,7 +97,7 @@ struct AcceptedMember: MemberExchange {
         }
         if case .undecided = state {
             guard let first = bytes.readableBytesView.first else {
-                // A server with a smaller number only asks to be called, and leaves.
+                // A server with a smaller id only requests a connection back, and disconnects.
                 let isOver = isEnd && !isRequired && initialMessage.readableBytes > 0
                 return isOver ? end(&bytes) : MemberExchangeStep()
             }
@@ -155,7 +156,7 @@ struct AcceptedMember: MemberExchange {
     }
 }
 
-/// The side that calls, and authenticates by DIGEST-MD5.
+/// The connecting side of DIGEST-MD5 authentication.
 ///
 /// Source: SaslQuorumAuthLearner, ZooKeeper 3.9.5.
 struct CallingMember: MemberExchange {

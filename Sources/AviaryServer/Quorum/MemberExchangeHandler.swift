@@ -2,8 +2,8 @@ import AviaryKerberos
 import AviaryWire
 import NIOCore
 
-/// Leads a connection through an exchange that comes before the link's own messages, and goes. It reads by
-/// itself.
+/// Runs a handshake before the link's own messages, and then removes itself from the pipeline. It
+/// issues its own reads.
 final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
@@ -12,7 +12,7 @@ final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandle
     private let limit: TimeAmount
     private var bytes = ByteBuffer()
     private var deadline: Scheduled<Void>?
-    /// Another thread works out a step.
+    /// Whether another thread is computing a step.
     private var isWaiting = false
     /// Nil once it has been called.
     private var finished: ((Result<Void, MemberRefusal>) -> Void)?
@@ -20,8 +20,8 @@ final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandle
     /// More than an initial message and a packet.
     private static var maximumBytes: Int { KerberosAcceptor.maximumTokenBytes + (16 << 10) }
 
-    /// - Parameter finished: called once, on the loop. The link's handler is added within it, and gets
-    ///   whatever has come behind the exchange. After a failure the connection is closed.
+    /// - Parameter finished: called once, on the loop. The link's handler is added within it, and
+    ///   gets any bytes that followed the handshake. After a failure the connection is closed.
     init(
         _ exchange: any MemberExchange, within limit: TimeAmount,
         finished: @escaping (Result<Void, MemberRefusal>) -> Void
@@ -40,7 +40,8 @@ final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandle
         context.fireChannelActive()
     }
 
-    /// A channel may become active when this handler is there, or be so already, or both.
+    /// May be called twice: the channel can be active when the handler is added, become active
+    /// later, or both.
     private func begin(_ context: ChannelHandlerContext) {
         if deadline != nil { return }
         let channel = context.channel

@@ -47,7 +47,7 @@ final class MemberKerberos {
     private let loop: any EventLoop
     private let logger: Logger
     private var timer: Scheduled<Void>?
-    /// By the hosts of the members' lines, with `kerberos.canonicalizeHostNames`.
+    /// Keyed by the hosts in the server lines, if `kerberos.canonicalizeHostNames` is set.
     private var canonicalNames: [String: String] = [:]
     private var resolving: Set<String> = []
     /// By service; each is logged once.
@@ -70,11 +70,11 @@ final class MemberKerberos {
 
     func stop() { timer?.cancel() }
 
-    // MARK: Calling
+    // MARK: Outgoing connections
 
     /// Nil if this server does not call with Kerberos.
     ///
-    /// - Parameter host: where the server was reached, for one that is in no line.
+    /// - Parameter host: where the server was reached, used if it has no server line.
     func call(_ server: ServerID, at host: String) -> CallingKerberosMember? {
         settings.tickets.map { tickets in
             let service = service(at: members[server]?.principalHost ?? host)
@@ -122,7 +122,7 @@ final class MemberKerberos {
         }
     }
 
-    // MARK: Being called
+    // MARK: Incoming connections
 
     /// Nil if callers cannot use Kerberos.
     ///

@@ -7,37 +7,37 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// A port on which other members call, on one or more addresses. Whoever is let in has been through TLS
-/// and SASL, as far as they are asked for.
+/// Listens for other members on one or more addresses. Connections are passed on only after any
+/// required TLS and SASL handshakes.
 final class MemberListener {
-    /// More are waiting, or are here, than there may be.
+    /// The connection is refused, for example because there are too many.
     struct Refusal: Error {}
 
-    /// Adds a handler to a new connection, which reads nothing until it is set to; or throws, and the
-    /// connection is closed.
+    /// Adds a handler to a new connection, whose `autoRead` is off. If it throws, the connection is
+    /// closed.
     typealias Accept = (any Channel, @escaping MemberSecurity.Admission) throws -> Void
 
     private let loop: any EventLoop
     /// What the port is for, in messages.
     private let name: String
-    /// Of the process, if the port cannot be had.
+    /// The process's exit code if the port cannot be bound.
     private let exitCode: Int32
     private let keepAlive: Bool
-    /// Callers first say which server they are, and authenticate then.
+    /// Whether callers send their server id before they authenticate.
     private let isElection: Bool
     private let security: MemberSecurity
     private let limits: Limits
     private let accept: Accept
     private let logger: Logger
     private var channels: [any Channel] = []
-    /// Connections that are not through TLS yet.
+    /// Connections that are still in a TLS or SASL handshake.
     private var arrivals: Set<ObjectIdentifier> = []
     private var sparse = NoticePace(perMinute: 1)
 
-    /// What callers may cost before a link looks after them.
+    /// Limits on connections that have not been handed to a link yet.
     struct Limits {
         let arrivals: Int
-        /// For each part.
+        /// The timeout of each handshake.
         let handshake: TimeAmount
     }
 
@@ -57,13 +57,13 @@ final class MemberListener {
         self.accept = accept
     }
 
-    /// The ports that are open; of interest if the system was to choose.
+    /// The bound ports; useful if the system chose them.
     var ports: [Int] { channels.compactMap { $0.localAddress?.port } }
 
-    /// Listens on every address that this machine has of the endpoints.
+    /// Listens on each of the endpoints' addresses that is local to this machine.
     ///
-    /// Fails with a `LaunchError` if it has none, or one is taken, and with a `ListeningSockets.Failure`
-    /// if no name has an address; none is open then.
+    /// Fails with a `LaunchError` if it has none, or one is taken, and with a
+    /// `ListeningSockets.Failure` if no name has an address; none is open then.
     func open(
         _ endpoints: [PeerAddress.Endpoint], onAllAddresses: Bool
     ) -> EventLoopFuture<Void> {
@@ -87,7 +87,7 @@ final class MemberListener {
         channels = []
     }
 
-    /// One for each port; the host is for messages.
+    /// One wildcard endpoint for each port; the host is for messages.
     private static func everywhere(_ endpoints: [PeerAddress.Endpoint]) -> [PeerAddress.Endpoint] {
         Set(endpoints.map(\.port)).sorted().map { PeerAddress.Endpoint("::", $0) }
     }
@@ -118,7 +118,7 @@ final class MemberListener {
         guard let tls = security.tls else { return try admit(channel, nil) }
         try enter(channel)
         let id = ObjectIdentifier(channel)
-        // Members speak first, so silence is nobody's.
+        // A connecting member sends first, so a silent connection is not a member's.
         let deadline = loop.assumeIsolated().scheduleTask(in: tls.detectionTime) {
             channel.close(promise: nil)
         }

@@ -4,9 +4,9 @@ import AviaryDigests
 import AviaryWire
 import NIOCore
 
-/// How members prove to each other who they are by SASL (`quorum.auth.`).
+/// SASL authentication between members (`quorum.auth.*`).
 struct MemberSASL: Sendable {
-    /// As which user this server authenticates when it calls; nil: it does not.
+    /// The credentials for outgoing connections; nil if this server does not send a password.
     private let login: SASLUsers.Login?
     private let passwords: [ByteString: ByteString]
     /// Whether callers have to authenticate.
@@ -18,7 +18,7 @@ struct MemberSASL: Sendable {
     private static let realm = "zk-quorum-sasl-md5"
     private static let digestURI = "zookeeper-quorum/zk-quorum-sasl-md5"
 
-    /// Reads the JAAS file. Nil: members do without SASL.
+    /// Reads the JAAS file. Nil if members do not use SASL.
     init?(_ configuration: ServerConfiguration) throws(LaunchError) {
         let keys = configuration.encryption.memberSASL
         guard configuration.ensemble != nil, keys.isEnabled,

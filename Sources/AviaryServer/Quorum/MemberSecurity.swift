@@ -6,15 +6,15 @@ import Logging
 import NIOCore
 import Zab
 
-/// What this server demands of the other members before a link begins, and what it says when one does not
-/// meet it. It lives on the event loop of the links.
+/// The security requirements for links between members, and the messages logged when a peer fails
+/// them. Confined to the links' event loop.
 final class MemberSecurity {
-    /// Whether a caller may be this server; logs why not.
+    /// Whether a caller may use a given server id. Logs the reason if not.
     typealias Admission = (ServerID) -> Bool
 
-    /// Nil: members do without TLS.
+    /// Nil if members do not use TLS.
     let tls: MemberTLS?
-    /// Nil: members do without SASL.
+    /// Nil if members do not use SASL.
     let sasl: MemberSASL?
     /// Nil unless members use Kerberos.
     let kerberos: MemberKerberos?
@@ -33,7 +33,8 @@ final class MemberSecurity {
     private var found: [String: Set<ServerID>] = [:]
     private var notices: [String: Notices] = [:]
 
-    /// What was logged about one caller: the same reason once a minute, others a few times.
+    /// Rate-limits the log messages about one caller: the same reason once a minute, others a few
+    /// times.
     private struct Notices {
         private var reason = ""
         private var pace = NoticePace(perMinute: 1)
@@ -73,14 +74,14 @@ final class MemberSecurity {
 
     // MARK: Certificates
 
-    /// What the certificate of a caller must be for, before it has said which server it is.
+    /// The requirements for a caller's certificate before its server id is known.
     func expectationOfCallers(_ tls: MemberTLS) -> TLSExpectation {
         let isAnyone = !tls.comparesNames || tls.admitsJoiners
         let hosts = members.keys.sorted().flatMap { members[$0]?.hosts ?? [] }
         return TLSExpectation(roles: [.client], names: isAnyone ? nil : hosts)
     }
 
-    /// What the certificate of a server that this one calls must be for.
+    /// The requirements for the certificate of a server that this one connects to.
     func expectation(of server: ServerID, at host: String, _ tls: MemberTLS) -> TLSExpectation {
         let hosts = members[server]?.hosts ?? [host]
         return TLSExpectation(roles: [.server], names: tls.comparesNames ? hosts : nil)
@@ -99,7 +100,7 @@ final class MemberSecurity {
         }
     }
 
-    // MARK: What is logged
+    // MARK: Logging
 
     static let rolesAdvice =
         "members connect to each other, so they need a certificate for both clientAuth and serverAuth, or a key store with one "
@@ -107,9 +108,9 @@ final class MemberSecurity {
     static let hostsAdvice =
         "give it a certificate for that host, or set ssl.quorum.hostnameVerification=false here"
 
-    /// What to do about a connection that did not get through TLS.
+    /// Describes a failed TLS handshake, with a remedy.
     ///
-    /// - Parameter isCaller: the other side has called.
+    /// - Parameter isCaller: whether the other side initiated the connection.
     func text(of failure: TLSFailure, isCaller: Bool) -> String {
         let keyStore = tls?.context.settings.keyStore?.path ?? "the key store"
         let trustStore =
@@ -155,7 +156,7 @@ final class MemberSecurity {
         "it authenticates by SASL, and this server does not; set quorum.auth.enableSasl=true here before "
         + "quorum.auth.learnerRequireSasl=true there"
 
-    /// Logs why a member is not let in.
+    /// Logs why a member is rejected.
     ///
     /// - Parameter server: nil if it has not said who it is.
     func refuse(_ server: ServerID?, _ channel: any Channel, _ reason: String) {
@@ -171,15 +172,15 @@ final class MemberSecurity {
             metadata: metadata)
     }
 
-    // MARK: Who is where
+    // MARK: Members by address
 
-    /// This server has reached another.
+    /// Records the address at which a member was reached.
     func note(_ server: ServerID, on channel: any Channel) {
         guard members[server] != nil, let address = channel.remoteAddress?.ipAddress else { return }
         found[address, default: []].insert(server)
     }
 
-    /// Members that are at an address, as far as this server knows without asking anybody.
+    /// The members at an address, as far as is known without a DNS lookup.
     private func candidates(at address: String) -> String? {
         let listed = members.values.filter { $0.hosts.contains(address) }.map(\.id)
         let all = (found[address] ?? []).union(listed).filter { members[$0] != nil }

@@ -15,14 +15,14 @@ struct MemberTLS: Sendable {
     let admitsPlain: Bool
     /// Whether a certificate must be for the member's host (`ssl.quorum.hostnameVerification`).
     let comparesNames: Bool
-    /// Whether servers may call that are no members yet (`reconfigEnabled`).
+    /// Whether servers that are not members yet may connect (`reconfigEnabled`).
     let admitsJoiners: Bool
     private let allowsUnlisted: Bool
     private let clients: TLSContext?
-    /// How long a caller may take to say something.
+    /// How long a caller may take to send its first byte.
     let detectionTime: TimeAmount
 
-    /// Reads the files that the configuration names. Nil: members do without TLS.
+    /// Reads the files that the configuration names. Nil if members do not use TLS.
     init?(
         _ configuration: ServerConfiguration, _ clients: ClientPortTLS?, _ logger: Logger
     ) throws(LaunchError) {
@@ -39,9 +39,10 @@ struct MemberTLS: Sendable {
         self.clients = clients?.context
     }
 
-    /// Why a caller with a trusted certificate cannot be this server; nil: it can.
+    /// Why a caller with a trusted certificate may not use this server id; nil if it may.
     ///
-    /// Deviation: Apache lets in every certificate of the authority, and so a client too, which then gets all data.
+    /// Deviation: Apache accepts every certificate of the CA, even a client's, which then gets all
+    /// data.
     func refusal(
         of peer: TLSPeer, as server: ServerID, among members: [ServerID: PeerAddress]
     ) -> String? {

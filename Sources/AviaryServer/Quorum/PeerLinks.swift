@@ -6,8 +6,8 @@ import Logging
 import NIOCore
 import Zab
 
-/// This server's sockets to the other members: the election port and the quorum port. It carries out
-/// what a step orders, and tells what came of it; it decides nothing of the protocol.
+/// This server's sockets to the other members: the election port and the quorum port. It executes
+/// the state machine's effects and reports the resulting events, and makes no protocol decisions.
 ///
 /// It lives on one event loop: made there, and every method called there.
 final class PeerLinks {
@@ -34,7 +34,7 @@ final class PeerLinks {
     let security: MemberSecurity
     private let electionPort: MemberListener
     private let quorumPort: MemberListener
-    /// Where observers come while this server follows; see `ObserverMaster`.
+    /// Where observers connect while this server follows; see `ObserverMaster`.
     private let masterPort: MemberListener
     private let readLog: LogReading
     /// This server's line. While an address in it stays the same, so does a narrower one in `zoo.cfg`.
@@ -43,14 +43,15 @@ final class PeerLinks {
     var moveClientPorts:
         ((_ from: EnsembleConfiguration.Member?, _ to: EnsembleConfiguration.Member) -> Void)?
 
-    /// Where it is noted what waits for learners.
+    /// Collects statistics of the learners' send queues.
     var learnerQueues: LearnerQueues? {
         didSet { learners.queues = learnerQueues }
     }
 
     var learnerTraffic: [LearnerTraffic] { learners.traffic }
 
-    /// Where the members are, this one among them. What is connected stays so.
+    /// The members' addresses, including this server's. A change does not close existing
+    /// connections.
     var members: [PeerAddress] {
         didSet {
             let members = Self.byID(members)
@@ -61,9 +62,9 @@ final class PeerLinks {
     }
 
     /// - Parameters:
-    ///   - tls: nil: members do without, as with `sasl`.
-    ///   - deliver: called on the loop, never within `carryOut`, with what one read of a socket brought,
-    ///     or with what else happened since the last call.
+    ///   - tls: nil if members do not use it; likewise `sasl`.
+    ///   - deliver: called on the loop, never within `carryOut`, with what one read of a socket
+    ///     brought, or with what else happened since the last call.
     init(
         own: ServerID, members: [PeerAddress], _ settings: PeerLinkSettings, tls: MemberTLS? = nil,
         sasl: MemberSASL? = nil, on loop: any EventLoop, logger: Logger,
@@ -140,7 +141,7 @@ final class PeerLinks {
         leader.drop()
     }
 
-    /// Those members of a list to which there is no connection between the election ports.
+    /// The given members to which there is no election connection.
     func missing(of servers: [ServerID]) -> [ServerID] {
         servers.filter { $0 != own && !election.isFound($0) }
     }
@@ -202,7 +203,7 @@ final class PeerLinks {
         }
     }
 
-    /// Members on one machine may have the same port for it, so only who follows opens it.
+    /// Members on one machine may share this port number, so only a follower opens it.
     private func openMasterPort() {
         guard let address = members.first(where: { $0.id == own }) else { return }
         let port = settings.observerMasterPort
@@ -215,7 +216,7 @@ final class PeerLinks {
             }
     }
 
-    /// A server that is no member any more stays where it was, until somebody stops it.
+    /// A server that is no longer a member keeps its addresses until it is stopped.
     private func configure(_ membership: Membership) {
         let next = membership.peerAddresses(
             observerMasterPort: settings.observerMasterPort, known: members)

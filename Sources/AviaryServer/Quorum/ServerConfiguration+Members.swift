@@ -5,7 +5,8 @@ import AviaryWire
 import Zab
 
 extension ServerConfiguration {
-    /// Takes over the members that were stored with the data, and this server's client addresses among them.
+    /// Adopts the members that were stored with the data, and this server's client addresses among
+    /// them.
     mutating func adopt(_ membership: StoredMembership?) {
         guard let membership else { return }
         let before = ensemble?.member(core.server)

@@ -2,7 +2,7 @@ import AviaryConfiguration
 import AviaryWire
 import NIOCore
 
-/// What came of a `StatusRequest`.
+/// The outcome of a `StatusRequest`.
 package enum MemberStatus: Sendable {
     /// By four letter word.
     case answers([String: String])

@@ -13,25 +13,25 @@ package struct Epochs: Hashable, Sendable {
     }
 }
 
-/// Where a member of an ensemble keeps which epochs it is in and has accepted: in decimal digits, and
-/// nothing else.
+/// The files with a member's current and accepted epochs. Each holds only a decimal number.
 ///
-/// A member appends the first entries of an epoch, syncs them, and then saves the epoch as current; it
-/// has saved it as accepted long before. So the log can be ahead of `currentEpoch`. A member that has an
-/// entry of an epoch has all that came before the epoch, so then that epoch is the current one. That the
-/// files and the log are of the same server, and of the same time, shows in `acceptedEpoch`: it is never
-/// behind the log.
+/// A member appends the first entries of an epoch, syncs them, and then saves the epoch as current;
+/// it has saved it as accepted long before. So the log can be ahead of `currentEpoch`. A member
+/// that has an entry of an epoch has all that came before the epoch, so then that epoch is the
+/// current one. `acceptedEpoch` is never behind the log, unless the files and the log come from
+/// different servers or times.
 ///
-/// Apache's server starts on such a directory only if `currentEpoch.tmp` names the epoch to enter, which
-/// is why `announce` writes it. Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5.
+/// Apache's server starts on such a directory only if `currentEpoch.tmp` names the epoch to enter,
+/// which is why `announce` writes it. Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5.
 package enum EpochFiles {
     private static let current = "currentEpoch"
     static let accepted = "acceptedEpoch"
     /// The epoch of the log, where that is later than the current one.
     private static let announced = "currentEpoch.tmp"
-    /// Tells a member's directory, whose epochs must not be missing, from a standalone server's.
+    /// A marker file that distinguishes a member's directory, which must have epoch files, from a
+    /// standalone server's.
     package static let member = "member"
-    /// The current epoch, which is raised after the accepted one, first.
+    /// `currentEpoch` comes first here, although it is raised after `acceptedEpoch`.
     package static let names = [current, accepted]
 
     /// Enough for any number.
@@ -48,14 +48,16 @@ package enum EpochFiles {
 
     // MARK: Loading
 
-    /// The epochs of a member whose log ends with a zxid. They are to be saved, which puts right what
-    /// was missing.
+    /// The epochs of a member whose log ends with a zxid. The caller must save them, which
+    /// recreates missing files.
     ///
     /// Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5. Deviation: files that say -1, which Apache
-    /// writes for an empty database that it does not trust, count as missing as long as it is empty.
+    /// writes for an empty database that it does not trust, count as missing as long as it is
+    /// empty.
     ///
     /// - Parameter last: zero or less if the database is empty.
-    /// - Throws: `corrupt` if the files cannot belong to this log, `missing` if a member's are gone.
+    /// - Throws: `corrupt` if the files cannot belong to this log, `missing` if a member's are
+    ///   gone.
     package static func load<Files: FileSystem & ~Copyable>(
         last: Zxid, in files: borrowing Files
     ) throws(StorageError) -> Epochs {
@@ -96,7 +98,8 @@ package enum EpochFiles {
     }
 
     /// A standalone server that becomes a member has no epochs yet, and neither has a copy of some
-    /// server's logs and snapshots. A member that was one before has forgotten them.
+    /// server's logs and snapshots. A directory that was a member's before has lost them, which is
+    /// an error.
     private static func checkThatNoneIsLost<Files: FileSystem & ~Copyable>(
         _ name: String, _ files: borrowing Files
     ) throws(StorageError) {
@@ -128,7 +131,8 @@ package enum EpochFiles {
         return (epoch...accepted).contains(announced) ? announced : epoch
     }
 
-    /// As `epoch`, but what is no number ends the start: a lost epoch may not be taken for none.
+    /// As `epoch`, but a file without a number fails the startup: a corrupt epoch must not be
+    /// treated as absent.
     private static func number<Files: FileSystem & ~Copyable>(
         _ name: String, in files: borrowing Files
     ) throws(StorageError) -> Int64? {
@@ -145,13 +149,12 @@ package enum EpochFiles {
 
     // MARK: Saving
 
-    /// Returns when both would outlive a crash, the accepted epoch before the current one. What the
-    /// disk has is never lowered: its current epoch may have been raised by `announce`.
+    /// Returns when both are durable, the accepted epoch before the current one. What the disk has
+    /// is never lowered: its current epoch may have been raised by `announce`.
     ///
     /// After an error it is not known what the files hold, and no other epochs than these may be
-    /// saved or told to anyone.
-    /// Source: QuorumPeer.writeLongToFile and AtomicFileOutputStream, ZooKeeper 3.9.5, which do not
-    /// sync the directory.
+    /// saved or reported. Source: QuorumPeer.writeLongToFile and AtomicFileOutputStream, ZooKeeper
+    /// 3.9.5, which do not sync the directory.
     package static func save<Files: FileSystem & ~Copyable>(
         accepted: Int64, current: Int64, in files: inout Files
     ) throws(StorageError) {
@@ -185,7 +188,7 @@ package enum EpochFiles {
             try files.replace(name, with: "\(epoch)")
             isSynced = true
         }
-        // An earlier attempt may have come so far and no further.
+        // An earlier attempt may have replaced the files, but not synced the directory.
         if !isSynced { try files.syncDirectory() }
     }
 

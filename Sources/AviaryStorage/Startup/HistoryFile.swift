@@ -1,6 +1,7 @@
 package import AviaryWire
 
-/// Where a member keeps its history id: one line with the id, the epoch that drew it, and a checksum.
+/// Where a member keeps its history id: one line with the id, the epoch that generated it, and a
+/// checksum.
 package enum HistoryFile {
     package static let name = "history"
     private static let maximumByteCount = 128
@@ -17,7 +18,7 @@ package enum HistoryFile {
         return text == line(id) ? id : nil
     }
 
-    /// Returns when it would outlive a crash.
+    /// Returns when the file is durable.
     package static func save<Files: FileSystem & ~Copyable>(
         _ id: HistoryID, in files: inout Files
     ) throws(StorageError) {

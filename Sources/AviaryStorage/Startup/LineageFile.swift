@@ -18,8 +18,8 @@ package enum LineageFile {
     /// Far more than `Lineage.maximumCount` lines need.
     private static let maximumByteCount = 16_384
 
-    /// Nil if there is none, or it is not understood: then nothing is known, as of a directory of
-    /// Apache's.
+    /// Nil if the file is missing or malformed. Nothing is known then, as with a directory written
+    /// by Apache.
     package static func load<Files: FileSystem & ~Copyable>(
         last: Zxid, named name: String = name, in files: borrowing Files
     ) throws(StorageError) -> LogSummary? {
@@ -63,7 +63,7 @@ package enum LineageFile {
         text.hasPrefix("0x") ? UInt64(text.dropFirst(2), radix: 16) : nil
     }
 
-    /// Returns when it would outlive a crash.
+    /// Returns when the file is durable.
     package static func save<Files: FileSystem & ~Copyable>(
         _ summary: LogSummary, named name: String = name, in files: inout Files
     ) throws(StorageError) {
@@ -74,7 +74,8 @@ package enum LineageFile {
             name, with: line(summary.committed) + "checksum \(checksum(of: epochs))\n" + epochs)
     }
 
-    /// Notes what is committed, in the file that is there. Only a crash of the machine may lose it.
+    /// Overwrites the commit point in the existing file, without a sync. Only a crash of the
+    /// machine can lose it.
     package static func note<Files: FileSystem & ~Copyable>(
         committed: Zxid, in files: inout Files
     ) throws(StorageError) {

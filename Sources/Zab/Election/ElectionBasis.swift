@@ -1,9 +1,9 @@
 import AviaryWire
 
-/// Voters that take part in an election or in discovery, and what they can vouch for.
+/// The voters that take part in an election or in discovery, and the state of their data.
 struct Attendance {
     let verifier: QuorumVerifier
-    /// With a summary, unless the voter is Apache's.
+    /// The summary is nil for an Apache server.
     let present: [(id: ServerID, summary: LogSummary?)]
 
     init(_ servers: [(id: ServerID, summary: LogSummary?)], in verifier: QuorumVerifier) {

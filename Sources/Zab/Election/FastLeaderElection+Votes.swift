@@ -20,13 +20,13 @@ extension FastLeaderElection {
         if membership.isVoter, heard.state == .looking, heard.electionEpoch == round,
             vote.isBetter(than: cast.vote, in: membership.verifier)
         {
-            // It began to look after this vote was sent, and has missed it.
+            // The sender entered LOOKING after this server's vote was sent, and missed it.
             effects.append(.send(notification, to: sender))
         }
         if finalizeAt != nil {
             // Apache's servers restart the wait at each vote, and this one keeps step with them.
             if heard.summary == nil { finalizeAt = now.adding(milliseconds: settings.finalizeWait) }
-            // Only a better vote delays a decision that is as good as made.
+            // Once a quorum agrees, only a better vote delays the decision.
             guard
                 cast.vote.isBetter(than: vote, in: membership.verifier)
                     || cast.agrees(with: ownCast)
@@ -63,8 +63,8 @@ extension FastLeaderElection {
         judge(at: now, into: &effects)
     }
 
-    /// A voter abstains, or has gone over to a candidate that this server does not back, so its earlier vote no
-    /// longer counts.
+    /// A voter abstains, or has switched to a candidate that this server does not support, so its
+    /// earlier vote no longer counts.
     private mutating func withdrawVote(of sender: ServerID, for cast: CastVote) {
         guard cast.electionEpoch >= round else { return }
         tally.record(cast, of: sender)
@@ -93,7 +93,7 @@ extension FastLeaderElection {
         }
     }
 
-    // MARK: Votes of those that have a leader
+    // MARK: Votes from FOLLOWING and LEADING servers
 
     /// Source: FastLeaderElection.receivedFollowingNotification, ZooKeeper 3.9.5.
     private mutating func join(
@@ -118,7 +118,8 @@ extension FastLeaderElection {
     ///
     /// Source: FastLeaderElection.checkLeader, ZooKeeper 3.9.5.
     private func isSettled(_ cast: CastVote, by tally: VoteTally) -> Bool {
-        // Those that are only proposed may need this server to decide, which has no leader yet.
+        // Only current voters count: proposed ones may need this server, which has no leader yet,
+        // to reach a quorum.
         guard membership.verifier.current.isQuorum(tally.servers(agreeingWith: cast))
         else { return false }
         if cast.vote.leader == settings.server { return cast.electionEpoch == round }

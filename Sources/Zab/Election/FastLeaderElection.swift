@@ -1,16 +1,17 @@
 package import AviaryWire
 
-/// Finds a server whom a quorum wants to lead; then answers those that still look for one.
+/// Elects a leader, and afterwards answers servers that are still LOOKING.
 ///
 /// Source: FastLeaderElection.lookForLeader and WorkerReceiver.run, ZooKeeper 3.9.5. A vote for
-/// oneself is counted at once instead of being sent through a queue. Deviations: better votes are not
-/// waited for where nobody is left who could cast one; a server that casts a worse vote in this round is
-/// answered at once; and incoming votes do not put off the next broadcast. In ZooKeeper, a server that has missed
-/// all votes of the round and asks a little more often than the others keeps them from ever answering.
+/// oneself is counted at once instead of being sent through a queue. Deviations: the finalize wait
+/// is skipped if no voter is left that could cast a better vote; a server that casts a worse vote
+/// in this round is answered at once; and incoming votes do not postpone the next broadcast. In
+/// ZooKeeper, a server that has missed all votes of the round and asks a little more often than the
+/// others keeps them from ever answering.
 package struct FastLeaderElection: Hashable, Sendable {
     package enum Event: Hashable, Sendable {
         case received(Notification, from: ServerID)
-        /// There is no connection to a server any more, or there is one.
+        /// The election connection to a server went down, or came up.
         case lost(ServerID)
         case found(ServerID)
         case deadlinePassed
@@ -25,33 +26,33 @@ package struct FastLeaderElection: Hashable, Sendable {
     let settings: QuorumSettings
     /// A copy of `DurableState`'s, as of the last event.
     var membership: Membership
-    /// This server's log, likewise.
+    /// This server's log summary, as of the last event.
     var own = LogSummary(last: .zero, committed: .zero)
     /// This server's epoch and last zxid when the election began.
     private(set) var position = Vote.nobody
     var peers = KnownPeers()
-    /// Kept over all rounds of the process's life, and not beyond it.
+    /// The logical clock. It is kept across elections, but not across restarts.
     package var round: Int64 = 0
     package var state = Notification.State.looking
-    /// What this server wants; once the state is not `looking`, what was decided.
+    /// This server's current vote; once the state is not `looking`, the elected leader.
     package var vote = Vote.nobody
     private(set) var initialVote = Vote.nobody
     /// Votes of this round.
     var tally = VoteTally()
-    /// Votes of servers that have a leader already, of whichever round.
+    /// Votes from FOLLOWING and LEADING servers, from any round (ZooKeeper's `outofelection`).
     var established = VoteTally()
-    /// When the vote is decided unless a better one comes.
+    /// When the current vote wins, unless a better one arrives.
     var finalizeAt: Instant?
     var resendAt: Instant?
     private(set) var startedAt = Instant(milliseconds: 0)
     private var interval: Int64 = 0
     private(set) var isAbstaining = false
-    /// Until when this server lets others go first.
+    /// Until when this server refrains from voting for itself.
     private(set) var yieldsUntil: Instant?
     var failed = FailedLeaders()
-    /// Whether the last role ended before it served, so that what is known of the others is recent.
+    /// Whether the last role ended before it served, in which case `peers` is recent.
     var hasFailedToFollow = false
-    /// Leaders that this server would not follow, and their epochs.
+    /// Leaders that this server refused to follow, and their epochs.
     var refused: [ServerID: Int64] = [:]
     /// Whether a reconfiguration has named the leader.
     private(set) var isAppointment = false
@@ -59,7 +60,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     private var conflicting: Set<ServerID> = []
     /// Whether a conflicting voter has a leader, while this server has none.
     private(set) var isExcluded = false
-    /// Servers without a vote that were answered while looking, and when.
+    /// Non-voters that were answered while looking, and when.
     private var answered: [ServerID: Instant] = [:]
     private static let maximumAnswers = 256
 
@@ -74,9 +75,9 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// Begins a new round.
     ///
     /// - Parameters:
-    ///   - lastZxid: the end of the log, as far as it would outlive a crash.
+    ///   - lastZxid: the end of the log, as far as it is durable.
     ///   - summary: nil if only the log's end is known.
-    ///   - yields: whether others are to go first, for a while.
+    ///   - yields: whether to prefer other candidates for a while.
     package mutating func start(
         lastZxid: Zxid, currentEpoch: Int64, summary: LogSummary? = nil, yields: Bool = false,
         at now: Instant, into effects: inout [Effect]
@@ -92,7 +93,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         vote(in: round &+ 1, at: now, into: &effects)
     }
 
-    /// A reconfiguration names the leader, so that nobody is asked.
+    /// Adopts the leader that a reconfiguration designated, without an election.
     ///
     /// Source: QuorumPeer.updateVote, ZooKeeper 3.9.5.
     mutating func appoint(_ vote: Vote, into effects: inout [Effect]) {
@@ -100,7 +101,8 @@ package struct FastLeaderElection: Hashable, Sendable {
         decide(vote, into: &effects)
     }
 
-    /// The leader is followed, or leads: from now on all its servers name the same epoch.
+    /// Updates the vote once this server serves, so that the leader and its learners all report the
+    /// same epoch.
     ///
     /// Source: QuorumPeer.updateElectionVote, ZooKeeper 3.9.5.
     package mutating func confirm(epoch: Int64) {
@@ -155,7 +157,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         judge(at: now, into: &effects)
     }
 
-    /// Starts or stops abstaining, and then goes through the others' votes again.
+    /// Starts or stops abstaining, and then reprocesses the other servers' votes.
     ///
     /// - Returns: whether it did.
     @discardableResult
@@ -187,8 +189,8 @@ package struct FastLeaderElection: Hashable, Sendable {
         }
     }
 
-    /// A server that votes on nothing may still ask. While nothing is decided, two that both look
-    /// would answer each other forever, so then it is answered once an interval.
+    /// Answers a notification from a non-voter. Two LOOKING servers would answer each other
+    /// forever, so until a leader is elected each non-voter gets one answer per interval.
     private mutating func answerNonVoter(
         _ sender: ServerID, at now: Instant, into effects: inout [Effect]
     ) {

@@ -1,16 +1,17 @@
 import AviaryWire
 
-/// What a member has heard from the other voters.
+/// What a member knows about the other voters.
 struct KnownPeers: Hashable, Sendable {
-    /// The latest of each, also from earlier elections.
+    /// Each voter's latest summary, possibly from an earlier election.
     private(set) var summaries: [ServerID: LogSummary] = [:]
-    /// The latest vote of each in this election.
+    /// Each voter's latest vote in this election.
     var votes: [ServerID: Notification] = [:]
-    /// Those that announce no `leaderTimeout`: Apache's, and those of early releases.
+    /// Voters that announce no `leaderTimeout`: Apache servers and early Aviary releases.
     private(set) var legacy: Set<ServerID> = []
-    /// Those without a connection to their election port.
+    /// Voters with no election connection.
     var unreachable: Set<ServerID> = []
-    /// From when on a quorum of new voters may found an ensemble. Nil: never, or a server with data has been seen.
+    /// When a quorum of new voters may begin to found an ensemble. Nil if it never may, or a server
+    /// with data has been seen.
     var foundingAt: Instant?
 
     mutating func record(_ vote: Notification, from sender: ServerID) {

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// Who should lead, and why: the epoch and the end of its history.
+/// A candidate for leader, with its epoch and last zxid.
 package struct Vote: Hashable, Sendable {
     package var leader: ServerID
     package var zxid: Zxid
@@ -12,7 +12,7 @@ package struct Vote: Hashable, Sendable {
         self.peerEpoch = peerEpoch
     }
 
-    /// What a server proposes that cannot be elected: anyone else.
+    /// The initial vote of a server that cannot be elected. It ranks below every candidate.
     ///
     /// Source: FastLeaderElection.getInitId and its siblings, ZooKeeper 3.9.5.
     package static let nobody = Vote(
@@ -25,14 +25,14 @@ package struct Vote: Hashable, Sendable {
     }
 }
 
-/// A vote as it was heard: in which round, and in which state its sender was.
+/// A received vote, with its sender's round and state.
 struct CastVote: Hashable, Sendable {
     var vote: Vote
     var electionEpoch: Int64
     var state: Notification.State
     var version: Int32
 
-    /// Servers that have found their leader agree on who it is, not on how they found it.
+    /// Between servers that have a leader, the round and the zxid are not compared.
     ///
     /// Source: Vote.equals, ZooKeeper 3.9.5.
     func agrees(with other: CastVote) -> Bool {

@@ -7,27 +7,29 @@ enum VoteVerdict: Hashable, Sendable {
     case notAVoter
     /// Its sender or its candidate has another history.
     case conflict
-    /// It is for this server, with a log that this server has since lost.
+    /// It names this server, with a zxid that this server's log no longer reaches.
     case obsolete
-    /// Its candidate has just failed this server.
+    /// This server has just failed to follow its candidate.
     case passedOver
-    /// This server yields, but not to a shorter log.
+    /// This server is yielding to other candidates, but this one has a shorter log.
     case behind
 }
 
-/// Leaders that have failed this voter one after the other. Each would win again with the same log, although
-/// its disk or its quorum port may be the cause.
+/// Leaders that this voter has failed to follow, in a row. Each would be reelected with the same
+/// log, although its disk or its quorum port may be at fault.
 struct FailedLeaders: Hashable, Sendable {
-    /// The latest last.
+    /// Oldest first.
     var servers: [ServerID] = []
     var passedOverUntil = Instant(milliseconds: .min)
 }
 
-/// Whose votes count, and what this server votes for by itself; see "Elections" in docs/protocol.md.
+/// Whose votes count, and what this server votes for initially; see "Elections" in
+/// docs/protocol.md.
 extension FastLeaderElection {
     func verdict(on heard: Notification, from sender: ServerID, at now: Instant) -> VoteVerdict {
         let (vote, verifier) = (Vote(heard), membership.verifier)
-        // A server that is to vote soon, and does not know it, has a round all the same.
+        // A newly added voter that does not know of its promotion votes for nobody, but its round
+        // still counts.
         let isForNobody = vote.leader == Vote.nobody.leader
         guard verifier.voters.contains(sender), isForNobody || verifier.voters.contains(vote.leader)
         else { return .notAVoter }
@@ -62,7 +64,7 @@ extension FastLeaderElection {
         return basis == nil || basis == .quorum && !areAllLooking || hasConflict
     }
 
-    /// This server, and the voters that it hears in this election.
+    /// This server, and the reachable voters that have voted in this election.
     var attendance: Attendance {
         let heard = membership.verifier.voters.filter {
             $0 == settings.server || peers.votes[$0] != nil && !peers.unreachable.contains($0)
@@ -86,7 +88,7 @@ extension FastLeaderElection {
         peers.summaries[server]?.conflicts(with: own) == true && settings.applies(.candidateCheck)
     }
 
-    /// A failed leader is passed over only if the others can do without it.
+    /// A failed leader is skipped only if the others form a quorum without it.
     func passesOver(_ server: ServerID, at now: Instant) -> Bool {
         guard let index = failed.servers.lastIndex(of: server), failed.passedOverUntil > now
         else { return false }
@@ -97,8 +99,9 @@ extension FastLeaderElection {
             .basis(mayFound: false) == .quorum
     }
 
-    /// A voter that is only proposed may be ahead of all current voters, so that it can follow none of
-    /// them. It stands if a quorum of both configurations has the proposal, and so can elect it.
+    /// A voter that is only proposed may be ahead of all current voters, so that it can follow none
+    /// of them. It becomes a candidate if a quorum of both configurations has the proposal, and so
+    /// can elect it.
     private var mustLeadAsProposedVoter: Bool {
         guard let version = membership.proposed?.version, hasFailedToFollow else { return false }
         let verifier = membership.verifier

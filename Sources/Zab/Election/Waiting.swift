@@ -1,15 +1,17 @@
 package import AviaryWire
 
 extension QuorumPeer {
-    /// Why the voters that a member hears may not elect a leader, where their number alone does not explain it.
+    /// Why the reachable voters cannot elect a leader, for reasons other than being too few.
     package enum Waiting: Hashable, Sendable {
         /// Recovering voters do not count, so absent ones are needed.
         case voters(absent: [ServerID], recovering: [ServerID])
-        /// No voter has data. `until`: when a quorum of them goes on without the absent ones; nil: never.
+        /// No voter has data. `until`: when a quorum of them proceeds without the absent ones; nil:
+        /// never.
         case founding(absent: [ServerID], until: Instant?)
         /// With `joinOnly`, and no voter has data.
         case ensembleToJoin(absent: [ServerID])
-        /// All voters are there, and these may have the only copy of a write in their damaged files.
+        /// All voters are present, and these may have the only copy of a write in their damaged
+        /// files.
         case damaged([ServerID])
         /// The voters have different histories.
         case conflict

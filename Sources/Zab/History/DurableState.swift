@@ -1,22 +1,23 @@
 import AviaryWire
 
-/// What the disk holds of this member, and what it has been ordered to hold.
+/// This member's persistent state, and the writes to it that are pending.
 ///
-/// A step is not answered for before it would outlive a crash, so whoever orders something here
-/// waits for the event that says so.
+/// Nothing is acknowledged before it is durable, so a caller that requests a write waits for its
+/// completion event.
 struct DurableState: Sendable {
-    /// The end of the log, with what is not yet safe.
+    /// The end of the log, including entries that are not yet durable.
     private(set) var appended: Zxid
-    /// The end of the log, as far as it would outlive a crash.
+    /// The last durable zxid.
     private(set) var persisted: Zxid
-    /// The end of what the tree holds.
+    /// The last zxid applied to the tree.
     private(set) var applied: Zxid
     /// The highest epoch that this member has agreed to follow.
     private(set) var acceptedEpoch: Int64
     /// The last epoch that was saved as entered; see `historyEpoch`.
     private(set) var currentEpoch: Int64
     private(set) var history: ProposalHistory
-    /// The zxid of the snapshot that the log begins with: nothing before it can be gone back to.
+    /// The zxid of the snapshot that the log begins with: the log cannot be truncated to an earlier
+    /// one.
     private(set) var floor: Zxid
     /// The epochs that the log's entries come from, and the one that is about to be entered.
     private(set) var lineage: Lineage
@@ -24,9 +25,9 @@ struct DurableState: Sendable {
     private(set) var historyID: HistoryID?
     /// Everything up to here is known to be committed; with a counter of 0, that its epoch is.
     private(set) var committed: Zxid
-    /// How much of that the disk was told.
+    /// The last commit point that was sent to the disk.
     private var notedCommitted: Zxid
-    /// Who the members are. What an election and a tally go by is read here.
+    /// The configurations that elections and quorums use.
     private(set) var membership: Membership
     var condition: DataCondition
     /// The last epoch in which this process has served.
@@ -38,7 +39,7 @@ struct DurableState: Sendable {
     /// False in a standalone server, which has no learners.
     var keepsHistory = true
     private var saving: Epochs?
-    /// The log is being cut, or replaced by a snapshot.
+    /// The log is being truncated, or replaced by a snapshot.
     private var isReplacing = false
 
     private struct Epochs: Sendable {
@@ -57,8 +58,8 @@ struct DurableState: Sendable {
         appended = recovered.lastZxid
         persisted = recovered.lastZxid
         applied = recovered.lastZxid
-        // A crash may fall between the first entry of an epoch and the saving of the epoch: who has
-        // that entry has all that came before the epoch, so it is entered.
+        // A crash may fall between the first entry of an epoch and the saving of the epoch: a log
+        // with that entry has the whole history before the epoch, so the epoch counts as entered.
         currentEpoch = max(recovered.currentEpoch, Self.epoch(of: recovered.lastZxid))
         acceptedEpoch = max(recovered.acceptedEpoch, currentEpoch)
         floor = recovered.floor
@@ -146,13 +147,13 @@ struct DurableState: Sendable {
         }
     }
 
-    /// Whether nothing is left that was ordered and not done.
+    /// Whether no disk operation is pending.
     var isQuiet: Bool { persisted == appended && saving == nil && !isReplacing }
 
-    // MARK: Orders
+    // MARK: Disk requests
 
     mutating func append(_ proposal: Proposal, into effects: inout [QuorumPeer.Effect]) {
-        // Who has it in its log goes by it.
+        // A configuration counts for quorums as soon as it is logged.
         if let next = proposal.configuration { propose(next, into: &effects) }
         hasAppended(proposal)
         effects.append(.append(proposal))
@@ -163,7 +164,7 @@ struct DurableState: Sendable {
         precondition(!isReplacing, "a log that is replaced is not added to")
         precondition(proposal.zxid > appended, "a log only grows at its end")
         if let last = lineage.epochs.last, last.number < Int64(proposal.zxid.epoch) {
-            // From the history of a leader that does not tell its lineage.
+            // From the history of a leader that does not send its lineage.
             lineage.enter(Int64(proposal.zxid.epoch), after: appended)
         }
         appended = proposal.zxid
@@ -175,7 +176,7 @@ struct DurableState: Sendable {
         save(Epochs(accepted: epoch, current: currentEpoch), into: &effects)
     }
 
-    /// - Parameter end: that of the history with which the epoch begins for this member.
+    /// - Parameter end: the last zxid of the history with which this member enters the epoch.
     mutating func enter(
         _ epoch: Int64, with end: Zxid, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -193,7 +194,7 @@ struct DurableState: Sendable {
         effects.append(.noteEnsembleExists)
     }
 
-    /// Takes over the lineage of the history that this member is about to get, or to lead with. It is
+    /// Adopts the lineage of the history that this member is about to get, or to lead with. It is
     /// on the disk before anything of that history is.
     ///
     /// - Parameter history: nil keeps the id that this member has.
@@ -223,12 +224,13 @@ struct DurableState: Sendable {
         committed = max(committed, Zxid(epoch: epoch), applied)
     }
 
-    /// The log is a part of its leader's history, of which this is committed.
+    /// Records the leader's commit point. The log must be a prefix of that leader's history.
     mutating func hasHeard(committed zxid: Zxid) {
         committed = max(committed, min(zxid, persisted))
     }
 
-    /// Has the disk note, now and then, what is committed. It need not outlive a crash of the machine.
+    /// Records the commit point on disk; called periodically. The record need not survive a crash
+    /// of the machine.
     mutating func noteCommitted(into effects: inout [QuorumPeer.Effect]) {
         guard let logged = commitPoint, logged > notedCommitted else { return }
         notedCommitted = logged
@@ -265,7 +267,7 @@ struct DurableState: Sendable {
         precondition(zxid <= applicable || zxid.beginsEpoch, "only what is safe is applied")
         applied = max(applied, zxid)
         committed = max(committed, zxid)
-        // What leaves the history is read from the log.
+        // Entries trimmed from memory must be readable from the log.
         history.trim(committed: min(zxid, persisted))
         effects.append(.commit(upTo: zxid))
     }
@@ -287,7 +289,7 @@ struct DurableState: Sendable {
             servedEpoch ?? 0 <= acceptedEpoch, "a member serves in an epoch that it accepted")
     }
 
-    // MARK: What is done
+    // MARK: Disk completions
 
     mutating func hasPersisted(_ zxid: Zxid) {
         precondition(zxid <= appended, "only what was appended is persisted")
@@ -327,16 +329,16 @@ struct DurableState: Sendable {
 // MARK: Members
 
 extension DurableState {
-    /// From now on a decision needs those who decide in this configuration as well.
+    /// Proposes a configuration: from now on a commit also needs a quorum of it.
     mutating func propose(
         _ next: EnsembleConfiguration, into effects: inout [QuorumPeer.Effect]
     ) {
         if membership.propose(next) { announceMembers(into: &effects) }
     }
 
-    /// The configuration is decided.
+    /// Commits a configuration.
     ///
-    /// - Returns: whether it is news.
+    /// - Returns: whether the membership changed.
     @discardableResult
     mutating func activate(
         _ next: EnsembleConfiguration, overrules: Bool = false,
@@ -347,14 +349,14 @@ extension DurableState {
         return isNews
     }
 
-    /// Has no other proposal than a leader.
+    /// Replaces the proposed configuration with the leader's.
     mutating func agree(
         on latest: EnsembleConfiguration?, into effects: inout [QuorumPeer.Effect]
     ) {
         if membership.agree(on: latest) { announceMembers(into: &effects) }
     }
 
-    /// Forgets a proposed configuration that a crash has kept from the log.
+    /// Forgets a proposed configuration whose transaction did not reach the log before a crash.
     mutating func withdrawLostProposal(into effects: inout [QuorumPeer.Effect]) {
         guard let proposed = membership.proposed, proposed.version > appended else { return }
         agree(on: nil, into: &effects)
@@ -366,8 +368,8 @@ extension DurableState {
 }
 
 extension LogSummary {
-    /// Whether the disk's word of the past belongs to the log that was found. A server of Apache that
-    /// had the directory in between does not keep it up to date.
+    /// Whether the stored summary matches the recovered log. An Apache server that used the
+    /// directory in between does not update it.
     fileprivate func isOf(_ recovered: QuorumPeer.Recovered, in currentEpoch: Int64) -> Bool {
         let isKnown = committed <= recovered.lastZxid || committed <= Zxid(epoch: currentEpoch)
         return isKnown && (lineage.epochs.last?.number ?? currentEpoch) >= currentEpoch

@@ -31,8 +31,9 @@ extension Lineage {
 }
 
 extension LogSummary {
-    /// The least that a server has if only the end of its log and its epoch are known: nothing is proposed in an
-    /// epoch before a quorum has entered it. A standalone server, whose epoch is 0, commits all that it logs.
+    /// The most conservative summary if only the end of its log and its epoch are known: nothing is
+    /// proposed in an epoch before a quorum has entered it. A standalone server, whose epoch is 0,
+    /// commits all that it logs.
     package init(logEndingWith last: Zxid, in currentEpoch: Int64) {
         let logged = Zxid(epoch: Int64(last.epoch))
         self.init(last: last, committed: last <= .zero ? .zero : last.epoch == 0 ? last : logged)
@@ -43,7 +44,8 @@ extension LogSummary {
         }
     }
 
-    /// What the sender of a vote has, as it says itself or as its vote for itself shows.
+    /// The summary of a vote's sender: the one that it sent, or one inferred from its vote for
+    /// itself.
     init?(of server: ServerID, in vote: Notification) {
         if let summary = vote.summary {
             self = summary
@@ -55,7 +57,7 @@ extension LogSummary {
         }
     }
 
-    /// Apache's servers cannot say, and count as complete.
+    /// Apache servers do not report this, and count as complete.
     var standing: Standing {
         let isBlank = leaderTimeout != nil && last <= .zero && lineage.epochs.isEmpty
         return status?.standing ?? (isBlank ? .recovering : .complete)
@@ -69,7 +71,7 @@ extension LogSummary {
     /// The last epoch that it has entered.
     var epoch: Int64 { lineage.epochs.last?.number ?? 0 }
 
-    /// The id, once a transaction proves that the epoch which drew it was established.
+    /// The id, once a transaction proves that the epoch which generated it was established.
     var establishedHistory: HistoryID? {
         history.flatMap { last > .zero && last >= Zxid(epoch: $0.epoch) ? $0 : nil }
     }
@@ -119,8 +121,8 @@ extension LogSummary {
         return zxid <= last && epochs[(index + 1)...].allSatisfy { zxid <= $0.base }
     }
 
-    /// Whether a server with another log may follow a leader with this one: both are of one history, and this
-    /// one has all that the other knows to be committed.
+    /// Whether a server with another log may follow a leader with this one: they share a history,
+    /// and this one has all that the other knows to be committed.
     package func covers(_ other: LogSummary) -> Bool {
         if let own = establishedHistory, let theirs = other.establishedHistory,
             own.value != theirs.value

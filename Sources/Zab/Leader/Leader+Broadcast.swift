@@ -2,7 +2,7 @@ import AviaryWire
 
 /// Source: ZAB paper, phase 3; Leader.propose and tryToCommit, ZooKeeper 3.9.5.
 extension Leader {
-    /// - Returns: false if this leader resigns instead.
+    /// - Returns: false if this leader steps down instead.
     mutating func propose(
         _ proposal: Proposal, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
@@ -25,7 +25,8 @@ extension Leader {
     {
         precondition(stage == .broadcasting, "only an established leader proposes")
         precondition(proposal.zxid > lastProposed, "proposals are made in the order of their zxids")
-        // The last number of an epoch is not used, so that none ever overflows (ZOOKEEPER-1277).
+        // The last counter of an epoch is not used, so that the counter never overflows
+        // (ZOOKEEPER-1277).
         guard proposal.zxid.counter < settings.endOfEpoch else { return nil }
         lastProposed = proposal.zxid
         durable.hasAppended(proposal)
@@ -45,7 +46,7 @@ extension Leader {
     }
 
     private mutating func noteOwed(_ zxid: Zxid, by index: Int, at now: Instant) {
-        // What is committed before the learner serves, it does not acknowledge.
+        // A learner does not acknowledge what is committed before it serves.
         guard handlers[index].phase == .active else { return }
         if handlers[index].owed == nil { handlers[index].owed = (zxid, now) }
         if handlers[index].timed == nil { handlers[index].timed = (zxid, now) }
@@ -58,8 +59,8 @@ extension Leader {
         switch message {
         case .ack(let first, let count):
             let zxid = first.last(of: count)
-            // The answer to `upToDate` is about no proposal, and some of Apache's acknowledge the
-            // history that they were brought to.
+            // The ACK of UPTODATE refers to no proposal, and some Apache versions also acknowledge
+            // the history that they were synchronized with.
             if zxid.beginsEpoch || zxid.epoch < lastProposed.epoch { return }
             guard zxid <= lastProposed else { return refuse(message, from: index, into: &effects) }
             handlers[index].acknowledged = max(handlers[index].acknowledged, zxid)
@@ -71,7 +72,7 @@ extension Leader {
                     now.milliseconds - timed.since.milliseconds, of: handlers[index].server)
                 handlers[index].timed = nil
             }
-            // The second half of the voters acknowledges what is committed.
+            // ACKs beyond the quorum arrive after the commit.
             if zxid > lastCommitted { commit(&durable, into: &effects) }
         case .echo(let time): send(.echo(time), to: index, into: &effects)
         case .digestMismatch: handlers[index].mismatchSince = now
@@ -93,8 +94,8 @@ extension Leader {
 
     /// Commits what a quorum has in its logs. That includes this server, unless its disk lags.
     ///
-    /// An acknowledgement counts as long as the connection it came on: a learner that has come
-    /// anew may have been told to truncate what it had acknowledged.
+    /// An acknowledgement counts as long as the connection it came on: a learner that has
+    /// reconnected may have been told to truncate what it had acknowledged.
     mutating func commit(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -104,7 +105,7 @@ extension Leader {
             guard let next = durable.membership.proposed, next.version <= reached else {
                 return commit(upTo: reached, &durable, into: &effects)
             }
-            // Whoever comes after it may be decided by others.
+            // Commit up to the reconfiguration first: later proposals may need a different quorum.
             commit(upTo: Zxid(next.version.rawValue - 1), &durable, into: &effects)
             answerSyncs(upTo: lastCommitted, isConfirmed: true, into: &effects)
             commit(next, &durable, into: &effects)
@@ -127,8 +128,8 @@ extension Leader {
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard reached > lastCommitted else { return }
-        // A sync is answered before what was proposed after it is committed: the client that asked for it
-        // is answered in the order of its requests.
+        // A sync is answered before later proposals are committed, so that its client gets
+        // responses in request order.
         while let sync = pendingSyncs.first, sync.zxid < reached {
             tell(committed: sync.zxid, durable, into: &effects)
             answerSyncs(upTo: sync.zxid, isConfirmed: true, into: &effects)
@@ -141,7 +142,7 @@ extension Leader {
         durable.commit(upTo: reached, into: &effects)
     }
 
-    /// Tells every learner that serves, and every observer, what is committed since the last time.
+    /// Sends the new commits to serving followers as COMMIT, and to observers as INFORM.
     private mutating func tell(
         committed end: Zxid, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]

@@ -1,6 +1,7 @@
 import AviaryWire
 
-/// How a leader begins an epoch, and whom it invites. docs/protocol.md has the rules.
+/// Discovery: how a leader chooses its epoch, and which learners it sends LEADERINFO to.
+/// docs/protocol.md has the rules.
 ///
 /// Source: ZAB paper, phase 1; Leader.getEpochToPropose and waitForEpochAck, ZooKeeper 3.9.5.
 extension Leader {
@@ -18,10 +19,11 @@ extension Leader {
         if stage == .gathering {
             epoch = max(epoch, accepted + 1)
         } else if accepted > epoch, !(isBroadcasting && handlers[index].mayIgnoreEpoch) {
-            // It will never follow in this epoch, and a new election finds a higher one. ZooKeeper
-            // stays, and goes without that server until something else ends its epoch.
+            // This learner can never follow in this epoch, and a new election picks a higher one.
+            // ZooKeeper's leader stays, and runs without that server until something else ends its
+            // epoch.
             let isVoter = durable.membership.verifier.voters.contains(info.server)
-            // A follower that is about to be added has to get in, too.
+            // A follower that is about to be added must be able to join too.
             guard isVoter || handlers[index].hasHeartbeats, !handlers[index].isObserver else {
                 return turnAway(index, .epochAhead(accepted), durable, into: &effects)
             }
@@ -32,7 +34,8 @@ extension Leader {
         advance(&durable, at: now, into: &effects)
     }
 
-    /// Names the epoch that a learner cannot follow in, so that it does not come again before the next.
+    /// Rejects a learner. It is sent the epoch first, so that it does not retry before the next
+    /// one.
     private mutating func turnAway(
         _ index: Int, _ reason: QuorumPeer.Dismissal, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
@@ -51,7 +54,8 @@ extension Leader {
         {
             return .otherHistory
         }
-        // It wins the next election, and does not follow in this.
+        // A learner with a newer configuration wins the next election, so it does not follow in
+        // this one.
         let version = info.configurationVersion ?? .zero
         return version > durable.membership.committed.version ? .newerConfiguration(version) : nil
     }
@@ -63,7 +67,7 @@ extension Leader {
     ) {
         precondition(handlers[index].phase == .invited, "only an invited learner promises")
         let isFresh = currentEpoch != -1
-        // One that asks for a snapshot names no position.
+        // A learner that asks for a snapshot sends no real zxid in ACKEPOCH.
         let last = handlers[index].summary?.last ?? lastZxid
         // A learner may have entered an epoch before its leader did; with the same log it has nothing more.
         let isAhead = last != initialZxid && (currentEpoch, last) > (initialEpoch, initialZxid)
@@ -95,7 +99,7 @@ extension Leader {
             verifier.voters.filter { id in !lacking.contains { $0.id == id } })
     }
 
-    /// Goes on as soon as enough voters have done what is waited for.
+    /// Moves to the next stage once enough voters have completed the current one.
     mutating func advance(
         _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -191,7 +195,7 @@ extension Leader {
             epochZxid, protocolVersion: LearnerInfo.currentProtocol, summary: summary)
     }
 
-    /// Invites the learners that have introduced themselves, as far as rule 3 allows.
+    /// Sends LEADERINFO to the learners that have introduced themselves, as far as rule 3 allows.
     mutating func invite(_ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect])
     {
         let countsRecovering = stage == .inviting && establishment?.basis != .quorum

@@ -30,7 +30,7 @@ extension Leader {
 
     // MARK: The quorum
 
-    /// A learner without heartbeats says nothing until it serves, and a JVM takes a while to begin.
+    /// A learner without heartbeats sends nothing until it serves, and a JVM is slow to start.
     mutating func noteAlive(_ index: Int, at now: Instant) {
         let limit =
             if !handlers[index].hasHeartbeats && handlers[index].received == nil {
@@ -41,15 +41,16 @@ extension Leader {
         handlers[index].aliveUntil = now.adding(milliseconds: limit)
     }
 
-    /// Slow is not silent: a learner whose message is still arriving is alive.
+    /// A learner whose message is still arriving counts as alive.
     mutating func receivedBytes(from link: LinkID, at now: Instant) {
         guard let index = index(of: link), handlers[index].phase == .active else { return }
         noteHeard(index, at: now)
         noteAlive(index, at: now)
     }
 
-    /// Over a link that has failed in one direction, a follower may be the voter that is missing for commits. Once
-    /// it is looking, the other followers leave too.
+    /// If commits have stalled, disconnects silent followers: one whose link has failed in one
+    /// direction may be the voter that is missing. Once it is looking, the other followers leave
+    /// too.
     private mutating func dropUnheardIfStalled(
         at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -115,7 +116,7 @@ extension Leader {
         durable.membership.verifier.isQuorum(servers.filter { $0 != settings.server })
     }
 
-    // MARK: Trees that differ
+    // MARK: Digest mismatches
 
     /// A mismatch does not show which side is wrong, so a quorum decides, once all have had time to report.
     /// Without a quorum on either side everyone keeps serving.

@@ -1,14 +1,14 @@
 import AviaryWire
 
-/// Passes each message of a learner to the part of the leader that its phase concerns.
+/// Dispatches each learner message by the learner's phase.
 extension Leader {
-    /// What one read of the link has brought. After a message that ends the link the rest is of no
-    /// interest.
+    /// Handles the messages of one socket read. Those after a message that closes the link are
+    /// ignored.
     mutating func receive(
         _ messages: [LearnerMessage], from link: LinkID, at now: Instant,
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        // Looked at where they are: an iterator would copy each.
+        // Accessed in place: an iterator would copy each message.
         let messages = messages.span
         for index in messages.indices where resignation == nil {
             precondition(

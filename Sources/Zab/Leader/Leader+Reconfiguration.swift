@@ -1,17 +1,17 @@
 import AviaryWire
 
-/// Other members, and maybe another leader.
+/// Reconfiguration, including the handover to a new leader.
 ///
 /// Source: Leader.tryToCommit, getDesignatedLeader and startZkServer, ZooKeeper 3.9.5.
 extension Leader {
     struct Successor: Sendable {
         let id: ServerID
-        /// Whether those that follow have had time to hear of it.
+        /// Whether the followers have had time to learn of it.
         var isKnown = false
     }
 
-    /// A configuration that was never decided by an ensemble gets its first version, so that it goes
-    /// before any that an operator has only written.
+    /// Gives a static configuration its first version, so that it takes precedence over any that an
+    /// operator has merely written to a file.
     mutating func chooseConfiguration(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -20,7 +20,8 @@ extension Leader {
         durable.propose(membership.committed.versioned(epochZxid), into: &effects)
     }
 
-    /// Commits a reconfiguration, which is next, and tells all that hear of it who leads from here on.
+    /// Commits a reconfiguration, which must be the next proposal, and sends the learners its
+    /// designated leader.
     mutating func commit(
         _ next: EnsembleConfiguration, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
@@ -45,7 +46,7 @@ extension Leader {
         answerSyncs(upTo: zxid, into: &effects)
     }
 
-    /// From here on the members of a configuration decide.
+    /// Makes a configuration the one whose quorums count.
     mutating func activate(
         _ next: EnsembleConfiguration, at zxid: Zxid, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
@@ -57,8 +58,8 @@ extension Leader {
         if leader != settings.server { successor = Successor(id: leader) }
     }
 
-    /// This server, if it is a voter still and can be reached where it was; else the one that has
-    /// acknowledged most, so that least is lost.
+    /// The designated leader: this server, if it is still a voter with the same quorum address;
+    /// otherwise the voter with the highest ACK, so that the fewest proposals are lost.
     private func leader(
         in next: EnsembleConfiguration, _ durable: borrowing DurableState
     ) -> ServerID {
@@ -77,10 +78,11 @@ extension Leader {
         return best?.server ?? settings.server
     }
 
-    /// Whether voters who could decide hear each proposal.
+    /// Whether proposals are being forwarded to a quorum of voters.
     ///
-    /// Who is to vote from here on may have come as an observer, and comes again as what it is. Those that
-    /// stay observers do not know it yet, and learn it by an election.
+    /// After a reconfiguration there is a grace period: a new voter may be connected as an
+    /// observer, and must reconnect as a follower. Those that stay observers do not know of the
+    /// change yet, and learn of it in an election.
     mutating func hasQuorum(_ durable: borrowing DurableState, at now: Instant) -> Bool {
         let verifier = durable.membership.verifier
         if verifier.isQuorum(servers { $0.isForwarded && !$0.isObserver }) {
@@ -94,7 +96,7 @@ extension Leader {
         return since.adding(milliseconds: settings.syncTime) > now
     }
 
-    /// Whether voters of a configuration that could decide in it hear each proposal already.
+    /// Whether a quorum of a configuration's voters is already connected and in sync.
     func canDecide(in next: EnsembleConfiguration) -> Bool {
         let alive = servers {
             $0.phase == .active && !$0.isObserver && $0.aliveUntil >= nextPing ?? $0.aliveUntil
@@ -102,8 +104,8 @@ extension Leader {
         return isBroadcasting && next.verifier.isQuorum(alive)
     }
 
-    /// Whoever follows hears of the new leader, and leaves. The last to leave ends this server's time;
-    /// one that stays is not waited for longer than the packets take.
+    /// Followers disconnect when they learn of the new leader, and this server steps down after the
+    /// last one. If one stays, it waits only a heartbeat for the packets to arrive.
     mutating func isHandedOver() -> Bool {
         guard let successor else { return false }
         if successor.isKnown { resign(.replaced(by: successor.id)) }

@@ -2,7 +2,8 @@ import AviaryWire
 
 /// Source: ZAB paper, phase 2; LearnerHandler.run and Leader.waitForNewLeaderAck, ZooKeeper 3.9.5.
 extension Leader {
-    /// Sends the history to those that have accepted the epoch, and establishes it once a quorum has entered.
+    /// Synchronizes the learners that have accepted the epoch, and establishes it once a quorum has
+    /// acknowledged NEWLEADER.
     mutating func synchronizeAccepted(
         _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -20,7 +21,8 @@ extension Leader {
         invite(durable, into: &effects)
     }
 
-    /// A learner that the quorum may need is making progress, so the leader and the finished ones wait for it.
+    /// A learner that the quorum may need is making progress, so the leader and the synchronized
+    /// learners wait for it.
     mutating func prolongSynchronization(at now: Instant) {
         establishment?.deadline = now.adding(milliseconds: settings.initTime)
         for index in handlers.indices
@@ -29,8 +31,8 @@ extension Leader {
         }
     }
 
-    /// Sends a learner the next part of our history. With the last one it becomes a learner that hears what is
-    /// proposed: in one step, so that nothing falls between.
+    /// Sends a learner the next part of the history. With the last part, proposals start being
+    /// forwarded to it in the same step, so that it misses none.
     mutating func synchronize(
         _ index: Int, at now: Instant, _ durable: borrowing DurableState, log: [Proposal]? = nil,
         into effects: inout [QuorumPeer.Effect]
@@ -42,12 +44,13 @@ extension Leader {
                 forward(proposal, to: index, at: now, into: &effects)
             }
         }
-        // What is proposed is decided together with this history, or on its own afterwards.
+        // A proposed configuration is committed together with this history, or separately
+        // afterwards.
         let configuration = durable.membership.latest.text
         send(.newLeader(epochZxid, configuration: configuration), to: index, into: &effects)
     }
 
-    /// The log has been read for a learner, as it was asked for; nil if it could not be.
+    /// Continues with the log entries that were read for a learner; nil if the read failed.
     mutating func logRead(
         _ log: [Proposal]?, for link: LinkID, at now: Instant, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
@@ -65,8 +68,8 @@ extension Leader {
         synchronize(index, at: now, durable, into: &effects)
     }
 
-    /// The learner says that the history is safe. Some of Apache's acknowledge each transaction of it
-    /// as well, before or after.
+    /// Handles the ACK of NEWLEADER. Some Apache versions also acknowledge each transaction of the
+    /// history, before or after it.
     mutating func synchronized(
         _ index: Int, _ message: LearnerMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
@@ -100,10 +103,11 @@ extension Leader {
         }
     }
 
-    /// Lets those serve that are as far as the quorum.
+    /// Sends UPTODATE to the learners that have acknowledged NEWLEADER.
     mutating func activate(into effects: inout [QuorumPeer.Effect]) {
         for index in handlers.indices where handlers[index].phase == .synchronized {
-            // Aviary's followers take the commits first, so that they do not begin with an old tree.
+            // Aviary's followers get the commits first, so that they do not begin serving a stale
+            // tree.
             let isEarly = handlers[index].hasHeartbeats && changes.isEmpty
             if !isEarly { activate(index, into: &effects) }
             if !handlers[index].isObserver { catchUp(index, into: &effects) }
@@ -111,8 +115,9 @@ extension Leader {
         }
     }
 
-    /// Tells a follower what was committed since its history was sent. ZooKeeper tells it at once, but
-    /// followers of version 3.8.0 leave when a commit for that history comes behind NEWLEADER.
+    /// Sends a follower the commits made since its history was sent. ZooKeeper sends them at once,
+    /// but followers of version 3.8.0 disconnect if a commit for that history arrives after
+    /// NEWLEADER.
     private func catchUp(_ index: Int, into effects: inout [QuorumPeer.Effect]) {
         var told = max(handlers[index].synchronizedTo, epochZxid)
         for change in changes where change.zxid > told {

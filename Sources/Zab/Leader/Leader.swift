@@ -1,12 +1,11 @@
 import AviaryWire
 import DequeModule
 
-/// A server that a quorum has elected: finds an epoch, brings its learners to one history, and then
-/// broadcasts.
+/// An elected leader: chooses an epoch, synchronizes its learners, and then broadcasts.
 ///
 /// Source: ZAB paper, phases 1 to 3; Leader and LearnerHandler, ZooKeeper 3.9.5.
 struct Leader: LearnerMaster, Sendable {
-    /// What is waited for before anything is proposed.
+    /// What the leader waits for before it can propose.
     enum Stage: Comparable, Sendable {
         /// A quorum's accepted epochs.
         case gathering
@@ -14,15 +13,16 @@ struct Leader: LearnerMaster, Sendable {
         case inviting
         /// A quorum that has the leader's history and has entered the epoch, this server included.
         case synchronizing
-        /// Not left.
+        /// Nothing: this is the final stage.
         case broadcasting
     }
 
-    /// What matters only until the epoch is established.
+    /// State that is needed only until the epoch is established.
     struct Establishment: Sendable {
-        /// In which election this server was elected.
+        /// The election round in which this server was elected.
         let round: Int64
-        /// By a reconfiguration: then others say for a moment that they follow the leader before.
+        /// Whether a reconfiguration designated this leader. If so, others briefly still report the
+        /// previous one.
         let isAppointed: Bool
         /// See `QuorumSettings.startupLimit`.
         let silenceLimit: Int64
@@ -32,7 +32,8 @@ struct Leader: LearnerMaster, Sendable {
         var basis: ElectionBasis?
         /// How often invited learners were pinged.
         var pings: Int64 = 0
-        /// Since when a quorum of others has finished a stage that the own disk has not.
+        /// Since when a quorum of other voters has been waiting for this server's disk to finish a
+        /// stage.
         var holdsUpSince: Instant?
         /// Voters that have voted for another leader since.
         var dissenters: Set<ServerID> = []
@@ -47,23 +48,24 @@ struct Leader: LearnerMaster, Sendable {
     var followers = LearnerAudience { $0.isForwarded && !$0.isObserver }
     var servingFollowers = LearnerAudience { $0.phase == .active && !$0.isObserver }
     var observers = LearnerAudience { $0.isForwarded && $0.isObserver }
-    /// The epoch to be, and at last the epoch.
+    /// The new epoch; tentative while gathering.
     var epoch: Int64
-    /// Where log and epoch stood when this server was elected.
+    /// The last zxid when this server was elected.
     let initialZxid: Zxid
-    /// How much of that was known to be committed.
+    /// How much of that log was known to be committed.
     private let initialCommitted: Zxid
     let initialEpoch: Int64
     /// A new epoch with a counter of zero counts as proposed and committed.
     var lastProposed: Zxid
     var lastCommitted: Zxid
-    /// Reconfigurations of this epoch, and who leads after each.
+    /// Reconfigurations of this epoch, and the designated leader of each.
     var changes: [(zxid: Zxid, leader: ServerID)] = []
-    /// Who leads after the last of them, if this server does not: then it decides nothing more.
+    /// The leader after the last reconfiguration, if it is another server. This one then commits
+    /// nothing more.
     var successor: Successor?
-    /// A reconfiguration gave voters another part, and not all have come with it.
+    /// A reconfiguration changed some roles, and a quorum has not yet reconnected in the new ones.
     var isSettling = false
-    /// Since when those are waited for.
+    /// Since when the leader has been waiting for that quorum.
     var awaitsSince: Instant?
     /// Learners' syncs that wait for a commit or for a confirmation round.
     var pendingSyncs: Deque<(zxid: Zxid, round: Int64, link: LinkID)> = []
@@ -74,7 +76,7 @@ struct Leader: LearnerMaster, Sendable {
     /// This server's own tree does not match the digests that it has predicted.
     var hasMismatch = false
     var nextPing: Instant?
-    /// Where this server's history comes from, with the epoch to be when that is known.
+    /// The lineage of this server's history, including the new epoch once it is chosen.
     var lineage = Lineage()
     var history: HistoryID?
     /// See `Zxid.epochByClock`; as of the election.
@@ -85,10 +87,10 @@ struct Leader: LearnerMaster, Sendable {
     /// Ids that were reported to be used twice.
     var duplicates: Set<ServerID> = []
     var acknowledgementTimes = AcknowledgementTimes()
-    /// Why this server does not lead any more.
+    /// Why this leader has stepped down.
     private(set) var resignation: QuorumPeer.Resignation?
 
-    /// A server that is an ensemble by itself: its epoch does not change.
+    /// A standalone server, whose epoch never changes.
     init(alone settings: QuorumSettings, lastZxid: Zxid) {
         self.settings = settings
         stage = .broadcasting
@@ -127,10 +129,11 @@ struct Leader: LearnerMaster, Sendable {
 
     var isBroadcasting: Bool { stage == .broadcasting }
 
-    /// What it tells learners to be committed: its own history is not before a quorum has it.
+    /// The commit point that learners are sent. The leader's own history does not count until a
+    /// quorum has it.
     var knownCommitted: Zxid { isBroadcasting ? lastCommitted : initialCommitted }
 
-    /// This epoch before its first transaction.
+    /// The zxid of this epoch with a counter of zero.
     var epochZxid: Zxid { Zxid(epoch: epoch) }
 
     var deadline: Instant? {
@@ -157,7 +160,7 @@ struct Leader: LearnerMaster, Sendable {
         if let successor, handlers.allSatisfy(\.isObserver) { resign(.replaced(by: successor.id)) }
     }
 
-    /// Those that are sent what is proposed.
+    /// The learners to which proposals are forwarded.
     var learnerViews: [QuorumPeer.LearnerView] {
         handlers.filter(\.isForwarded).map {
             QuorumPeer.LearnerView(
@@ -183,9 +186,8 @@ struct Leader: LearnerMaster, Sendable {
 
     // MARK: Quorums
 
-    /// A voter has said whom it wishes for. Those that were heard when this server was elected may
-    /// have heard a better vote since, from one that this server did not hear; without a quorum to
-    /// come there is nothing to wait for.
+    /// Handles a vote that arrives after the election. This leader's supporters may since have seen
+    /// a better vote that did not reach it; if no quorum is left, there is no point in waiting.
     ///
     /// Source: Leader's quitting on a disloyal voter, ZooKeeper 3.9.5, which waits for
     /// `leader.maxTimeToWaitForEpoch` first, and by default for `initLimit`.
@@ -214,7 +216,7 @@ struct Leader: LearnerMaster, Sendable {
 
     mutating func voterFound(_ server: ServerID) { peers.unreachable.remove(server) }
 
-    /// Resigns if those that follow and those that may still come are not enough.
+    /// Steps down if the connected voters and those that may still connect are not enough.
     private mutating func resignIfHopeless(_ durable: borrowing DurableState, at now: Instant) {
         guard let establishment else { return }
         let present = servers { $0.phase >= .introduced }
@@ -249,8 +251,8 @@ struct Leader: LearnerMaster, Sendable {
         }
     }
 
-    /// This server and its learners that meet a condition. Which of them count, the members say: who is
-    /// to vote from here on may have come as an observer.
+    /// This server and its learners that meet a condition. The membership decides which of them
+    /// count, because a new voter may be connected as an observer.
     func servers(_ condition: (LearnerHandler) -> Bool) -> [ServerID] {
         var list = [settings.server]
         for handler in handlers where condition(handler) {

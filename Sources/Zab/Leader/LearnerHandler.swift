@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// A connection on the quorum port, as the driver numbers them; never used twice.
+/// A connection on the quorum port, numbered by the driver. Ids are never reused.
 package struct LinkID: Hashable, Sendable, CustomStringConvertible {
     package let rawValue: UInt64
 
@@ -11,26 +11,28 @@ package struct LinkID: Hashable, Sendable, CustomStringConvertible {
     package var description: String { String(rawValue) }
 }
 
-/// How far a learner is, as its leader sees it.
+/// The leader's state for one learner.
 ///
 /// Source: LearnerHandler, ZooKeeper 3.9.5.
 struct LearnerHandler: Sendable {
     enum Phase: Comparable, Sendable {
-        /// Left when the learner introduces itself.
+        /// Waiting for FOLLOWERINFO or OBSERVERINFO.
         case connected
-        /// Left when the new epoch is known, and may be sent to this learner.
+        /// Waiting until the new epoch is known, and may be sent to this learner.
         case introduced
-        /// Left when the learner has accepted the epoch.
+        /// Waiting for ACKEPOCH.
         case invited
-        /// Left when the leader may send its history, and has found it.
+        /// Waiting until the leader may send its history, and has read it.
         case accepted
-        /// A snapshot or a batch of the history is on its way. Left when the rest fits into one batch.
+        /// A snapshot or a batch of the history is being sent. Ends when the rest fits into one
+        /// batch.
         case streaming
-        /// The history is sent, and all that is proposed since. Left when the learner has it safe.
+        /// The history has been sent, and proposals are forwarded. Waiting for the ACK of
+        /// NEWLEADER.
         case synchronizing
-        /// Left when a quorum is that far.
+        /// Waiting for a quorum to acknowledge NEWLEADER.
         case synchronized
-        /// Not left.
+        /// Serving. This is the final phase.
         case active
     }
 
@@ -38,7 +40,7 @@ struct LearnerHandler: Sendable {
     var phase = Phase.connected
     var server = ServerID(-1)
     var isObserver = false
-    /// What it had when it introduced itself; nil if it is Apache's.
+    /// The summary that it sent on connecting; nil for an Apache server.
     var summary: LogSummary?
     /// Whether the learner accepted the epoch from this leader, not from another before.
     var hasPromised = false
@@ -48,17 +50,17 @@ struct LearnerHandler: Sendable {
     var unansweredPing: Int64?
     /// The confirmation round that a recovering learner waits for.
     var awaitedRound: Int64?
-    /// Where its log ended when it came.
+    /// The last zxid that it sent in ACKEPOCH.
     var lastZxid = Zxid.none
     /// Everything up to here is in its log.
     var acknowledged = Zxid.zero
     /// How far it has been sent the committed history.
     var synchronizedTo = Zxid.zero
-    /// The oldest proposal that it is known to owe an answer for, and since when.
+    /// The oldest proposal known to await its ACK, and since when.
     var owed: (zxid: Zxid, since: Instant)?
     /// A proposal that it has not acknowledged, and when it was made; see `AcknowledgementTimes`.
     var timed: (zxid: Zxid, since: Instant)?
-    /// When it has been silent for too long.
+    /// When it times out.
     var deadline: Instant
     /// Until when it counts as following, unless it is heard again.
     var aliveUntil = Instant(milliseconds: .min)
@@ -67,7 +69,7 @@ struct LearnerHandler: Sendable {
     var received: Zxid?
     /// The last round in which it confirmed that it follows.
     var confirmedRound: Int64 = 0
-    /// When it reported that its tree differs.
+    /// When it reported a digest mismatch.
     var mismatchSince: Instant?
     /// Whether it is brought up to date by a snapshot.
     var takesSnapshot = false
@@ -83,7 +85,7 @@ struct LearnerHandler: Sendable {
     /// Whether it is being sent the history.
     var isCatchingUp: Bool { phase == .streaming || phase == .synchronizing }
 
-    /// Whether it is sent what is proposed.
+    /// Whether proposals are forwarded to it.
     var isForwarded: Bool { phase >= .synchronizing }
 
     /// Whether it announced `LogSummary.leaderTimeout`, and so exchanges heartbeats while it catches up.
@@ -94,7 +96,7 @@ struct LearnerHandler: Sendable {
 }
 
 extension LearnerHandler {
-    /// An observer of an established epoch decides nothing, so having accepted a later epoch does not bind it.
-    /// Only Aviary's observers know that.
+    /// An observer of an established epoch does not vote, so having accepted a later epoch does not
+    /// bind it. Only Aviary's observers know that.
     var mayIgnoreEpoch: Bool { isObserver && hasHeartbeats }
 }

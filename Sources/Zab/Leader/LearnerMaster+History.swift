@@ -4,11 +4,12 @@ import AviaryWire
 /// its link has drained, from the log where memory no longer reaches back. Nothing queues for it meanwhile, so a gap
 /// of any size, and any amount of new writes, costs the memory of one batch.
 extension LearnerMaster {
-    /// Sends a learner the next part of what it lacks up to a zxid. To be called when it has accepted the epoch, and
-    /// again at each `logRead` and `learnerDrained`.
+    /// Sends a learner the next part of what it lacks up to a zxid. To be called when it has
+    /// accepted the epoch, and again at each `logRead` and `learnerDrained`.
     ///
     /// - Parameter log: what was read for it, if it was.
-    /// - Returns: whether it has been sent everything, and hears what comes from now on.
+    /// - Returns: whether it has been sent everything, so that new transactions are forwarded to
+    ///   it.
     mutating func bring(
         _ index: Int, to last: Zxid, _ history: ProposalHistory, log: [Proposal]?,
         into effects: inout [QuorumPeer.Effect]
@@ -36,9 +37,10 @@ extension LearnerMaster {
         return isDone
     }
 
-    /// Sends the first message.
+    /// Sends DIFF, TRUNC or SNAP.
     ///
-    /// - Returns: the proposals that follow it at once; nil if an event is awaited, or the learner is gone.
+    /// - Returns: the proposals that follow it at once; nil if an event is awaited, or the learner
+    ///   is gone.
     private mutating func begin(
         _ index: Int, to last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?,
         into effects: inout [QuorumPeer.Effect]
@@ -93,7 +95,7 @@ extension LearnerMaster {
         }
         guard let first = log.first?.zxid, let end = log.last?.zxid, first <= sent, sent < end
         else {
-            // When it comes again, the same read fails at the start, and it gets a snapshot.
+            // When it reconnects, the same read fails at the start, and it gets a snapshot.
             disconnect(index, .logUnavailable(after: sent), into: &effects)
             return nil
         }
@@ -107,12 +109,13 @@ extension LearnerMaster {
         side.log = log
         side.readsLog = settings.readsLog
         side.prefersSnapshots = settings.prefersSnapshots
-        // One that is older than the learner's log would not replace it; see `SyncPlan`.
+        // A snapshot older than the learner's log would not replace that log; see `SyncPlan`.
         if settings.forceSnapshotSync && last > learner { return .snapshot }
         return SyncPlan.plan(learner: learner, leader: side)
     }
 
-    /// Voters always may: the ensemble needs them. An observer comes again later.
+    /// Limits concurrent synchronizations of observers, which retry later. Voters are never
+    /// throttled, because the ensemble needs them.
     ///
     /// Source: LearnerSyncThrottler, ZooKeeper 3.9.5.
     private func mayBegin(_ plan: SyncPlan, with index: Int) -> Bool {

@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// Whoever brings learners to its own history, and tells them what comes: a leader, or a follower that
-/// spares it the observers.
+/// A server that synchronizes learners and forwards transactions to them: a leader, or a follower
+/// acting as observer master.
 ///
 /// Source: LearnerMaster, ZooKeeper 3.9.5.
 protocol LearnerMaster {
@@ -20,7 +20,8 @@ extension LearnerMaster {
         handlers.append(LearnerHandler(link: link, at: now, deadline: deadline))
     }
 
-    /// Until a learner of Apache's has all of the history, it says nothing.
+    /// Extends the deadline of a learner that is reading its history. An Apache learner sends
+    /// nothing until it has all of it.
     mutating func progressed(_ link: LinkID, at now: Instant) {
         guard let index = index(of: link), handlers[index].isCatchingUp else { return }
         handlers[index].deadline = now.adding(milliseconds: settings.initTime)
@@ -59,7 +60,7 @@ extension LearnerMaster {
         effects.append(.disconnectLearner(handler.link))
     }
 
-    /// Ends the link of a learner that sent what makes no sense at this point.
+    /// Disconnects a learner that sent a message that is invalid in its phase.
     mutating func refuse(
         _ message: LearnerMessage, from index: Int, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -67,7 +68,7 @@ extension LearnerMaster {
         disconnect(index, .unexpected("\(caseName(message)) while \(phase)"), into: &effects)
     }
 
-    /// A server that comes again has lost its connection before we have.
+    /// A server that reconnects has noticed the loss of its old connection before this one has.
     mutating func dropOlderLink(
         than index: Int, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -76,7 +77,7 @@ extension LearnerMaster {
         if let older { disconnect(older, .replaced, into: &effects) }
     }
 
-    /// It may be silent for so long again.
+    /// Restarts the learner's timeout.
     mutating func noteHeard(_ index: Int, at now: Instant) {
         let limit = handlers[index].phase < .active ? settings.initTime : settings.syncTime
         handlers[index].deadline = now.adding(milliseconds: limit)
@@ -122,8 +123,8 @@ extension LearnerMaster {
     }
 }
 
-/// Those that are sent what is proposed and committed. Asked for with each proposal, and nearly
-/// always the same, so the list is kept.
+/// A list of learners to broadcast to. It is cached, because every proposal needs it and it rarely
+/// changes.
 struct LearnerAudience: Sendable {
     private let isMember: @Sendable (LearnerHandler) -> Bool
     private(set) var links: [LinkID] = []

@@ -11,7 +11,8 @@ extension Learner {
         case .proposal(let zxid, let bytes):
             if isObserver { return }
             append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
-        // Observers ignore commits; one that has no proposal is ignored by ZooKeeper as well.
+        // Observers ignore commits; a commit without a pending proposal is ignored, as in
+        // ZooKeeper.
         case .commit(let zxid, let count):
             if isObserver || pending.isEmpty { return }
             noteCommits(zxid, count: count)
@@ -55,7 +56,7 @@ extension Learner {
         if !durable.checkDisk(against: timeline, settings, at: now) { resign(.diskStalled) }
     }
 
-    /// More of the log would outlive a crash.
+    /// Continues after more of the log has become durable.
     mutating func persistedMore(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -99,8 +100,8 @@ extension Learner {
         return true
     }
 
-    /// Acknowledges each proposal that is safe, and not before this server serves: until then the
-    /// leader takes every packet but one for a mistake.
+    /// Acknowledges each durable proposal. Not to be called before this server serves: until then
+    /// the leader treats any packet but the ACK of NEWLEADER as a protocol error.
     mutating func acknowledge(
         _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -116,9 +117,9 @@ extension Learner {
         }
     }
 
-    /// What is committed is applied once it is in the own log, unless the disk lags. A sync is
-    /// answered when everything that was committed before it can be read, and before what was
-    /// committed after it is applied: a client is answered in the order of its requests.
+    /// Applies committed transactions once they are in this server's log, unless the disk lags. A
+    /// sync is answered when everything that was committed before it can be read, and before what
+    /// was committed after it is applied: a client is answered in the order of its requests.
     mutating func applyCommitted(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -129,11 +130,11 @@ extension Learner {
             effects.append(.receivedFromLeader(first.message))
         }
         apply(upTo: end, &durable, into: &effects)
-        // Who has asked for the reconfiguration is answered first.
+        // Leave only after the client that requested the reconfiguration has been answered.
         if let leaves, leaves.after <= durable.applied { resign(.reconfigured(leader: leaves.for)) }
     }
 
-    /// The members that a transaction is about are decided, and who leads them.
+    /// Commits the configuration that a transaction proposed, and notes its designated leader.
     mutating func activate(
         _ zxid: Zxid, leader: ServerID, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]

@@ -1,16 +1,16 @@
 import AviaryWire
 import DequeModule
 
-/// Source: Learner.registerWithLeader and syncWithLeader, ZooKeeper 3.9.5. Unlike there, what is
-/// proposed goes to the log at once, and to the tree only when it is known to be committed.
+/// Source: Learner.registerWithLeader and syncWithLeader, ZooKeeper 3.9.5. Deviation: proposals are
+/// logged at once, and applied only when they are known to be committed.
 extension Learner {
-    /// What one read of the link has brought. After a message that ends the link the rest is of no
-    /// interest.
+    /// Handles the messages of one socket read. Those after a message that closes the link are
+    /// ignored.
     mutating func receive(
         _ messages: [LeaderMessage], over link: LinkID, at now: Instant,
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        // Looked at where they are: an iterator would copy each.
+        // Accessed in place: an iterator would copy each message.
         let messages = messages.span
         for index in messages.indices {
             guard link == self.link, resignation == nil else { return }
@@ -70,7 +70,7 @@ extension Learner {
         } else if epoch >= oldest {
             acknowledgeEpoch(-1, at: now, durable, into: &effects)
         } else {
-            // Only the learner guards against a leader of the past.
+            // Only the learner guards against a stale leader.
             resign(.epochPassed(durable.acceptedEpoch))
         }
     }
@@ -80,18 +80,18 @@ extension Learner {
         guard let summary = leaderSummary else {
             return durable.condition == .suspect ? .snapshot : .incremental
         }
-        // Nothing is committed of what is here, and yet its zxids may be in the leader's history too.
+        // The local entries are uncommitted, but the leader's history may use the same zxids.
         if summary.lineage.contradicts(durable.summary.lineage, upTo: last.epoch) {
             return .snapshotWithoutPromise
         }
-        // A tree named after an epoch that the leader does not know may be anything.
+        // A snapshot from an epoch that the leader does not know could contain anything.
         let isUnknown = last > .zero && last.beginsEpoch && !summary.lineage.contains(last.epoch)
-        // A leader's log need not have all of its tree.
+        // A leader's log need not cover its whole tree.
         let lacksAll = durable.condition.isRecovering && (last != .zero || summary.last > .zero)
         return isUnknown || lacksAll || durable.condition == .suspect ? .snapshot : .incremental
     }
 
-    /// The message makes no sense where this learner stands.
+    /// Leaves the leader after a message that is invalid in this stage.
     mutating func refuse(_ message: LeaderMessage) {
         resign(.unexpected("\(caseName(message)) while \(caseName(stage))"))
     }
@@ -151,7 +151,8 @@ extension Learner {
             committed = durable.appended
         case .trunc(let zxid):
             guard keeps(zxid, durable) else { return }
-            // The start of an epoch is no entry of a log: only a snapshot of that name can be returned to.
+            // The start of an epoch is not a log entry, so truncating to it needs a snapshot with
+            // that zxid.
             guard zxid > .zero && zxid.beginsEpoch ? zxid == durable.floor : zxid >= durable.floor
             else {
                 askForSnapshot(into: &effects)
@@ -168,11 +169,12 @@ extension Learner {
     }
 
     /// Whether a history that ends here still has all that is known to be committed. A leader that
-    /// tells its lineage was asked before.
+    /// sends its lineage was checked earlier.
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
         let known = durable.condition.lostHistory ?? durable.summary
         if leaderSummary != nil || end >= known.lastCommitted ?? .zero { return true }
-        // An Apache leader sends a commit before it applies it, and goes by its tree for a learner that is back at once.
+        // An Apache leader sends a commit before it applies it, and synchronizes from its tree, so
+        // it can seem to be behind a learner that reconnects at once.
         let mayLag =
             durable.servedEpoch == epoch && Int64(end.epoch) == epoch
             && failures < Self.attemptsAtLaggingLeader
@@ -183,13 +185,13 @@ extension Learner {
     /// With their backoff, these take about a second.
     private static let attemptsAtLaggingLeader = 6
 
-    /// Has the disk know whose history comes, before any of it does.
+    /// Persists the leader's lineage before any of its history is written.
     private func join(_ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]) {
         guard let leaderSummary else { return }
         durable.join(leaderSummary.lineage, history: leaderSummary.history, into: &effects)
     }
 
-    // MARK: A log that is replaced
+    // MARK: Replacing the log
 
     mutating func snapshotReceived(
         _ zxid: Zxid, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
@@ -197,13 +199,13 @@ extension Learner {
         guard stage == .receivingSnapshot else { return }
         stage = .installingSnapshot
         covered = zxid
-        // What was there before says nothing of another leader's snapshot.
+        // The old lineage does not apply to another leader's snapshot.
         durable.join(
             leaderSummary?.lineage ?? Lineage(), history: leaderSummary?.history, into: &effects)
         durable.install(zxid, into: &effects)
     }
 
-    /// The log ends where the leader wants it to; now for what came in the meantime.
+    /// The truncation or snapshot is complete: processes the messages that arrived meanwhile.
     mutating func replaced(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -250,7 +252,8 @@ extension Learner {
                 refuse(message)
                 return
             }
-            // It may have spent all that time in a backlog, and then the data in front of it is as old.
+            // UPTODATE may have been queued all that time, in which case the data before it is just
+            // as stale.
             if acknowledgedAt.adding(milliseconds: settings.syncTime) < now {
                 return resign(.leaderSilent)
             }
@@ -269,7 +272,7 @@ extension Learner {
         let isNext = proposal.zxid.epoch == last.epoch && proposal.zxid == last.next
         let isFirst = proposal.zxid.epoch > last.epoch && proposal.zxid.counter == 1
         guard isNext || isFirst else {
-            // The same history would have the same gap.
+            // Synchronizing from the log again would give the same gap.
             if stage == .synchronizing { return askForSnapshot(into: &effects) }
             resign(.unexpected("proposal \(proposal.zxid) after \(last)"))
             return
@@ -279,7 +282,7 @@ extension Learner {
         unacknowledged.append(proposal.zxid)
     }
 
-    /// Commits come in the order of the proposals, none without one.
+    /// Commits must arrive in proposal order, each for a pending proposal.
     mutating func noteCommits(_ first: Zxid, count: Int = 1) {
         for offset in 0..<Int64(count) {
             let zxid = Zxid(first.rawValue + offset)
@@ -290,14 +293,15 @@ extension Learner {
                 return
             }
             pending.removeFirst()
-            // The end of the history is acknowledged with NEWLEADER; what comes behind that, the
-            // leader wants to hear of, committed or not.
+            // The ACK of NEWLEADER covers the history. Later proposals need their own ACKs, even if
+            // they are committed.
             if stage == .synchronizing { unacknowledged.removeFirst() }
             committed = zxid
         }
     }
 
-    /// A quorum has the leader's history, so what of it is in this log is committed.
+    /// Handles UPTODATE: a quorum has the leader's history, so the part of it in this log is
+    /// committed.
     private mutating func serve(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -320,9 +324,10 @@ extension Learner {
     }
 }
 
-/// The members as the leader has them.
+/// The configuration that the leader sends.
 extension Learner {
-    /// They may be those that the leader wants to have decided together with its history.
+    /// Handles the configuration in NEWLEADER, which may be a proposal that is committed together
+    /// with the history.
     private mutating func see(
         _ text: ByteString?, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
@@ -334,8 +339,8 @@ extension Learner {
         durable.agree(on: configuration, into: &effects)
     }
 
-    /// A quorum has the history, and what the leader said of the members with it. If that is proposed
-    /// still, it is decided with its transaction.
+    /// Commits the configuration from NEWLEADER, now that a quorum has the history. If it is still
+    /// only proposed, it is committed later with its transaction.
     private mutating func joinMembers(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {

@@ -1,42 +1,41 @@
 import AviaryWire
 import DequeModule
 
-/// A server that follows or observes: takes over its leader's history, and then what it broadcasts.
+/// A follower or observer: synchronizes with its leader, and then processes its broadcast.
 ///
 /// Source: ZAB paper, phases 1 to 3; Learner, Follower and Observer, ZooKeeper 3.9.5.
 struct Learner: Sendable {
-    /// What is waited for.
+    /// What the learner is waiting for.
     enum Stage: Hashable, Sendable {
-        /// The connection, or the time to try again.
+        /// The connection, or the next attempt.
         case connecting
-        /// The leader's new epoch.
+        /// LEADERINFO, with the new epoch.
         case introduced
-        /// That epoch on the own disk, as accepted.
+        /// The write of `acceptedEpoch`.
         case savingAccepted
-        /// Word of how the history comes.
+        /// DIFF, TRUNC or SNAP.
         case accepted
-        /// The log cut off, as the leader asked.
+        /// The truncation of the log.
         case truncating
         /// The leader's snapshot.
         case receivingSnapshot
-        /// The same on the own disk, as all that there is.
+        /// The installation of that snapshot, which replaces all local data.
         case installingSnapshot
-        /// The end of the history.
+        /// NEWLEADER, which ends the history.
         case synchronizing
-        /// All of the history on the own disk.
+        /// The fsync of the whole history.
         case persisting(Zxid)
-        /// The epoch on the own disk, as current: after the history, never before it
-        /// (ZOOKEEPER-4643, 4646).
+        /// The write of `currentEpoch`: after the history, never before it (ZOOKEEPER-4643, 4646).
         case savingCurrent
-        /// A quorum that has come as far.
+        /// UPTODATE, which follows once a quorum is synchronized.
         case synchronized
-        /// Not left.
+        /// Nothing: this is the final stage.
         case active
     }
 
-    /// How this learner asks to be brought up to date. It only rises.
+    /// How this learner asks to be brought up to date. It only escalates.
     enum SyncRequest: Comparable, Sendable {
-        /// As the leader sees fit.
+        /// By whichever method the leader chooses.
         case incremental
         /// By a snapshot, although the log's position is valid.
         case snapshot
@@ -46,53 +45,55 @@ struct Learner: Sendable {
 
     let settings: QuorumSettings
     let leader: ServerID
-    /// Another part begins with another introduction.
+    /// Constant, because a change of role needs a new connection.
     let isObserver: Bool
-    /// Whom to connect to, in turn: of observer masters another one each time, and each observer begins
-    /// with its own. Which of them leads, and so takes no observers there, is not known before.
+    /// The servers to connect to, in rotation. Each observer starts with a different observer
+    /// master. It cannot know in advance which of them leads, and so does not listen on that port.
     private let masters: [ServerID]
     var stage = Stage.connecting
     private(set) var link: LinkID
     private var attempts = 0
-    /// Whether there is a connection to the leader's election port: then it lives, and will listen.
+    /// Whether there is a connection to the leader's election port. If so, the leader is alive and
+    /// will open its quorum port.
     var isLeaderHeard: Bool
     private let round: Int64
     private var retryAt: Instant?
-    /// For the leader to say something.
+    /// When the leader times out.
     private(set) var silenceDeadline: Instant
     private let connectDeadline: Instant
     /// The leader's epoch, when it is known.
     var epoch: Int64 = 0
     var request = SyncRequest.incremental
-    /// What came while the log is replaced.
+    /// Messages that arrived while the log is being replaced.
     var held: Deque<LeaderMessage> = []
     /// Proposed, and not known to be committed.
     var pending: Deque<Zxid> = []
-    /// Proposed, and to be acknowledged: also what others have committed without this server.
+    /// Proposals still to be acknowledged, including those committed without this server's ACK.
     var unacknowledged: Deque<Zxid> = []
     /// Known to be committed.
     var committed = Zxid.zero
-    /// The leader's snapshot has all up to here. One of Apache may hold some of what its leader sends
-    /// behind it.
+    /// The zxid of the leader's snapshot. An Apache leader may also send transactions that the
+    /// snapshot already contains.
     var covered = Zxid.zero
-    /// What the leader had when it sent its invitation; nil if it is Apache's.
+    /// The summary in LEADERINFO; nil for an Apache leader.
     var leaderSummary: LogSummary?
     /// The ensemble's configuration as the leader has it.
     var configuration: EnsembleConfiguration?
-    /// After this transaction, which gives this server another part, or another leader.
+    /// A committed reconfiguration that changes this server's role or leader. The learner leaves
+    /// once it is applied.
     var leaves: (after: Zxid, for: ServerID)?
-    /// What the leader said about everything that is committed so far, which is not applied yet.
+    /// Sync responses that wait until the commits before them are applied.
     var late: Deque<(after: Zxid, message: LeaderMessage)> = []
-    /// The leader's own, if it has announced one. A leader that has not keeps serving for `syncLimit` after it
-    /// loses its quorum, so it must not be replaced any sooner.
+    /// The leader's timeout, if it has announced one. A leader that has not keeps serving for
+    /// `syncLimit` after it loses its quorum, so it must not be replaced any sooner.
     var leaderTimeout: Int64?
     private let startupLimit: Int64
-    /// Roles in a row that ended before they served.
+    /// How many roles in a row ended before they served.
     let failures: Int
     /// When connecting would time out without the backoff.
     private let promptDeadline: Instant
     var catchUp: CatchUp
-    /// When the leader is next told of the catch-up.
+    /// When catch-up progress is next reported to the leader.
     var nextHeartbeat: Instant?
     /// When the next batch of a long history is applied.
     var nextBatch: Instant?
@@ -104,9 +105,9 @@ struct Learner: Sendable {
     /// When this learner acknowledged the leader's epoch, and later its history.
     var acknowledgedAt = Instant(milliseconds: .min)
     private var hasMismatch = false
-    /// What the leader was elected with.
+    /// The vote that elected the leader.
     let vote: Vote
-    /// Nil unless it follows, and observers are to come to it.
+    /// Nil unless this is a follower that serves observers.
     var observerMaster: ObserverMaster?
     private(set) var resignation: QuorumPeer.Resignation?
 
@@ -193,7 +194,7 @@ struct Learner: Sendable {
         heard(at: now)
     }
 
-    /// A leader that does not listen yet is tried again: one of Apache opens its port some time after
+    /// Retries a leader that is not listening yet: an Apache leader opens its port some time after
     /// it was elected. Source: Learner.connectToLeader, ZooKeeper 3.9.5, which gives up after some
     /// attempts in any case.
     mutating func lost(at now: Instant) {
@@ -215,7 +216,8 @@ struct Learner: Sendable {
                 resign(.leaderStalled)
             }
         } else if server == leader {
-            // A leader that looks for another, or for none any more, will not listen.
+            // A leader that votes for another server, or has begun a later round, will not open its
+            // quorum port.
             if vote.leader != leader || vote.electionEpoch > round { resign(.leaderLost) }
         } else if leaderTimeout != nil, vote.leader == server {
             // Another voter is ready for a new election, so waiting longer may hold up a quorum.
@@ -223,9 +225,10 @@ struct Learner: Sendable {
         }
     }
 
-    /// Whether this follower has done its part, and the leader has found no quorum for it in time: its own
-    /// disk or another follower's may be sick. An election only helps if it brings in a voter that cannot
-    /// reach this leader. The leader cannot tell such a voter from a dead one, but a follower hears its votes.
+    /// Whether this follower has done its part, and the leader has found no quorum for it in time:
+    /// its own disk or another follower's may be stalled. An election only helps if it brings in a
+    /// voter that cannot reach this leader. The leader cannot tell such a voter from a dead one,
+    /// but a follower hears its votes.
     private func isLeaderStalled(at now: Instant, _ durable: borrowing DurableState) -> Bool {
         guard let leaderTimeout, !isObserver else { return false }
         if stage == .accepted || stage == .synchronized {
@@ -247,7 +250,7 @@ struct Learner: Sendable {
         return summary.standing == .complete && durable.summary.covers(summary)
     }
 
-    /// Introduces itself anew to the same leader, as one without a log.
+    /// Reconnects to the same leader as a learner without a log, to force a snapshot.
     mutating func askForSnapshot(into effects: inout [QuorumPeer.Effect]) {
         guard request != .snapshotWithoutPromise else {
             resign(.historyRefused)
@@ -283,7 +286,8 @@ struct Learner: Sendable {
         catchUp.advance(to: catchUp.progress + 1, of: nil, at: now, into: &effects)
     }
 
-    /// Slow is not silent. While pings wait behind a long message, the last one is answered again.
+    /// A leader whose message is still arriving counts as alive. While pings wait behind a long
+    /// message, the last one is answered again.
     mutating func receivedBytes(
         at now: Instant, _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
     ) {

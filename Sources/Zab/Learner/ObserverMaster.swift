@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// A follower's part for observers that hear from it what is decided, and so spare the leader
-/// (`observerMasterPort`). What their clients ask for goes on to the leader.
+/// Lets a follower send committed transactions to observers, to take load off the leader
+/// (`observerMasterPort`). Their clients' requests are forwarded to the leader.
 ///
 /// Source: ObserverMaster, ZooKeeper 3.9.5.
 struct ObserverMaster: LearnerMaster, Sendable {
@@ -13,10 +13,9 @@ struct ObserverMaster: LearnerMaster, Sendable {
     /// This follower's tree does not match the digests either, so it is no better than an observer's.
     var hasMismatch = false
     private var nextPing: Instant?
-    /// Everything up to here is in the tree. An epoch before its first transaction counts, once it has
-    /// begun there.
+    /// The last applied zxid, or the start of the epoch if it has begun and has no transaction yet.
     private(set) var last: Zxid
-    /// Reconfigurations that are decided and not applied, and who leads after each.
+    /// Reconfigurations that are committed but not applied, and the designated leader of each.
     private var changes: [(zxid: Zxid, leader: ServerID)] = []
 
     init(_ settings: QuorumSettings, epoch: Int64, last: Zxid) {
@@ -27,7 +26,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
 
     private var epochZxid: Zxid { Zxid(epoch: epoch) }
 
-    /// Nil while there is nobody to wait for.
+    /// Nil while no observer is connected.
     var deadline: Instant? { handlers.isEmpty ? nil : nextPing }
 
     mutating func lost(_ link: LinkID) {
@@ -42,7 +41,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
         ping(last, into: &effects)
     }
 
-    // MARK: What observers say
+    // MARK: Messages from observers
 
     mutating func receive(
         _ messages: [LearnerMessage], from link: LinkID, at now: Instant,
@@ -74,7 +73,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
             synchronize(index, durable, into: &effects)
         case (.synchronizing, .ack(epochZxid, _)):
             activate(index, into: &effects)
-        // Some of Apache's acknowledge each transaction.
+        // Some Apache versions acknowledge each transaction.
         case (.streaming, .ack), (.synchronizing, .ack), (.active, .ack), (.active, .audited),
             (_, .unknown):
             break
@@ -100,7 +99,8 @@ struct ObserverMaster: LearnerMaster, Sendable {
         handlers[index].isObserver = true
         handlers[index].summary = info.summary
         handlers[index].phase = .invited
-        // Of this epoch the leader has all that an observer can have, even if it is not here yet.
+        // The leader has every transaction of this epoch that an observer can have, even if this
+        // follower does not yet.
         var summary = durable.summary
         summary.last = max(summary.last, Zxid(epochZxid.rawValue | Int64(UInt32.max)))
         send(
@@ -118,7 +118,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
 
     // MARK: History
 
-    /// An observer may have heard more at another follower: then it waits until that is here too.
+    /// An observer that got further with another follower waits until this one has caught up.
     private mutating func synchronize(
         _ index: Int, _ durable: borrowing DurableState, log: [Proposal]? = nil,
         into effects: inout [QuorumPeer.Effect]
@@ -126,7 +126,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
         guard handlers[index].lastZxid <= last,
             bring(index, to: last, durable.history, log: log, into: &effects)
         else { return }
-        // What is only proposed comes with its decision.
+        // A proposed configuration is sent later, with its commit.
         let configuration = durable.membership.committed.text
         send(.newLeader(epochZxid, configuration: configuration), to: index, into: &effects)
     }
@@ -148,7 +148,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
         synchronize(index, durable, into: &effects)
     }
 
-    /// Something was applied that observers may wait for.
+    /// Synchronizes observers that were waiting for this follower to apply more.
     mutating func synchronizeWaiting(
         _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -160,9 +160,9 @@ struct ObserverMaster: LearnerMaster, Sendable {
 
     mutating func noteChange(_ zxid: Zxid, leader: ServerID) { changes.append((zxid, leader)) }
 
-    /// Tells the observers what is applied here from now on.
+    /// Sends the observers the transactions that are about to be applied.
     ///
-    /// - Parameter durable: as it was before.
+    /// - Parameter durable: the state before they are applied.
     mutating func tell(
         appliedUpTo end: Zxid, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
