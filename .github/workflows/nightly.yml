@@ -1,0 +1,62 @@
+# What takes too long for each change, or can fail without one.
+name: Nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  test:
+    name: ${{ matrix.name }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        # --full ends with the model and the sanitizers. They also run alone, in case it reaches the time limit.
+        include:
+          - name: full
+            run: Scripts/test --full
+          - name: fresh-seeds
+            # --full runs the seeds from 1 to 20000. Each run of this workflow takes a later range.
+            run: |
+              Scripts/build
+              .build/release/aviary simulate --seed "$((GITHUB_RUN_NUMBER * 20000 + 1))" --count 20000
+          - name: model
+            run: |
+              apt-get -qq install -y gcc spin
+              Scripts/model --full
+          - name: address-sanitizer
+            run: |
+              python3 -B Scripts/support/dependencies.py
+              Scripts/sanitize address
+          - name: thread-sanitizer
+            run: |
+              python3 -B Scripts/support/dependencies.py
+              Scripts/sanitize thread
+          - name: newest-dependencies
+            run: Scripts/test --all --newest
+    container:
+      image: swift:6.3-bookworm
+      # The live tests create network namespaces, and leave orphans for an init process to reap.
+      options: --init --privileged
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+        with:
+          micromamba: "true"
+      - run: ${{ matrix.run }}
+        shell: bash
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.name }}
+          path: |
+            .build/test-logs
+            .build-sanitize/reports-*
+          include-hidden-files: true
+          if-no-files-found: ignore

@@ -1,0 +1,74 @@
+# On a tag: the archive, the Debian package and the image for x86-64 and arm64, and the Helm chart.
+name: Release
+on:
+  push:
+    tags: ["v[0-9]*"]
+permissions:
+  contents: read
+jobs:
+  files:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    container: swift:6.3-bookworm
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: Scripts/release "$GITHUB_REF_NAME"
+        env:
+          DEBEMAIL: ${{ vars.DEBEMAIL }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist-${{ matrix.runner }}
+          path: dist
+          if-no-files-found: error
+
+  image:
+    needs: files # Scripts/release has checked the tag against the program's version.
+    strategy:
+      matrix:
+        include:
+          - { runner: ubuntu-24.04, architecture: amd64 }
+          - { runner: ubuntu-24.04-arm, architecture: arm64 }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: |
+          docker build --tag "aviary:${GITHUB_REF_NAME#v}" --file Packaging/Containerfile .
+          docker save "aviary:${GITHUB_REF_NAME#v}" | gzip > "aviary-${GITHUB_REF_NAME#v}-image-$ARCHITECTURE.tar.gz"
+        shell: bash
+        env:
+          ARCHITECTURE: ${{ matrix.architecture }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: image-${{ matrix.architecture }}
+          path: aviary-*-image-*.tar.gz
+          if-no-files-found: error
+
+  publish:
+    needs: [files, image]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          path: parts
+      - name: Collect the files
+        # Both architectures make the same chart, and each has checksums of only its own files.
+        run: |
+          mkdir dist
+          find parts -type f ! -name SHA256SUMS -exec cp {} dist \;
+          (cd dist && sha256sum -- *) > SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." dist/* SHA256SUMS
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
