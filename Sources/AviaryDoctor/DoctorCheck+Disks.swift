@@ -1,7 +1,7 @@
 import AviaryWire
 import Zab
 
-/// Disks, and what is on them.
+/// Checks of disks and stored data.
 extension DoctorCheck {
     static let disks = [
         stalledWrites, diskSpace, slowDisk, filling, tooLarge, behind, treesDiffer, zxids,
@@ -90,10 +90,10 @@ extension DoctorCheck {
             })
     }
 
-    /// One slow sync among a few says nothing.
+    /// With fewer syncs, a single slow one would skew the mean.
     private static let fewestSyncs = 20.0
 
-    /// Between the looks, if there was enough to measure, else since the start.
+    /// The mean between the two samples if there were enough events, otherwise since startup.
     private static func recentMean(_ key: String, of member: MemberFacts) -> Double? {
         if let count = member.now.count(key), let before = member.before.count(key),
             count - before >= fewestSyncs,
@@ -112,7 +112,7 @@ extension DoctorCheck {
         if known.isEmpty { return .lacking("dirs", "mntr") }
         return .all(
             known.compactMap { member in
-                // Of snapshots and logs, where each has a disk of its own.
+                // The larger of the two, since snapshots and logs may be on separate disks.
                 let bytes = Double(max(member.now.logBytes ?? 0, member.now.dataBytes ?? 0))
                 let tree = member.now.value("approximate_data_size") ?? 0
                 guard bytes > leastBytes, bytes > largestShare * tree else { return nil }
@@ -152,7 +152,7 @@ extension DoctorCheck {
     private static let mostBehind: Int64 = 1000
 
     private static let behind = DoctorCheck("behind", comparesMembers: true) { facts in
-        // What the leader had before the others were asked, they should have by now.
+        // By the second sample, the others should have what the leader had at the first.
         guard let leader = facts.leader?.before.zxid else { return withoutLeader(facts) }
         return .all(
             facts.serving.compactMap { member in
@@ -171,7 +171,7 @@ extension DoctorCheck {
         if known.isEmpty && facts.serving.allSatisfy({ $0.now.values == nil }) {
             return .lacking("hash")
         }
-        // Learners copy the leader's.
+        // The leader's tree is the reference, because learners copy it.
         let reference = known.first { $0.now.mode == "leader" } ?? known.first
         return .all(
             facts.serving.compactMap { member in
@@ -186,7 +186,8 @@ extension DoctorCheck {
                             + "the latest.", advice
                     )
                 }
-                // Apache's servers count some while they start, and those say nothing.
+                // Apache's servers count spurious mismatches during startup, so only an increase
+                // matters.
                 guard member.growth("digest_mismatches_count") ?? 0 > 0 else { return nil }
                 return (
                     .serious, "\(member.name) finds that its tree differs from its leader's.",
@@ -195,8 +196,8 @@ extension DoctorCheck {
             })
     }
 
-    /// The first of the transactions after which digests differ, up to the last that both have. A difference that is
-    /// over was one of a tree that was still being read.
+    /// The zxid from which the digests differ continuously, up to the last that both have. A
+    /// difference that went away came from a tree that was still being loaded.
     private static func difference(_ own: [String: String], _ other: [String: String]) -> String? {
         let common = own.keys.filter { other[$0] != nil }
             .sorted { ($0.count, $0) < ($1.count, $1) }
@@ -211,7 +212,7 @@ extension DoctorCheck {
         else { return withoutLeader(facts) }
         let rate = Double(now.rawValue - before.rawValue) / facts.seconds
         let left = Double(UInt32.max - now.counter)
-        // While most are left, a burst of writes says nothing.
+        // While most zxids are left, a burst of writes is no reason to warn.
         guard rate > 0, left / rate < fewestDays * 86_400, now.counter > UInt32.max / 2 else {
             return .nothing
         }
@@ -226,7 +227,8 @@ extension DoctorCheck {
         ])
     }
 
-    /// Of a check of the leader. A standalone server has nobody to be compared with.
+    /// The result of a leader check without the leader's data. A standalone server needs no such
+    /// check.
     private static func withoutLeader(_ facts: EnsembleFacts) -> Result {
         facts.leader != nil || facts.serving.contains { $0.now.mode == "standalone" }
             ? .nothing : .missing("add the leader to --server")

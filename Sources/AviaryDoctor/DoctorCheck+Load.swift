@@ -1,7 +1,7 @@
 import AviaryWire
 import Zab
 
-/// What clients ask for, and what they may not pass.
+/// Checks of client load and limits.
 extension DoctorCheck {
     static let load = [
         largeAnswers, largeRequests, endlessSession, pauses, watches, connectionLimit, leaks,

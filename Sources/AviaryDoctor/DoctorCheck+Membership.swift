@@ -1,7 +1,7 @@
 import AviaryWire
 import Zab
 
-/// Who is there, who leads, and whether all mean the same ensemble.
+/// Checks of who is up, who leads, and whether all agree on the membership.
 extension DoctorCheck {
     static let membership = [
         gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
@@ -167,7 +167,8 @@ extension DoctorCheck {
 
     private static let wrongNumber = DoctorCheck("wrong-myid") { facts in
         let known = facts.members.compactMap { member in
-            // Two with one number may take each other's place, so that only one of them serves at a time.
+            // Two servers with the same id may keep displacing each other, so that only one serves
+            // at a time.
             (member.now.setting("serverId") ?? member.before.setting("serverId"))
                 .map { (member, $0) }
         }
@@ -244,8 +245,8 @@ extension DoctorCheck {
         return .all(found)
     }
 
-    /// Who has another list than most, and one of these. Hosts may be called otherwise in each: a member's own
-    /// is often 0.0.0.0.
+    /// The members whose list differs from the most common one, and a member that has that one.
+    /// Host names are not compared: a member often lists itself as 0.0.0.0.
     private static func otherLists(_ members: [MemberFacts]) -> (names: String, reference: String)?
     {
         let lists = members.compactMap { member in
@@ -295,7 +296,7 @@ extension DoctorCheck {
         }
         let known = facts.serving.filter { $0.now.value("looking_count") != nil }
         if known.isEmpty { return .lacking("mntr") }
-        // To restart all in turn takes as many elections as there are members.
+        // A rolling restart can cause one election for each member.
         let expected = Double(max(3, facts.voterCount))
         // A server also looks for a leader while it waits to be added. Only elections raise the epoch.
         if let epoch = newest(facts.members.map(\.now)), Double(epoch) <= expected {

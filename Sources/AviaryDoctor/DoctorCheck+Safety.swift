@@ -1,7 +1,7 @@
 import AviaryWire
 import Zab
 
-/// Who could do harm, and what ends soon.
+/// Checks of access control, versions and certificates.
 extension DoctorCheck {
     static let safety = [openRoot, openToAll, lockedOut, versions, certificates, revocations]
 
@@ -60,7 +60,7 @@ extension DoctorCheck {
         ])
     }
 
-    /// Releases that are known to lose what was acknowledged.
+    /// Releases that are known to lose acknowledged writes.
     private static let losing = ["3.9.3": "ZOOKEEPER-4925"]
 
     private static let versions = DoctorCheck("versions") { facts in

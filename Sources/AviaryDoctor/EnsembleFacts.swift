@@ -1,8 +1,8 @@
 package import AviaryWire
 package import Zab
 
-/// What is known of an ensemble, Apache's or Aviary's, from two looks at each member. Everything that was not to be had
-/// is nil, and the checks that need it are reported as not made.
+/// What is known of an ensemble, Apache's or Aviary's, from two samples of each member. Whatever
+/// could not be obtained is nil, and the checks that need it are reported as skipped.
 package struct EnsembleFacts: Sendable {
     package var members: [MemberFacts]
     /// From `/zookeeper/config`; nil: it could not be read, or the server is standalone.
@@ -19,11 +19,12 @@ package struct EnsembleFacts: Sendable {
     package var unresponsive: [ServerID] = []
     /// The `aviary ensemble` command that has begun and not finished.
     package var unfinishedChange: String?
-    /// Between the looks.
+    /// The time between the two samples.
     package var seconds: Double
     /// How long it took to open a session, in milliseconds: two writes through the quorum.
     package var sessionMilliseconds: Int64?
-    /// Each host of the members' list that does not lead to its member, with what is wrong; nil: none was looked up.
+    /// Each host of the members' list that does not resolve to a usable address, with what is
+    /// wrong; nil: none was looked up.
     package var wrongNames: [(member: ServerID, host: String, problem: String)]? = []
 
     package init(members: [MemberFacts], seconds: Double) {
@@ -79,13 +80,13 @@ package struct EnsembleFacts: Sendable {
         return "add \(missing.joined(separator: ",")) to 4lw.commands.whitelist"
     }
 
-    /// Those that vote, as far as that is known.
+    /// The number of voters, as far as it is known.
     var voterCount: Int {
         configuration?.voters.count ?? serving.count { $0.now.mode != "observer" }
     }
 }
 
-/// One member, as it was and as it is.
+/// One member's two samples.
 package struct MemberFacts: Sendable {
     package enum Reach: Sendable, Hashable {
         case answers
@@ -95,12 +96,12 @@ package struct MemberFacts: Sendable {
         case unreachable(String)
         /// It answers in another protocol, such as TLS.
         case unreadable
-        /// It takes the connection, and says nothing.
+        /// It accepts the connection, but sends nothing.
         case silent
-        /// It takes the connection, and ends it at once.
+        /// It accepts the connection, and closes it at once.
         case closed
 
-        /// Follows the server's name; nil: it answers.
+        /// The problem, as a phrase to follow the server's name; nil if it answers.
         package var problem: String? {
             switch self {
             case .answers: nil
@@ -119,13 +120,13 @@ package struct MemberFacts: Sendable {
     package var reach: Reach
     package var before: MemberSample
     package var now: MemberSample
-    /// Its number, if the list of members names this address.
+    /// Its server id, if the member list has this address.
     package var listedAs: ServerID?
     /// Whether Apache's admin commands answer on 8080 at an address that is not this machine's own.
     package var isAdminOpen = false
     /// How far its clock is ahead of this machine's, in milliseconds.
     package var clockOffset: Int64?
-    /// Until its certificate ends.
+    /// The days until its certificate expires.
     package var certificateDaysLeft: Int?
 
     package init(_ name: String, reach: Reach, before: MemberSample, now: MemberSample) {
@@ -141,36 +142,36 @@ package struct MemberFacts: Sendable {
         return now.serverID ?? listedAs == listedAs ? listedAs : nil
     }
 
-    /// By how much a value of `mntr` has grown between the looks.
+    /// By how much a value of `mntr` has grown between the samples.
     func growth(_ key: String) -> Double? {
         guard let new = now.value(key), let old = before.value(key) else { return nil }
         return new - old
     }
 }
 
-/// What a member has answered at one moment, by the words that it allows.
+/// A member's answers at one moment, to the four letter words that it allows.
 package struct MemberSample: Sendable {
-    /// Of `srvr`, by the names before the colons.
+    /// The fields of `srvr`, by name.
     package var server: [String: String] = [:]
-    /// Of `mntr`, without `zk_`.
+    /// The values of `mntr`, without the prefix `zk_`.
     package var values: [String: String]?
-    /// Of `conf`.
+    /// The settings in `conf`.
     package var settings: [String: String]?
-    /// Of `conf`, as the member itself has it.
+    /// The member list in its `conf`.
     package var memberList: EnsembleConfiguration?
     package var connections: [ConnectionLine]?
-    /// Of each session, how many ephemeral nodes it has, and the bytes of their names.
+    /// Each session's number of ephemeral nodes, and the total bytes of their paths.
     package var ephemerals: [(session: String, count: Int, bytes: Int)]?
-    /// Of `dirs`, in bytes.
+    /// From `dirs`, in bytes.
     package var dataBytes: Int?
     package var logBytes: Int?
     /// From Aviary's `mntr`: the fuller of the disks with the data and the log, in bytes.
     package var disk: (free: Int, size: Int)?
-    /// Of `hash`: transaction and digest.
+    /// From `hash`: digests by zxid.
     package var digests: [String: String]?
-    /// Whether it said that it serves nobody.
+    /// Whether it answered that it is not serving requests.
     package var isWithoutQuorum = false
-    /// Of Aviary's `wait`: what a member without a leader is waiting for, and the remedy.
+    /// From Aviary's `wait`: what a member without a leader is waiting for, and the remedy.
     package var waiting: String?
     /// Words that got neither an answer nor a refusal by the whitelist.
     package var failedWords: [String] = []
@@ -194,7 +195,7 @@ package struct MemberSample: Sendable {
         return Int(all) - Int(nonVoting)
     }
 
-    /// Whether it runs, but can decide nothing.
+    /// Whether it is running without a quorum.
     package var isLeaderless: Bool { isWithoutQuorum || mode == "read-only" }
 
     package var zxid: Zxid? {

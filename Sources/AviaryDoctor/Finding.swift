@@ -1,9 +1,9 @@
 /// Something that is wrong with an ensemble, or soon will be, and what to do.
 package struct Finding: Sendable, Hashable {
     package enum Urgency: String, Sendable, Hashable, CaseIterable, Comparable {
-        /// Data or service is at stake now.
+        /// Data or service is at risk now.
         case serious
-        /// It will be.
+        /// Data or service will be at risk.
         case soon
         case note
         /// Not a problem that was found, but something that could not be examined.
@@ -23,7 +23,7 @@ package struct Finding: Sendable, Hashable {
     package let advice: String
 }
 
-/// One question about an ensemble. It knows nothing but the facts.
+/// One check of an ensemble: a pure function of the facts.
 package struct DoctorCheck: Sendable {
     package enum Outcome: Sendable {
         case found([Finding])
@@ -36,11 +36,11 @@ package struct DoctorCheck: Sendable {
     private let comparesMembers: Bool
     private let run: @Sendable (EnsembleFacts) -> Result
 
-    /// What a check's function gives back: sentences, or how to get the missing facts.
+    /// What a check returns: findings, or how to get the missing facts.
     enum Result {
         case all([(Finding.Urgency, problem: String, advice: String)])
         case missing(String)
-        /// Four letter words that it would need.
+        /// The four letter words that it needs.
         case words([String])
 
         static let nothing = Result.all([])
@@ -71,7 +71,7 @@ package struct DoctorCheck: Sendable {
         case .words(let words):
             remedy = facts.remedy(forMissing: words.first { !facts.hasAnswer(to: $0) } ?? words[0])
         }
-        // Without a leader no server says more than that.
+        // Without a leader, servers report nothing but that.
         return .notMade(facts.serving.isEmpty ? "restore quorum first" : remedy)
     }
 

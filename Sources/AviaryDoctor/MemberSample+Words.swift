@@ -1,10 +1,10 @@
 import Zab
 
 extension MemberSample {
-    /// Those that the checks know something of.
+    /// The four letter words that the checks use.
     package static let words = ["srvr", "mntr", "conf", "cons", "dump", "dirs", "hash"]
 
-    /// Takes what a server answers to a four letter word.
+    /// Parses a server's answer to a four letter word.
     package mutating func take(_ answer: String, to word: String) {
         if answer.contains("is not executed because") { return }
         let lines = answer.split(whereSeparator: \.isNewline)

@@ -3,12 +3,12 @@ import AviaryWire
 import Zab
 
 /// Members, clients, links, disks and time, all drawn from one seed. It is the driver of each
-/// `ServerCore`: it carries out what a step orders, and tells what came of it.
+/// `ServerCore`: it executes each step's effects, and reports the results.
 package final class Simulator {
     package let seed: UInt64
     package let knobs: Knobs
     let sabotage: Sabotage?
-    /// Faults that are told; if there are any, no others happen.
+    /// Scripted faults. If there are any, no random ones happen.
     private let script: [(at: Int64, fault: Scenario.Fault)]
     var random: SeededRandom
     var incarnations: SeededRandom
@@ -26,32 +26,33 @@ package final class Simulator {
     let faultsEnd: Int64
     var ending = Ending.faults
     var healedAt: Int64?
-    /// Whether that is the next fault.
+    /// Whether the next fault is a power failure.
     var isPowerFailing = false
     /// Whether a member was given a restored disk, or another ensemble's.
     var hadOtherHistory = false
     var statistics = SimulationStatistics()
     private(set) var happenings = 0
 
-    /// How far the end of a run is.
+    /// The phases of a run.
     enum Ending: Hashable {
         /// Faults go on, or have just ended.
         case faults
-        /// All is well from here on, and the ensemble has until a limit to show it.
+        /// All faults have ended, and the ensemble must serve again by the limit.
         case healed(limit: Int64)
-        /// Clients ask for nothing more, and all members come to be equal.
+        /// Clients send nothing more, and all members must converge by the limit.
         case quiet(limit: Int64)
         case done
     }
 
-    /// A run that takes more than this does not end.
+    /// A run with more events than this counts as a livelock.
     private static let maximumHappenings = 3_000_000
 
     /// - Parameters:
-    ///   - scenario: what is not to be drawn.
-    ///   - journalLines: how many of the last events are kept in words.
-    ///   - sink: gets each event in words, at once.
-    ///   - uptime: of the machines at least, in microseconds: session ids begin with it.
+    ///   - scenario: settings and faults that are fixed instead of random.
+    ///   - journalLines: how many of the last events are kept as text.
+    ///   - sink: receives each event as text, immediately.
+    ///   - uptime: the machines' minimum uptime in microseconds, from which session ids are
+    ///     derived.
     ///   - externalClients: the number of hosts with real clients, for a `SimulatedEnsemble`.
     package init(
         seed: UInt64, scenario: Scenario? = nil, sabotage: Sabotage? = nil, journalLines: Int = 0,
@@ -100,7 +101,7 @@ package final class Simulator {
     package func run() -> SimulationOutcome {
         if knobs.grows { beginGrown() }
         for index in members.indices {
-            // Whoever starts first.
+            // Members start in a random order.
             let range = knobs.grows ? knobs.initLimit * knobs.tick / 2 : knobs.tick
             schedule(.start(index), in: upTo(range))
         }
@@ -139,7 +140,7 @@ package final class Simulator {
             lastEvents: journal.lines)
     }
 
-    // MARK: Time and chance
+    // MARK: Time and randomness
 
     func schedule(_ happening: Happening, in delay: Int64) {
         agenda.add(happening, at: now + max(0, delay))
@@ -159,9 +160,9 @@ package final class Simulator {
         checker.fail(invariant, detail)
     }
 
-    // MARK: Happenings
+    // MARK: Events
 
-    /// A member that is paused finds everything later, in order.
+    /// A paused member's events are queued until it resumes.
     private func happen(_ happening: Happening) {
         if let node = happening.node, node < members.count, members[node].pausedUntil != nil {
             if case .start = happening {
@@ -217,7 +218,7 @@ package final class Simulator {
 package struct SimulationOutcome: Sendable {
     package let seed: UInt64
     package let violation: Violation?
-    /// The same for the same seed; of another, if anything at all happened differently.
+    /// A hash of the run: equal for the same seed, and different if any event differed.
     package let trace: UInt64
     package let statistics: SimulationStatistics
     package let lastEvents: [String]

@@ -55,7 +55,8 @@ struct Aviary: AsyncParsableCommand {
             CommandGroup(name: "Development", subcommands: [SimulateCommand.self]),
         ])
 
-    /// As the library's, but for the status of wrong use: 2, as for any value that cannot be used.
+    /// Like ArgumentParser's `main`, except that a usage error exits with status 2, as any invalid
+    /// value does.
     static func main() async {
         do {
             var command = try parseAsRoot()

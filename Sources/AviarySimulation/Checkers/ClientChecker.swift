@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// Checks what the clients, taken together, were told.
+/// Checks the responses of all clients together.
 struct ClientChecker {
     private(set) var violation: Violation?
     /// The highest zxid of a write that was answered.

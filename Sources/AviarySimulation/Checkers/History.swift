@@ -1,7 +1,7 @@
 import AviaryWire
 import Zab
 
-/// What was committed, in order, and the tree that it makes.
+/// The committed transactions in order, and the tree that they produce.
 struct History {
     struct Entry {
         let place: Ledger.Place
@@ -17,17 +17,17 @@ struct History {
         self.model = model
     }
 
-    /// Where it ends.
+    /// The place of the last transaction.
     var end: Ledger.Place { entries.last?.place ?? .start }
     var last: Zxid { entries.last?.zxid ?? .zero }
 
-    /// The last that was committed of earlier epochs.
+    /// The last committed transaction of earlier epochs.
     func end(before epoch: UInt32) -> Ledger.Place {
         let count = count(upTo: Zxid(epoch: Int64(epoch)))
         return count > 0 ? entries[count - 1].place : .start
     }
 
-    /// - Returns: what must not have been committed, and why.
+    /// - Returns: the invariant that committing it violates, if any, and why.
     mutating func commit(_ transaction: LogEntry, at place: Ledger.Place) -> TreeModel.Objection? {
         entries.append(Entry(place: place, transaction: transaction))
         return model.apply(transaction)
@@ -44,7 +44,7 @@ struct History {
         return entries[count - 1]
     }
 
-    /// How many of its transactions are not after a zxid.
+    /// The number of transactions up to and including a zxid.
     private func count(upTo zxid: Zxid) -> Int {
         var low = 0
         var high = entries.count

@@ -1,10 +1,10 @@
 import AviaryWire
 import NIOCore
 
-/// Every transaction that was ever logged, each with the one before it.
+/// Every transaction that was ever logged, each linked to its predecessor.
 ///
-/// A history is named by its last transaction. So a log, a tree, a disk and what is committed each end
-/// with a `Place`, and one place holds another if that is on the way to it.
+/// A history is identified by its last transaction, a `Place`. Logs, trees, disks and the committed
+/// history are all represented that way. One place holds another if the other is a prefix of it.
 struct Ledger {
     struct Place: Hashable, Sendable {
         fileprivate let index: Int
@@ -15,7 +15,7 @@ struct Ledger {
 
     struct Entry {
         let zxid: Zxid
-        /// Of the transaction's bytes.
+        /// The hash of the transaction's bytes.
         let hash: UInt64
         /// Nil if no leader has proposed it at this place.
         let proposal: ByteBuffer?
@@ -39,16 +39,16 @@ struct Ledger {
         proposed[hash] = add(zxid, hash, bytes, after: previous)
     }
 
-    /// The end of a log that goes on with a transaction.
+    /// The end of a log after a transaction is appended to it.
     mutating func place(of bytes: ByteBuffer, after previous: Place) -> Place {
         let hash = Fingerprint.of(bytes)
         if let place = proposed[hash], self[place].previous == previous { return place }
-        // Session and cxid stand before the zxid.
+        // The zxid follows the session id and the cxid.
         let number = bytes.getInteger(at: bytes.readerIndex + 12, as: Int64.self)
         return add(Zxid(number ?? 0), hash, nil, after: previous)
     }
 
-    /// Takes over a history of another ledger.
+    /// Imports a history from another ledger.
     ///
     /// - Returns: where it ends here.
     mutating func adopt(_ end: Place, of other: Ledger) -> Place {
@@ -60,7 +60,7 @@ struct Ledger {
         }
         for entry in entries.reversed() {
             guard let proposal = entry.proposal else { break }
-            // It may have been taken over before.
+            // It may have been imported before.
             if proposed[entry.hash].map({ self[$0].previous == place }) != true {
                 propose(entry.zxid, proposal, after: place)
             }
@@ -81,14 +81,14 @@ struct Ledger {
 
     // MARK: Histories
 
-    /// Where two histories part.
+    /// The longest common prefix of two histories.
     func common(_ one: Place, _ other: Place) -> Place {
         var place = one
         while !holds(other, place) { place = self[place].previous }
         return place
     }
 
-    /// Whether one history is another, or goes on from there.
+    /// Whether `other` is a prefix of `place`, or equal to it.
     func holds(_ place: Place, _ other: Place) -> Bool {
         var place = place
         while self[place].count > self[other].count { place = self[place].previous }
@@ -102,7 +102,7 @@ struct Ledger {
         return place
     }
 
-    /// Where a history was when it had no transaction after a zxid.
+    /// The prefix of a history up to a zxid.
     func last(of place: Place, upTo zxid: Zxid) -> Place {
         var place = place
         while place != .start, self[place].zxid > zxid { place = self[place].previous }
@@ -110,7 +110,7 @@ struct Ledger {
     }
 }
 
-/// FNV-1a, for telling bytes apart.
+/// An FNV-1a hash.
 enum Fingerprint {
     static func of(_ bytes: ByteBuffer) -> UInt64 {
         var hash: UInt64 = 14_695_981_039_346_656_037

@@ -15,7 +15,7 @@ extension ProtocolChecker {
         replicas[member].durable = ledger.last(of: replicas[member].log, upTo: zxid)
     }
 
-    /// What is committed is safe on the disks of a quorum.
+    /// Checks that a committed transaction is durable on a quorum.
     mutating func checkSafety(of place: Ledger.Place, deliveredBy id: ServerID) {
         let holders = voters.filter { hasSynced($0, place) }
         if isQuorum(holders) { return }
@@ -26,7 +26,7 @@ extension ProtocolChecker {
                 + " \(names.isEmpty ? "nobody" : names) only, of \(voters.count) voters")
     }
 
-    // MARK: Another history
+    // MARK: Truncation and replacement
 
     mutating func truncates(after zxid: Zxid, by member: Int) {
         let before = replicas[member].durable
@@ -34,12 +34,12 @@ extension ProtocolChecker {
         checkSurvival(of: before, in: replicas[member].durable, of: member)
     }
 
-    /// The end of the log has gone from the disk.
+    /// The truncation has reached the disk.
     mutating func hasTruncated(_ member: Int) {
         replicas[member].log = replicas[member].durable
     }
 
-    /// A learner has all of the snapshot that its leader had at a zxid.
+    /// A learner has received its leader's complete snapshot.
     mutating func received(_ place: Ledger.Place, as zxid: Zxid, by member: Int) {
         replicas[member].received = (zxid, place)
     }
@@ -50,14 +50,14 @@ extension ProtocolChecker {
             of: replicas[member].durable, in: replicas[member].received.place, of: member)
     }
 
-    /// There is nothing on the disk but the leader's snapshot.
+    /// The leader's snapshot has replaced everything on the disk.
     mutating func hasReplaced(_ member: Int) {
         replicas[member].isReplacing = false
         replicas[member].log = replicas[member].received.place
         replicas[member].durable = replicas[member].received.place
     }
 
-    /// The tree has been read anew.
+    /// The tree has been reloaded.
     mutating func hasReplacedTree(_ member: Int) {
         replicas[member].tree = replicas[member].log
         replicas[member].pending.removeAll()
@@ -71,9 +71,10 @@ extension ProtocolChecker {
         resigned(member)
     }
 
-    /// A member starts with a history that ends so. What was durable is there again.
+    /// Checks that a member that restarts with this last zxid still has everything that was
+    /// durable.
     ///
-    /// - Parameter committed: what the disk says to be.
+    /// - Parameter committed: the commit point recorded on its disk.
     mutating func recovered(_ last: Zxid, committed: Zxid = .zero, by member: Int) {
         let replica = replicas[member]
         let hasReplaced = replica.isReplacing && replica.received.zxid == last

@@ -2,8 +2,9 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// Disks that are replaced, and what may come of it. A leader may lack a committed transaction only for one of the
-/// reasons in `Loss`. Then there are two histories, and no server may go from one to the other by itself.
+/// Replaced disks and their permitted consequences. A leader may lack a committed transaction only
+/// for one of the reasons in `Loss`. Then there are two histories, and no server may go from one to
+/// the other by itself.
 extension ProtocolChecker {
     /// Why a committed transaction may be missing; see "Assumptions" in docs/protocol.md.
     enum Loss {
@@ -13,14 +14,14 @@ extension ProtocolChecker {
         case otherHistory
         /// A quorum of voters without any trace of data has waited for `foundingWait`.
         case founding
-        /// A member's files went back in time, and nothing shows it.
+        /// A member's files were rolled back without a trace.
         case rollback
     }
 
     /// Whether something has happened after which two leaders may have the same epoch, or different logs.
     var mayHaveForked: Bool { hadRollback || hadLostQuorum }
 
-    /// - Parameter replica: what was on the disk that is there now.
+    /// - Parameter replica: the contents of the new disk.
     mutating func replacesDisk(of member: Int, by replica: Replica) {
         lostDisks.append((member, replicas[member].durable))
         replicas[member] = replica
@@ -33,7 +34,7 @@ extension ProtocolChecker {
         if isQuorum(voters.filter { replicas[$0].isRecovering }) { hadLostQuorum = true }
     }
 
-    /// What an ensemble had before this run.
+    /// Seeds the history that one member had before this run.
     mutating func begins(with end: Ledger.Place, at member: Int) {
         replicas[member] = Replica(at: end)
         grown = end
@@ -49,7 +50,8 @@ extension ProtocolChecker {
 
     // MARK: Two histories
 
-    /// Whether two members' logs begin alike. A restore begins another history, even with the same transactions.
+    /// Whether two members' logs have the same origin. A restore begins another history, even with
+    /// the same transactions.
     func shareOrigin(_ one: Int, _ other: Int) -> Bool {
         replicas[one].restoredAt == replicas[other].restoredAt
             && ledger.first(of: replicas[one].log) == ledger.first(of: replicas[other].log)
@@ -63,21 +65,22 @@ extension ProtocolChecker {
                 || ledger.holds(replicas[other].log, replicas[one].known))
     }
 
-    /// Whether what a member has in its tree is not of the history that goes on.
+    /// Whether a member's tree has diverged from the surviving history.
     func isAstray(_ member: Int) -> Bool {
         let tree = replicas[member].tree
         return mayHaveForked && !ledger.holds(history.end, tree) && !ledger.holds(tree, history.end)
     }
 
-    /// Whether a history is the one that goes on, and more: a member that has not heard yet that it was given up
-    /// may still deliver it.
+    /// Whether a history is part of an abandoned one, and not of the surviving one. A member that
+    /// does not know this yet may still deliver it.
     func isGivenUp(_ end: Ledger.Place) -> Bool {
         !ledger.holds(history.end, end) && abandoned.contains { ledger.holds($0, end) }
     }
 
-    /// A quorum follows a leader whose log lacks what was committed.
+    /// Abandons the history, because a quorum follows a leader whose log lacks committed
+    /// transactions.
     ///
-    /// - Returns: false if it must not.
+    /// - Returns: false if no permitted loss explains that.
     mutating func givesUpHistory(for leader: Int) -> Bool {
         guard mayHaveForked, let loss = loss(under: leader) else { return false }
         losses.append(loss)
@@ -109,7 +112,7 @@ extension ProtocolChecker {
         return hadRollback ? .rollback : nil
     }
 
-    /// The history is what a log holds from here on.
+    /// Rebuilds the committed history from a log.
     private mutating func resume(from log: Ledger.Place) {
         var entries: [History.Entry] = []
         var place = log
@@ -130,10 +133,11 @@ extension ProtocolChecker {
 
     // MARK: One disk
 
-    /// A member is about to have another history in place of its own. What was committed of that goes
-    /// only by an operator's word: on a voter, whether or not it knows that it was.
+    /// Checks a member whose history is about to be replaced. Only an operator may discard
+    /// committed transactions; on a voter, that includes those that it does not know to be
+    /// committed.
     ///
-    /// - Parameter log: what it has until then.
+    /// - Parameter log: its history before the replacement.
     mutating func checkSurvival(of log: Ledger.Place, in end: Ledger.Place, of member: Int) {
         let id = Knobs.id(of: member)
         let known = replicas[member].known

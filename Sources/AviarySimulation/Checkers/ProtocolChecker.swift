@@ -6,35 +6,35 @@ import Zab
 ///
 /// Source of the names: `Zab.tla`, ZooKeeper's specifications.
 struct ProtocolChecker {
-    /// Who decides now, after what was committed.
+    /// The voters of the last committed configuration.
     var voters: [Int]
     private let knobs: Knobs
     private var isReconfigured = false
     let mayLead: (Int) -> Bool
     /// In simulated microseconds.
     var now: Int64 = 0
-    /// The first thing that went wrong.
+    /// The first violation.
     private(set) var violation: Violation?
     var ledger = Ledger()
     var history: History
     var replicas: [Replica]
     /// What members had synced to disks that were replaced.
     var lostDisks: [(member: Int, durable: Ledger.Place)] = []
-    /// The end of what one server had before others came to it.
+    /// The end of a single server's history before it grew into an ensemble.
     var grown = Ledger.Place.start
-    /// Why histories were given up.
+    /// Why histories were abandoned.
     var losses: [Loss] = []
-    /// Where they ended.
+    /// The ends of the abandoned histories.
     var abandoned: [Ledger.Place] = []
     /// How often a rollback has let an epoch have a second leader, with whom those of the first conflict.
     private var reusedEpochs = 0
     /// How often the history has forked.
     var forkCount: Int { losses.count + reusedEpochs }
-    /// See `Replica.restoredAt`; of the history that goes on.
+    /// `Replica.restoredAt` of the surviving history.
     private(set) var restoredAt: Int64 = 0
     /// Whether a quorum of voters has been without its data at one time.
     var hadLostQuorum = false
-    /// Whether a member's files have gone back in time without a trace.
+    /// Whether a member's files have been rolled back without a trace.
     var hadRollback = false
     let knowsLocalSessions: Bool
     /// For how long a quorum of new voters waits for the others; nil: forever.
@@ -65,12 +65,12 @@ struct ProtocolChecker {
 
     // MARK: Leaders
 
-    /// A quorum has accepted a leader's epoch, and is brought to its history: SYNCHRONIZATION.
+    /// A quorum has accepted a leader's epoch, and is being synchronized: SYNCHRONIZATION.
     mutating func leads(_ epoch: UInt32, by member: Int) {
         if replicas[member].epoch == epoch { return }
         let id = Knobs.id(of: member)
-        // After a loss an epoch may come again; the nonce of its leader tells the two apart. A server
-        // alone has no epochs.
+        // After a loss an epoch number may be reused; the leaders' nonces tell the two apart. A
+        // standalone server has no epochs.
         if let other = leaders[epoch], !mayHaveForked, replicas.count > 1 {
             let otherID = Knobs.id(of: other)
             if replicas[other].epoch == epoch {
@@ -86,10 +86,10 @@ struct ProtocolChecker {
 
     mutating func resigned(_ member: Int) { replicas[member].epoch = nil }
 
-    /// A quorum has a leader's history, which is committed by this: BROADCAST.
+    /// A quorum has a leader's history, which commits it: BROADCAST.
     mutating func established(_ epoch: UInt32, by member: Int) {
         leads(epoch, by: member)
-        // It may be late, and of the past already.
+        // The event may be late, and a later epoch already established.
         let log = replicas[member].log
         let isLate = epoch < history.last.epoch && ledger.holds(history.end, log)
         let earlier = mayHaveForked ? history.end : history.end(before: epoch)
@@ -100,7 +100,7 @@ struct ProtocolChecker {
                     + " \(zxid(replicas[member].log)), and \(zxid(earlier)) was committed before")
         }
         if ledger.holds(log, history.end) { restoredAt = replicas[member].restoredAt }
-        // What was given up may be found again on a disk.
+        // An abandoned history may reappear from a disk.
         abandoned.removeAll { ledger.holds(log, $0) }
         deliver(replicas[member].log, by: member)
     }
@@ -130,7 +130,7 @@ struct ProtocolChecker {
         }
     }
 
-    /// A member that serves takes all that is in its tree to be committed.
+    /// A serving member treats everything in its tree as committed.
     mutating func serves(_ member: Int, _ isServing: Bool) {
         replicas[member].isServing = isServing
         guard isServing else { return }
@@ -139,12 +139,12 @@ struct ProtocolChecker {
         (replicas[member].damagedLog, replicas[member].emptySince) = (nil, nil)
     }
 
-    /// A member has begun to serve, in the latest history unless it is astray.
+    /// A member has begun to serve, in the latest history unless it has diverged.
     mutating func joined(_ member: Int) {
         if !isAstray(member) { replicas[member].forksSeen = forkCount }
     }
 
-    /// Trees with one history have one digest.
+    /// Checks that trees with the same history have the same digest.
     mutating func compare(_ digest: UInt64, by member: Int) {
         let place = replicas[member].tree
         if let known = digests[place], known != digest {
@@ -155,7 +155,7 @@ struct ProtocolChecker {
         digests[place] = digest
     }
 
-    /// A member takes a history to be committed.
+    /// A member treats a history as committed.
     private mutating func deliver(_ end: Ledger.Place, by member: Int) {
         if isAstray(member) || isGivenUp(end) { return }
         replicas[member].known = end
@@ -186,13 +186,13 @@ struct ProtocolChecker {
         if let next = Self.voters(after: proposal) {
             voters = next
             isReconfigured = true
-            // With what is before it in all logs, it needs those who come as well as those who go.
+            // A reconfiguration must be durable on a quorum of the new voters as well as the old.
             checkSafety(of: place, deliveredBy: id)
         }
         var reader = JuteReader(proposal.readableBytesSpan)
         do throws(WireError) {
             let transaction = try LogEntry(from: &reader)
-            // We do, and Apache's servers do not.
+            // Aviary can read a standalone check transaction, but Apache's servers cannot.
             if transaction.header.type == .check {
                 fail(
                     .codec, "transaction \(entry.zxid) is a check, which Apache's do not read")
@@ -209,7 +209,7 @@ struct ProtocolChecker {
         isReconfigured ? 2 * holders.count > voters.count : knobs.isQuorum(holders)
     }
 
-    /// Who decides after a reconfiguration; nil for every other transaction.
+    /// The voters after a reconfiguration; nil for any other transaction.
     private static func voters(after proposal: ByteBuffer) -> [Int]? {
         var reader = JuteReader(proposal.readableBytesSpan)
         guard let entry = try? LogEntry(from: &reader), entry.header.type == .reconfig,
@@ -240,7 +240,7 @@ struct ProtocolChecker {
         return (isRepeated ? .prefixConsistency : gap(rival, entry.zxid), reason)
     }
 
-    /// What it breaks to deliver the second without what comes before it.
+    /// The invariant violated by delivering `second` without its predecessors.
     private func gap(_ first: Zxid, _ second: Zxid) -> Violation.Invariant {
         first.epoch == second.epoch ? .localPrimaryOrder : .totalOrder
     }

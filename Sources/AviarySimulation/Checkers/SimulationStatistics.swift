@@ -1,4 +1,5 @@
-/// How often a run came to what it is meant to come to: a rule that nothing tries is not tested.
+/// Coverage counters: how often runs reached each situation. A rule that is never exercised is not
+/// tested.
 package struct SimulationStatistics: Hashable, Sendable {
     package enum Count: Int, CaseIterable, Sendable {
         case happenings
@@ -6,11 +7,11 @@ package struct SimulationStatistics: Hashable, Sendable {
 
         // The protocol.
         case commits
-        /// Leaders that came to serve.
+        /// Leaders that began to serve.
         case epochs
-        /// Leaders that stopped for want of zxids.
+        /// Leaders that stepped down because their epoch ran out of zxids.
         case epochsUsedUp
-        /// How learners were brought to their leader's history.
+        /// How learners were synchronized.
         case diffs
         case truncs
         case snaps
@@ -41,7 +42,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         case dataSetAside
         /// Times that an operator had to do so.
         case interventions
-        /// Disks that went back in time without a trace. The checkers excuse a loss after one.
+        /// Disks that were rolled back without a trace. The checkers excuse a loss after one.
         case rollbacks
         /// Leaders that lacked a committed transaction, in all and for each `ProtocolChecker.Loss`.
         case historiesGivenUp
@@ -52,7 +53,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         case leaderTransfers
         case foreignRequests
         case reconfigurations
-        /// Reads of a link between servers that brought several writes.
+        /// Socket reads between servers that returned several writes at once.
         case gatheredReads
 
         // Clients.
@@ -60,7 +61,8 @@ package struct SimulationStatistics: Hashable, Sendable {
         case sessionsClosed
         case sessionsExpired
         case sessionsRefused
-        /// Those with so many ephemerals that no server could read a list of them.
+        /// Session closes that omit their ephemerals, because the list would be too long for a
+        /// server to read.
         case endsWithoutList
         case revalidations
         case reconnections

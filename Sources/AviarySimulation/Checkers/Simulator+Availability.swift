@@ -3,14 +3,15 @@ import AviaryWire
 import DequeModule
 import Zab
 
-/// What the checks of time remember from one probe to the next.
+/// The state that the availability checks keep between probes.
 struct AvailabilityChecker {
     /// When a fault last began or ended.
     var changedAt: Int64 = 0
     var faults: [Bool] = []
-    /// Of the latest configuration. A reconfiguration may begin and end between two probes.
+    /// The version of the latest configuration. A reconfiguration may begin and end between two
+    /// probes.
     var version: Zxid?
-    /// Whether all was well before that.
+    /// Whether there was no fault before that change.
     var hadOneFault = false
     /// The last transaction that a healthy majority was asked to commit, and when.
     var awaited: (zxid: Zxid, since: Int64)?
@@ -18,7 +19,7 @@ struct AvailabilityChecker {
     var commits: Deque<(count: Int, time: Int64)> = []
 }
 
-/// The guarantees about time, checked while faults last. Times are in microseconds.
+/// The timing guarantees, checked while faults are active. Times are in microseconds.
 extension Simulator {
     private static let probeInterval: Int64 = 250_000
     private static let progressLimit: Int64 = 3_000_000
@@ -99,7 +100,7 @@ extension Simulator {
             // An outage that began with the fault has used its three seconds already.
             let isFromFault =
                 awaited.since - availability.changedAt <= Self.progressLimit + Self.probeInterval
-            // Each further voter that runs and is sick may win one election in vain.
+            // Each additional running voter with a fault may win one useless election.
             let running = checker.voters.filter {
                 members[$0].server != nil && members[$0].pausedUntil == nil
             }
@@ -124,7 +125,7 @@ extension Simulator {
         }
     }
 
-    /// Whether these voters are a quorum in every configuration that one of them goes by.
+    /// Whether these voters are a quorum in every configuration that one of them uses.
     func isQuorumOfEachList(_ group: [Int]) -> Bool {
         let ids = group.map { Knobs.id(of: $0) }
         return checker.isQuorum(group)

@@ -3,7 +3,7 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// What the checkers are shown.
+/// Feeds the checkers.
 extension Simulator {
     /// A transaction goes to a member's log.
     func observe(_ proposal: Proposal, of server: LiveServer, isOwn: Bool) {
@@ -13,7 +13,7 @@ extension Simulator {
         if proposal.zxid.counter == knobs.endOfEpoch - 1 { statistics[.epochsUsedUp] += 1 }
     }
 
-    /// Sees whether a session may end that its client has not closed.
+    /// Checks a proposal that closes a session, in case it is an expiry.
     private func observeEnd(_ proposal: Proposal, by server: LiveServer) {
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
         guard let entry = try? LogEntry(from: &reader) else { return }
@@ -28,7 +28,7 @@ extension Simulator {
         }
     }
 
-    /// A step has been taken.
+    /// Runs after each step.
     func observe(_ server: LiveServer, _ before: QuorumPeer.Role) {
         let role = server.core.role
         if role == .leading && before != .leading { establish(server) }

@@ -1,10 +1,10 @@
 import AviaryWire
 import NIOCore
 
-/// What the committed transactions have made of each node, at every zxid. It knows nothing of
-/// `DataTree`.
+/// A model of each node's state at every zxid, built from the committed transactions. It is
+/// independent of `DataTree`.
 struct TreeModel {
-    /// A node from one transaction on.
+    /// A node's state from one transaction on.
     struct Version {
         let zxid: Zxid
         /// Nil: there is no node.
@@ -18,7 +18,7 @@ struct TreeModel {
         var version: Int32 = 0
     }
 
-    /// A name that comes or goes among a node's children.
+    /// The creation or deletion of a child.
     private struct ChildChange {
         let zxid: Zxid
         let name: [UInt8]
@@ -28,16 +28,16 @@ struct TreeModel {
     private var versions: [Path: [Version]] = [:]
     private var children: [Path: [ChildChange]] = [:]
     private var owned: [SessionID: [Path]] = [:]
-    /// The last cxid of each session that lives.
+    /// The last cxid of each live session.
     private var sessions: [SessionID: Int32] = [:]
     private var sequential: Set<Path> = []
-    /// Whether there are sessions of which no transaction tells.
+    /// Whether there are local sessions, which no transaction creates.
     private let knowsLocalSessions: Bool
-    /// The last cxid of those that have written.
+    /// The last cxid of each local session that has written.
     private var locals: [SessionID: Int32] = [:]
-    /// Local sessions that came to be known to all.
+    /// Local sessions that were upgraded to global ones.
     private(set) var upgraded = 0
-    /// All sessions there ever were, but for local ones.
+    /// All global sessions that were ever created.
     private var made: Set<SessionID> = []
     /// How many nodes there are, with the root and those below /zookeeper.
     private(set) var count = 0
@@ -84,7 +84,7 @@ struct TreeModel {
 
     typealias Objection = (Violation.Invariant, String)
 
-    /// - Returns: what must not have been committed, and why.
+    /// - Returns: the invariant that committing it violates, if any, and why.
     mutating func apply(_ entry: LogEntry) -> Objection? {
         let header = entry.header
         if case .error = entry.txn { return nil }
@@ -141,7 +141,7 @@ struct TreeModel {
             node.version = version
             versions[path, default: []].append(Version(zxid: header.zxid, node: node))
         case .multi(let parts):
-            // One that failed changes nothing, but has kept its place.
+            // A failed multi changes nothing, but consumes its zxid.
             if parts.contains(where: { $0.type == .error }) { return nil }
             for part in parts {
                 if let objection = apply(part.txn, header) { return objection }
@@ -180,7 +180,7 @@ struct TreeModel {
         return nil
     }
 
-    /// Nothing below it is ever made with a name of a client's own.
+    /// Only sequential nodes are created below this path.
     static let sequenceParent: Path = "/q"
     private static let sequencePrefix = Array("/q/".utf8)
 

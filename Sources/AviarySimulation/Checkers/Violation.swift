@@ -5,23 +5,23 @@ package struct Violation: Hashable, Sendable {
         // Source: Zab.tla of ZooKeeper's zookeeper-specifications.
         /// No two servers lead one epoch at a time, from SYNCHRONIZATION on.
         case leadership1 = "Leadership1"
-        /// An epoch has one leader at most, in all time.
+        /// An epoch has at most one leader, ever.
         case leadership2 = "Leadership2"
-        /// What two servers delivered is the same, as far as both have come.
+        /// Of any two servers' delivered sequences, one is a prefix of the other.
         case prefixConsistency = "PrefixConsistency"
         /// Only what was proposed is delivered, and one thing under each zxid.
         case integrity = "Integrity"
         /// Of two servers, one has delivered what the other has.
         case agreement = "Agreement"
-        /// Whoever delivers a transaction has delivered what others did before it.
+        /// A server that delivers a transaction has delivered all that others delivered before it.
         case totalOrder = "TotalOrder"
         /// What one leader proposes is delivered in the order of its proposals.
         case localPrimaryOrder = "LocalPrimaryOrder"
-        /// What is of an earlier epoch is delivered before what is of a later one.
+        /// Transactions of an earlier epoch are delivered before those of a later one.
         case globalPrimaryOrder = "GlobalPrimaryOrder"
         /// A leader has delivered all of earlier epochs before it proposes.
         case primaryIntegrity = "PrimaryIntegrity"
-        /// No server of ours is sent what it does not expect.
+        /// No Aviary server receives an unexpected message.
         case shouldNotBeTriggered = "ShouldNotBeTriggered"
 
         /// What a server knows to be committed stays on its disk as long as it has that disk.

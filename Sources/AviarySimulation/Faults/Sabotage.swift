@@ -1,7 +1,7 @@
 import Zab
 
-/// Mistakes that the simulation makes on purpose, in what it does for a server: its checkers must
-/// find each of them. Most are known from ZooKeeper's history.
+/// Bugs that the simulator injects into its driver on purpose. The checkers must detect each of
+/// them. Most come from ZooKeeper's history.
 package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case acknowledgesEarly = "acknowledges-early"
     /// ZOOKEEPER-3911, 4646 and 4785.
@@ -40,7 +40,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case waitsForOwnDisk = "waits-for-own-disk"
     case lagsWithoutLimit = "lags-without-limit"
 
-    /// The rules of the protocol that this mistake turns off.
+    /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
         switch self {
         case .leadsWithoutQuorum: [.stepDown]

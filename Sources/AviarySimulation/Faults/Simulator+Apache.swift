@@ -2,13 +2,13 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// What servers do that are Apache's, in what the simulation does for ours.
+/// Imitates the behaviours of Apache's servers in the simulated driver.
 extension Simulator {
     private func has(_ habit: ApacheHabit) -> Bool { knobs.habits.contains(habit) }
 
     // MARK: Leaders
 
-    /// Whether who connects to a server that does not lead yet finds nobody there.
+    /// Whether a server refuses quorum connections until it leads.
     var hasClosedPorts: Bool { has(.listensLate) }
 
     /// Source: FastLeaderElection.lookForLeader, which waits for better votes, and only then the
@@ -19,18 +19,18 @@ extension Simulator {
         schedule(.listen(server.member, life: server.life), at: time)
     }
 
-    /// What follows a snapshot that is later than it says.
+    /// The transactions that are sent again after a fuzzy snapshot.
     ///
-    /// Source: LearnerHandler.syncFollower, which begins to forward, and run, which reads the last zxid
-    /// and then the tree, one after the other while transactions go on, ZooKeeper 3.9.5.
+    /// Source: LearnerHandler.syncFollower, which begins to forward, and run, which reads the last
+    /// zxid and then the tree, one after the other while transactions go on, ZooKeeper 3.9.5.
     ///
-    /// - Parameter zxid: that of the tree; becomes that of the snapshot.
+    /// - Parameter zxid: the tree's zxid on input; the snapshot's announced zxid on return.
     func repeated(
         after zxid: inout Zxid, to learner: Int, by server: LiveServer
     ) -> [LeaderMessage] {
         guard has(.sendsLateSnapshots), server.core.role == .leading else { return [] }
         var place = checker.ledger.last(of: checker.replicas[server.member].log, upTo: zxid)
-        // What the learner has heard of was in the tree when it came.
+        // Whatever the learner knows to be committed was in the tree when it connected.
         let least = checker.ledger[checker.replicas[learner].known].zxid
         var messages: [LeaderMessage] = []
         while messages.count < 12, !oneIn(4) {
@@ -71,7 +71,7 @@ extension Simulator {
 
     // MARK: Followers
 
-    /// A learner hears of a transaction of its leader's history.
+    /// Records the history that a learner receives before NEWLEADER.
     func noteHistory(_ message: LeaderMessage, on wire: Wire) {
         if knobs.habits.isEmpty { return }
         switch message {
@@ -81,7 +81,7 @@ extension Simulator {
         }
     }
 
-    /// What a follower says in place of an acknowledgement.
+    /// The ACKs that an Apache follower sends in place of this one.
     ///
     /// Source: Learner.syncWithLeader, ZooKeeper 3.8.0 to 3.8.4, 3.9.0 and 3.9.1, where the log
     /// acknowledges what it is given; 3.8.5, 3.8.6 and 3.9.2, which do it last.

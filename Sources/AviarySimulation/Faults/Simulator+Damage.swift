@@ -77,7 +77,8 @@ extension Simulator {
         }
     }
 
-    /// A member has started. It must notice all damage that its files prove, and imagine none.
+    /// Checks a member that has started: it must detect all damage that its files reveal, and
+    /// report no other.
     func judgeDamage(of server: LiveServer) {
         let member = members[server.member]
         let replica = checker.replicas[server.member]

@@ -2,7 +2,7 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// What goes wrong.
+/// Fault injection.
 extension Simulator {
     func makeMischief() {
         guard now < faultsEnd else { return heal() }
@@ -31,7 +31,7 @@ extension Simulator {
         }
     }
 
-    /// Of a fault that begins now.
+    /// The end time for a fault that begins now.
     private var faultEnd: Int64 {
         min(now + knobs.tick / 2 + upTo(Int64(knobs.faultLength)), faultsEnd)
     }
@@ -54,14 +54,15 @@ extension Simulator {
         if oneIn(2), let leader { crash(leader) } else { crash(random.below(members.count)) }
     }
 
-    /// All processes end, and start on what their machines have not synced. The power fails next.
+    /// Kills all processes, which restart with unsynced data still in the page cache. The next
+    /// fault is a power failure.
     private func killEverybody() {
         note("all processes are killed")
         for index in members.indices { kill(index) }
         isPowerFailing = true
     }
 
-    /// Everything at once.
+    /// All machines lose power at once.
     func failPower() {
         isPowerFailing = false
         statistics[.powerFailures] += 1
@@ -113,7 +114,7 @@ extension Simulator {
         }
     }
 
-    /// Nothing passes for a while. Connections stall, or break.
+    /// Partitions two nodes for a while. Their connections stall or break.
     func cut(_ one: Int, _ other: Int, until end: Int64, isOneWay: Bool, breaks: Bool) {
         note(
             "nothing passes from \(name(of: one)) to \(name(of: other))"
@@ -149,7 +150,7 @@ extension Simulator {
         }
     }
 
-    /// Members are clogged one after the other, and let go in another order.
+    /// Cuts off a random subset of the members, and reconnects them at different times.
     private func swizzle() {
         note("some members are clogged one by one")
         for index in members.indices where oneIn(2) {
@@ -198,7 +199,7 @@ extension Simulator {
 
     // MARK: The end
 
-    /// Faults stop: everything runs again, and has a while to show it.
+    /// Ends all faults and restarts all members. The ensemble then has a limited time to recover.
     private func heal() {
         note("all faults end")
         for member in members where member.server == nil { schedule(.start(member.index), in: 0) }
@@ -209,7 +210,7 @@ extension Simulator {
 
     func isHealed(since time: Int64) -> Bool { healedAt.map { time >= $0 } ?? false }
 
-    /// Looks how far the end is.
+    /// Checks the progress of the run's final phase.
     func inspect() {
         schedule(.inspect, in: knobs.tick)
         switch ending {
@@ -265,7 +266,7 @@ extension Simulator {
         }
     }
 
-    /// Each tree is what the history makes of it.
+    /// Checks each tree against the committed history.
     private func checkTrees() {
         let history = checker.history
         for member in members {

@@ -3,7 +3,7 @@ import AviaryStorage
 import AviaryWire
 import Zab
 
-/// Disks that are not what their servers have left.
+/// Disks that are replaced while their server is down.
 extension Simulator {
     enum Replacement {
         case empty
@@ -77,14 +77,14 @@ extension Simulator {
                 !knobs.reconfigures || !couldServe(image, at: index)
             else { return }
             statistics[.foreignDisks] += 1
-            // If that history is the one that goes on by now, this is an old copy.
+            // If that history is the surviving one by now, this is an old copy.
             if checker.ledger.common(checker.history.end, end) != .start { rollBack() }
             exchangeDisk(of: index, for: image, Replica(at: end))
             (member.hasOtherHistory, hadOtherHistory) = (true, true)
         }
     }
 
-    /// A member has less than it had, and cannot know.
+    /// Records a rollback: a member has lost data, and cannot detect it.
     func rollBack() {
         statistics[.rollbacks] += 1
         checker.hadRollback = true
@@ -131,7 +131,7 @@ extension Simulator {
             ("tickMilliseconds", Int(knobs.tickMilliseconds)), ("sessionTicks", knobs.sessionTicks),
             ("localSessions", knobs.localSessions ? 1 : 0), ("losesDisks", 0), ("grows", 0),
             ("reconfigures", knobs.reconfigures && voters > 1 ? 1 : 0), ("observerMasters", 0),
-            // What depends on the length of a tick.
+            // Settings that scale with the tick.
             ("linkDelayMicroseconds", 300), ("diskDelayMicroseconds", 200),
             ("thinkTimeMicroseconds", Int(knobs.tick / 4)),
             ("faultGapMicroseconds", Int(knobs.tick * 6)),
@@ -148,16 +148,16 @@ extension Simulator {
         return (other.members[0].image, end)
     }
 
-    /// One server has served, and now there are to be several.
+    /// Starts the run as a single server that grows into an ensemble.
     func beginGrown() {
         guard let (image, end) = diskOfAnother(voters: 1) else { return }
         members[0].image = image
         checker.begins(with: end, at: 0)
     }
 
-    /// Whether a member's data may be taken from it. While members change, the checkers can follow only one history, so
-    /// losses stay within the assumptions of docs/protocol.md: they never make up a quorum of a list that a member
-    /// goes by, or would after losing its disk.
+    /// Whether a member's data may be taken from it. While members change, the checkers can follow
+    /// only one history, so losses stay within the assumptions of docs/protocol.md: they never make
+    /// up a quorum of a list that a member uses, or would after losing its disk.
     func mayLoseData(of index: Int) -> Bool {
         guard knobs.reconfigures else { return true }
         if members.contains(where: \.hasOtherHistory) { return false }

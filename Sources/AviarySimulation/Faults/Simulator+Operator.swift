@@ -73,7 +73,7 @@ extension Simulator {
         return true
     }
 
-    /// One to get a leader, one for members that then stay out, and one to spare.
+    /// One to get a leader, one for members that are then excluded, and one spare.
     private static let maximumInterventions = 3
 
     private func isForeign(_ index: Int, to kept: Int) -> Bool {
@@ -91,7 +91,7 @@ extension Simulator {
             || server.core.logSummary.conflicts(with: other.core.logSummary)
     }
 
-    /// The undamaged voter that has most of the history that goes on.
+    /// The undamaged voter that has most of the surviving history.
     private var fullest: Int {
         let ledger = checker.ledger
         let rank = { [self] (index: Int) in
@@ -105,20 +105,20 @@ extension Simulator {
         return checker.voters.max { rank($0) < rank($1) } ?? 0
     }
 
-    /// A quorum of voters that have served in the history that goes on, and have lost nothing since.
+    /// A quorum of voters that have served in the surviving history, and have lost nothing since.
     private var completeQuorum: [ServerID]? {
         let group = checker.voters.filter(isCompleteVoter)
         return isQuorumOfEachList(group) ? group.map { Knobs.id(of: $0) } : nil
     }
 
-    /// Goes by what the checker knows, not by what the server says of itself.
+    /// Uses the checker's knowledge, not the server's own claim.
     func isCompleteVoter(_ index: Int) -> Bool {
         let replica = checker.replicas[index]
         return !replica.isRecovering && replica.forksSeen == checker.forkCount
             && replica.restoredAt == checker.restoredAt
     }
 
-    /// A client that was served from a history that does not go on is a new client from here on.
+    /// Replaces all clients with new ones after the history that served them was abandoned.
     func beginClientsAnew(after loss: ProtocolChecker.Loss) {
         note("a history was given up (\(loss)), and its clients begin anew")
         statistics[.historiesGivenUp] += 1

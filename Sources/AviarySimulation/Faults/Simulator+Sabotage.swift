@@ -5,7 +5,7 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// Mistakes on purpose.
+/// Injected bugs.
 extension Simulator {
     func acknowledgeEarly(_ server: LiveServer) {
         switch sabotage {
@@ -22,7 +22,7 @@ extension Simulator {
         }
     }
 
-    /// A proposal waits for the next one, and the two change places.
+    /// Holds a proposal back until the next one, and swaps their contents.
     func sabotaged(_ message: LeaderMessage, on wire: Wire) -> [LeaderMessage] {
         guard sabotage == .commitsOutOfOrder else { return [message] }
         let held = wire.held
@@ -38,9 +38,9 @@ extension Simulator {
         return [.proposal(first, secondBytes), .proposal(second, firstBytes)]
     }
 
-    /// The disk has refused.
+    /// Handles a failed write. With `ignoresWriteErrors`, it reports the entries as durable anyway.
     ///
-    /// - Returns: whether the server goes on as if it had not.
+    /// - Returns: always false, so the write is retried.
     func passesOver(_ server: LiveServer) -> Bool {
         guard sabotage == .ignoresWriteErrors, let zxid = server.unflushed else { return false }
         if zxid > server.acknowledged {
@@ -53,10 +53,10 @@ extension Simulator {
 
 /// What a leader proposes and sends.
 extension Simulator {
-    /// The cxid of a `check` that is handed on: no client comes to it.
+    /// The cxid of a forwarded `check`, which no client reaches.
     static let foreignCheckXid = Int32.max
 
-    /// What a server makes of its files.
+    /// The recovered state, with any injected bug applied.
     func mistaken(_ recovered: QuorumPeer.Recovered) -> QuorumPeer.Recovered {
         var recovered = recovered
         if recovered.condition == .suspect, sabotage == .ignoresGaps {
@@ -74,7 +74,7 @@ extension Simulator {
         return recovered
     }
 
-    /// What a leader without a repair proposes in place of this, to its disk and its learners.
+    /// What a leader with the injected bug logs and proposes instead.
     func mistaken(_ proposal: Proposal, by server: LiveServer) -> Proposal {
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
         guard sabotage != nil, let right = try? LogEntry(from: &reader),
@@ -108,8 +108,8 @@ extension Simulator {
         return entry
     }
 
-    /// The end of a session with all its ephemerals, where it does not list them because no server
-    /// could read that.
+    /// The closeSession transaction with its full list of ephemerals, if that list was omitted
+    /// because no server could read it.
     func unreadableEnd(_ entry: LogEntry) -> LogEntry? {
         guard entry.txn == .closeSession(ephemerals: []) else { return nil }
         var whole = entry
@@ -120,7 +120,7 @@ extension Simulator {
         return bytes.readableBytes > knobs.maximumTransactionBytes ? whole : nil
     }
 
-    /// What goes to a learner in place of a message.
+    /// The messages that are sent to a learner instead, with any injected bug applied.
     func mistaken(
         _ message: LeaderMessage, to wire: Wire, by server: LiveServer
     ) -> [LeaderMessage] {
@@ -135,8 +135,8 @@ extension Simulator {
         }
     }
 
-    /// Leaves the last transaction of an epoch out of a history that goes on with a later one: any
-    /// other hole a learner sees, and refuses.
+    /// Omits the last transaction of an epoch from a history that continues in a later epoch. A
+    /// learner would detect and refuse any other gap.
     private func withoutOne(_ message: LeaderMessage, on wire: Wire) -> [LeaderMessage] {
         switch message {
         case .diff, .trunc:
@@ -163,7 +163,7 @@ extension Simulator {
 
     /// A client asks a leader for a session that it has let expire.
     ///
-    /// - Returns: whether the leader has refused it though nobody has agreed to that.
+    /// - Returns: whether the leader has refused it before the expiry was committed.
     func refusesEarly(_ wire: Wire, _ server: LiveServer) -> Bool {
         guard sabotage == .refusesEarly, let client = wire.client as? SimulatedClient,
             server.core.role == .leading, client.wire === wire,
@@ -180,7 +180,7 @@ extension Simulator {
     }
 }
 
-/// Files that are to be removed, to be there again after it.
+/// Copies of files that are about to be deleted, so that they can be put back.
 struct FileCopies {
     private var copies: [(name: String, bytes: [UInt8])] = []
 
@@ -206,7 +206,7 @@ struct FileCopies {
                 try files.sync(copy.name)
                 try files.syncDirectory()
             } catch {
-                // The power failed: then these files are not the mistake.
+                // The power failed, so the bug is not injected this time.
                 return
             }
         }

@@ -2,7 +2,7 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// What members are told of the knobs.
+/// The members' settings, derived from the knobs.
 extension Knobs {
     func serverSettings(of server: ServerID) -> ServerSettings {
         var settings = ServerSettings()
@@ -67,7 +67,7 @@ extension Knobs {
                 } : [], weights: Dictionary(uniqueKeysWithValues: weights))
     }
 
-    /// The voters, as votes are counted.
+    /// The voters' groups and weights.
     private var groups: [[(voter: Int, weight: Int)]] {
         let count = grouping == .groups ? (voters + 1) / 2 : 1
         return (0..<count).map { group in
@@ -81,7 +81,7 @@ extension Knobs {
         }
     }
 
-    /// Whether these voters may decide: told without the product's own `QuorumVerifier`.
+    /// Whether these voters are a quorum, computed independently of `QuorumVerifier`.
     func isQuorum(_ holders: [Int]) -> Bool {
         var won = 0
         for group in groups {
@@ -97,7 +97,7 @@ extension Knobs {
 
     static func id(of index: Int) -> ServerID { ServerID(Int64(index + 1)) }
 
-    /// Each knob and what it is set to, for people.
+    /// Each knob and its value, for display.
     package var fields: [(name: String, value: String)] {
         let counts: [(String, Int)] = [
             ("voters", voters), ("observers", observers), ("clients", clients),

@@ -2,8 +2,9 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// How large, how slow and how unlucky an ensemble is: drawn for each seed, so that what is rare with
-/// the defaults is common in some runs. Times are in microseconds, unless a name says ticks.
+/// The ensemble's size, delays and fault rates. They are randomized for each seed, so that what is
+/// rare with the defaults is common in some runs. Times are in microseconds, unless a name says
+/// ticks.
 package struct Knobs: Sendable {
     var voters: Int
     var observers: Int
@@ -12,7 +13,7 @@ package struct Knobs: Sendable {
     var initLimit: Int64
     var syncLimit: Int64
     var historyLimit: Int
-    /// Of a batch of history, and a quarter of the history in memory.
+    /// The size of a batch of history. The history in memory holds four times as much.
     var batchBytes = 2 << 20
     var writeWindowBytes = 2 << 20
     var snapCount: Int
@@ -27,21 +28,21 @@ package struct Knobs: Sendable {
     var globalOutstandingLimit: Int
     var snapshotPieceBytes: Int
     var linkDelay: Int
-    /// Once in so many times a socket is read late, and brings what was sent in several writes.
+    /// One in this many socket reads is late, and returns several writes at once.
     var busyReaders: Int
     var diskDelay: Int
     /// Parts per million that a member's clock may be off.
     var clockDrift: Int
     var thinkTime: Int
-    /// Requests that a client may have on their way.
+    /// The requests that a client may have in flight.
     var pipelineDepth: Int
     var sessionTicks: Int
     var faultTicks: Int
-    /// Between two faults, at most.
+    /// The maximum time between two faults.
     var faultGap: Int
-    /// Faults go on for so long, at most.
+    /// The maximum duration of a fault.
     var faultLength: Int
-    /// Crashes and nothing else; or everything.
+    /// Whether the only faults are crashes.
     var crashesOnly: Bool
     var diskFaults: Bool
     var maximumNotificationTicks: Int64
@@ -51,19 +52,19 @@ package struct Knobs: Sendable {
     var readOnlyMode: Bool
     /// The counter at which a leader gives up its epoch.
     var endOfEpoch: UInt32
-    /// Whether learners hand on what no client of theirs may ask for, as Apache's do.
+    /// Whether learners forward requests that no client may send, as Apache's do.
     var hasForeignRequests: Bool
-    /// What all members do as Apache's servers do.
+    /// The behaviours of Apache's servers that all members imitate.
     var habits: Set<ApacheHabit> = []
-    /// Whether a process may die without its machine: then what it wrote is there, synced or not.
+    /// Whether a process may die while its machine stays up, so that its unsynced writes survive.
     var killsProcesses = false
-    /// Whether disks come back empty, as they were before, or with the data of another ensemble.
+    /// Whether disks may be emptied, rolled back, or swapped for another ensemble's.
     var losesDisks = false
     /// Whether only the first member has data in the beginning, as when one server becomes several.
     var grows = false
-    /// Whether clients change who the members are.
+    /// Whether clients reconfigure the ensemble.
     var reconfigures = false
-    /// Whether observers come to followers, in place of the leader.
+    /// Whether observers connect to followers instead of the leader.
     var observerMasters = false
     /// Whether timeouts are those of real ensembles, with links and disks as fast as real ones. Then the
     /// guarantees about time are checked during faults.
@@ -79,12 +80,12 @@ package struct Knobs: Sendable {
     var transfersLeader = false
     /// Whether real clients connect, in place of `SimulatedClient`s.
     var hasExternalClients = false
-    /// Who observes is only known where that does not change.
+    /// Observer masters need fixed roles, so they are off with reconfiguration.
     var hasObserverMasters: Bool { observerMasters && !reconfigures }
     /// The longest transaction that a server reads. Only a scenario makes it short.
     var maximumTransactionBytes = QuorumPacketDecoder.defaultMaximumLength
-    /// How many ephemerals a client makes before it closes its session; 0: as it comes. Only a
-    /// scenario sets it.
+    /// How many ephemerals a client makes before it closes its session; 0 for no particular number.
+    /// Only a scenario sets it.
     var ephemeralsPerSession = 0
 
     /// How votes are counted.
@@ -137,7 +138,8 @@ package struct Knobs: Sendable {
         busyReaders = pick([2, 10, 1000])
     }
 
-    /// What only some seeds have. It is drawn apart, so that the others stay what they are.
+    /// Draws features that only some seeds have. They use a separate generator, so that the other
+    /// knobs of a seed do not change.
     mutating func drawRare(_ random: inout SeededRandom) {
         if random.below(4) == 0 {
             habits = Set(ApacheHabit.drawn.filter { _ in random.below(2) == 0 })
@@ -145,7 +147,7 @@ package struct Knobs: Sendable {
         killsProcesses = random.below(4) == 0
         losesDisks = random.below(4) == 0
         grows = random.below(8) == 0
-        // Who decides what is counted for majorities only.
+        // The checker follows reconfigurations only for majority quorums.
         reconfigures = random.below(4) == 0 && grouping == .majority && !grows
         observerMasters =
             random.below(3) == 0 && observers > 0 && !reconfigures && habits.isEmpty
@@ -167,7 +169,7 @@ package struct Knobs: Sendable {
         syncLimit = tick > 500_000 && random.below(3) == 0 ? 2 : 5
     }
 
-    /// Limits in bytes that a simulation's few writes reach.
+    /// Byte limits small enough for a simulation's few writes to reach.
     mutating func drawLimits(_ random: inout SeededRandom) {
         batchBytes = [1000, 3000, 2 << 20][random.below(3)]
         writeWindowBytes = [50, 2 << 20][random.below(2)]

@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// A history that is told, instead of drawn: settings that are fixed, faults at their times, and what
-/// has to come of it. What it does not say follows from the seed as ever.
+/// A scripted run: fixed settings, faults at given times, and the expected outcome. Whatever it
+/// leaves out is drawn from the seed.
 ///
 /// ```
 /// # ZOOKEEPER-1: what it guards.
@@ -13,8 +13,8 @@ import AviaryWire
 /// breaks keeps-snapshots
 /// ```
 ///
-/// Times are milliseconds. With an `at`, no other faults happen. `breaks` names the mistake without
-/// whose repair the scenario fails at one of the seeds at least.
+/// Times are milliseconds. With an `at`, no other faults happen. `breaks` names an injected bug
+/// that must make the scenario fail for at least one of the seeds.
 package struct Scenario: Sendable {
     package private(set) var seeds: Range<UInt64> = 0..<1
     package private(set) var expected: [SimulationStatistics.Count] = []

@@ -1,7 +1,7 @@
 import AviaryCore
 import Zab
 
-/// Faults that a scenario tells of.
+/// Injects a scenario's faults.
 extension Simulator {
     func carryOut(_ fault: Scenario.Fault) {
         switch fault {

@@ -1,4 +1,4 @@
-/// What is to happen, by time, and at one time in the order it was added.
+/// A priority queue of events, ordered by time and then by insertion.
 package struct Agenda<Item> {
     private struct Slot {
         let time: Int64

@@ -2,8 +2,8 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// What is on the agenda. Members and clients are numbered from 0; a life tells which run of a member
-/// is meant.
+/// A simulator event. Members and clients are numbered from 0; `life` identifies one run of a
+/// member's process.
 enum Happening {
     case start(Int)
     case resume(Int)
@@ -27,7 +27,7 @@ enum Happening {
     case client(Int)
     // The world.
     case mischief
-    /// The fault of this number of the scenario.
+    /// The scenario's fault with this index.
     case scripted(Int)
     case inspect
     case probe
@@ -76,7 +76,7 @@ enum Happening {
     }
 }
 
-/// What the disk has done, on its way to the core.
+/// A disk completion, on its way to the core.
 enum DiskReport {
     case persisted(Zxid)
     case epochsSaved
@@ -85,6 +85,6 @@ enum DiskReport {
     case snapshotEnded
     case stalled(Bool)
     case logRead([Proposal]?, LinkID)
-    /// Not the disk's, but it takes the same way.
+    /// Not a disk event, but delivered the same way.
     case drained(LinkID)
 }

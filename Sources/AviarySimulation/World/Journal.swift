@@ -1,6 +1,6 @@
 import NIOCore
 
-/// What happened: a number that differs if anything did, and the last of it in words.
+/// The record of a run: a hash of all events, and the most recent ones as text.
 struct Journal {
     private(set) var trace: UInt64 = 14_695_981_039_346_656_037
     /// How many lines are kept; 0 keeps none, which is faster.

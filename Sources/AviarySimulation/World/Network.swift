@@ -2,22 +2,22 @@ import AviaryWire
 import DequeModule
 import NIOCore
 
-/// What lies between the nodes: members first, then clients.
+/// The links between the nodes, which are numbered members first, then clients.
 struct Network {
     /// Until when nothing passes from one node to another.
     private var cuts: [[Int64]]
-    /// The way between two members' election ports.
+    /// The paths between the members' election ports.
     private var elections: [[ElectionPath]]
 
     /// From one member to another.
     struct ElectionPath {
         var isUp = false
         var isDialing = false
-        /// The one that is not on its way yet; a newer one takes its place.
+        /// The vote that has not been sent yet; a newer one replaces it.
         var waiting: ByteBuffer?
         var underway: Deque<ByteBuffer> = []
         var lastArrival: Int64 = 0
-        /// So many arrivals are of a connection that is no more.
+        /// The number of scheduled arrivals that belong to a closed connection.
         var lost = 0
         /// Since when a vote waits for a cut to end.
         var stuckSince: Int64?
@@ -33,7 +33,8 @@ struct Network {
 
     func cutEnd(from: Int, to: Int) -> Int64 { cuts[from][to] }
 
-    /// When TCP gets a segment through a cut: it retransmits after 200 ms, and then ever more rarely.
+    /// When TCP gets a segment through a cut: it retransmits after 200 ms, and then with
+    /// exponential backoff.
     static func retransmission(ofSegmentSentAt sent: Int64, after cutEnd: Int64) -> Int64 {
         var (time, pause) = (sent, 200_000 as Int64)
         while time < cutEnd { (time, pause) = (time + pause, pause * 2) }

@@ -2,8 +2,8 @@ import AviaryCore
 import AviaryStorage
 import AviaryWire
 
-/// A directory that forgets at a crash what was not synced: of each file, and of the names, the
-/// changes since the last sync but for a first part of them, with the last write cut at any byte.
+/// A directory that loses unsynced changes in a crash. Each file, and the directory's entries, keep
+/// a random prefix of their changes since the last sync, and a write may be torn at any byte.
 final class SimulatedDisk {
     private enum Change {
         case write([UInt8], at: Int)
@@ -32,9 +32,9 @@ final class SimulatedDisk {
     /// What the names were after each change since the last sync.
     private var nameChanges: [[Name]] = []
     private var random: SeededRandom
-    /// So many operations succeed before the power fails; nil is without end.
+    /// How many operations succeed before the power fails; nil for no limit.
     var operationsLeft: Int?
-    /// One in so many operations fails; nil: none does.
+    /// One in this many operations fails; nil if none does.
     var operationsPerFault: Int?
     /// For sabotage: a sync does nothing.
     var ignoresSyncs = false
@@ -61,7 +61,7 @@ final class SimulatedDisk {
     /// The files with what is not synced yet.
     var cachedImage: Image { Image(files: names.map { ($0.text, inodes[$0.inode].bytes) }) }
 
-    /// Another disk is in its place.
+    /// Replaces the disk's contents.
     func becomes(_ image: Image) {
         inodes = image.files.map { Inode(bytes: $0.bytes, durable: $0.bytes) }
         names = image.files.enumerated().map { Name(text: $1.name, inode: $0) }
@@ -69,8 +69,8 @@ final class SimulatedDisk {
         nameChanges = []
     }
 
-    /// The process dies, and its machine goes on. What a failed sync has lost is still shown, and will
-    /// never be written: then the machine has to go down too.
+    /// The process dies, but its machine stays up. Data lost by a failed sync would stay readable
+    /// and never be written, so in that case the machine crashes too.
     func losesProcess() {
         operationsLeft = nil
         operationsPerFault = nil
@@ -195,7 +195,7 @@ extension SimulatedDisk {
         let inode = try inode(file)
         let isFaulty = hasFault()
         if isFaulty {
-            // The system takes the pages for written: no later sync will write them.
+            // The kernel marks the pages clean, so no later sync writes them.
             inodes[inode].hasLost = true
         } else {
             for change in inodes[inode].changes {

@@ -13,26 +13,27 @@ final class SimulatedMember {
     let disk: SimulatedDisk
     /// The same as `disk`, unless the log has one of its own.
     let logDisk: SimulatedDisk
-    /// Who the members are, as its disk has it; nil: as in the beginning.
+    /// The membership on its disk; nil for the initial one.
     var membership: Membership?
     /// Nil while it is down.
     var server: LiveServer?
-    /// Goes up with each start, so that what belongs to an earlier life is told apart.
+    /// Incremented at each start, so that events for an earlier process can be ignored.
     var life = 0
     var clock: SimulatedClock
     /// It does not run until then.
     var pausedUntil: Int64?
-    /// What is to happen to it when it runs again, in order.
+    /// The events that are queued while it is paused, in order.
     var backlog: [Happening] = []
     var diskStalledUntil: Int64 = 0
     var diskFaultsUntil: Int64 = 0
     var diskSlowUntil: Int64 = 0
     var diskFullUntil: Int64 = 0
-    /// What its leader sends arrives later and later.
+    /// Until when its link from the leader builds up a backlog.
     var linkSlowUntil: Int64 = 0
     var heardLeaderAt: Int64 = 0
     var portBlockedUntil: Int64 = 0
-    /// Set from damage to its files until the next start: what its lineage still says to be committed.
+    /// Set from damage to its files until the next start: the commit point that its lineage file
+    /// still has.
     var damage: Zxid?
     var wasDamaged = false
     /// Whether the damage was to its epochs, or to what marks it as recovering.
@@ -89,11 +90,11 @@ final class SimulatedMember {
     }
 }
 
-/// A member's clocks: neither right nor as fast as another's. In microseconds.
+/// A member's clocks, with their own offset and drift. In microseconds.
 struct SimulatedClock {
     let offset: Int64
     var wallOffset: Int64
-    /// Parts per million that it is too fast.
+    /// The drift in parts per million; positive if the clock is fast.
     let drift: Int64
 
     func monotonic(at time: Int64) -> Int64 { offset + time + time * drift / 1_000_000 }
@@ -105,7 +106,7 @@ struct SimulatedClock {
     }
 }
 
-/// A server that runs, with what a driver keeps for it.
+/// A running server, with its driver's state.
 final class LiveServer {
     let member: Int
     let life: Int
@@ -117,14 +118,14 @@ final class LiveServer {
     var store: SnapshotStore<SimulatedFiles>
     var orders: Deque<StepEffects.Disk> = []
     var isDiskBusy = false
-    /// The last that was appended to the log and not flushed.
+    /// The last zxid that was appended but not flushed.
     var unflushed: Zxid?
-    /// For sabotage: the last that was acknowledged.
+    /// For sabotage: the last zxid that was acknowledged.
     var acknowledged = Zxid.zero
     var isStalled = false
-    /// When the core has been told of all that the disk did so far.
+    /// When the last disk report so far will have reached the core.
     var toldUntil: Int64 = 0
-    /// Something failed after which what is in memory is not to be trusted.
+    /// A failure has left the in-memory state untrustworthy.
     var mustStop = false
     var state: MemberState
     /// Whether it found the file `recovering`, which a crash may have kept it from removing.
@@ -136,7 +137,7 @@ final class LiveServer {
     // The timer.
     var timerAt = Int64.max
     var timerDue: Int64 = 0
-    /// The last deadline was given more time.
+    /// The last deadline was extended because the timer fired late.
     var hasWaited = false
 
     // Links.
@@ -145,10 +146,10 @@ final class LiveServer {
     var listensAt: Int64?
     /// Learners that wait for this server to lead.
     var parked: [Wire] = []
-    /// Those that the core knows, and the one to the leader.
+    /// The learner links that the core knows about.
     var learners: [Wire] = []
     var leader: Wire?
-    /// Whether only observers may come; see `ObserverMaster`.
+    /// Whether only observers may connect; see `ObserverMaster`.
     var isMaster: Bool { leader != nil }
     var clients: [Wire] = []
 
@@ -161,11 +162,12 @@ final class LiveServer {
     /// When sessions were last heard, at a leader.
     var heard: [SessionID: Int64] = [:]
     var leadsSince: Int64 = 0
-    /// Sessions from earlier epochs whose clients have not come to this leader or its learners.
+    /// Sessions from earlier epochs whose clients have not connected to this leader or its
+    /// learners.
     var inherited: Set<SessionID> = []
-    /// Sessions whose end it has proposed because nothing was heard of them.
+    /// Sessions that it has proposed to close because they timed out.
     var expired: Set<SessionID> = []
-    /// For sabotage: what it says in place of what it has proposed.
+    /// For sabotage: the bytes that it sends in place of each proposal.
     var mistakes: [Zxid: ByteBuffer] = [:]
     /// The sessions that were heard since the last ping, at a learner.
     var touched: [SessionID] = []
@@ -191,7 +193,7 @@ final class LiveServer {
 
     var last: Zxid { core.tree.lastProcessedZxid }
 
-    /// A session's client was heard: by its leader, or by a learner that will say so.
+    /// Records a session's activity, at the leader or at a learner that will report it.
     func hear(_ session: SessionID, at now: Int64) {
         if core.role == .leading {
             heard[session] = now

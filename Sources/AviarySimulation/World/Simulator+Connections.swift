@@ -3,7 +3,7 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// A server's end of its clients' connections, as `ClientConnectionHandler` has it.
+/// A server's end of its clients' connections, modelled on `ClientConnectionHandler`.
 extension Simulator {
     func accept(client wire: Wire, at server: LiveServer) -> Bool {
         let remote = RemoteAddress(host: "127.0.0.1", port: wire.id)
@@ -55,13 +55,13 @@ extension Simulator {
         }
     }
 
-    /// Frames that were left with the driver get their turn.
+    /// Processes the frames that are still in the driver's input buffer.
     func takeMore(_ wire: Wire) {
         guard let server = live(wire[.acceptor].node, wire[.acceptor].life) else { return }
         readFromClient(wire, server)
     }
 
-    // MARK: Who was heard
+    // MARK: Session activity
 
     /// A session's client was heard by the server that it is connected to.
     private func heardClient(of wire: Wire, at server: LiveServer) {
@@ -75,7 +75,7 @@ extension Simulator {
     func heard(_ message: LearnerMessage, on wire: Wire, at server: LiveServer) {
         switch message {
         case .ping:
-            // The pings that are read by now: their last byte was not behind this.
+            // Count the pings whose last byte has been consumed by now.
             let read = wire.takenByAcceptor - wire[.acceptor].input.readableBytes
             while let first = wire.touches.first, first.behind <= read {
                 wire.touches.removeFirst()
@@ -93,7 +93,7 @@ extension Simulator {
         }
     }
 
-    /// A leader ends a session that nobody has closed.
+    /// Checks a session expiry that a leader proposes.
     func checkExpiry(of session: SessionID, by server: LiveServer) {
         statistics[.sessionsExpired] += 1
         // Their timeouts are unknown here.

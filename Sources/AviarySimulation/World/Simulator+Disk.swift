@@ -21,7 +21,7 @@ extension Simulator {
         return max(stall, slowness, usual)
     }
 
-    /// Writes what has gathered with one sync, and looks for more.
+    /// Writes the queued operations with one sync, and reschedules itself if more are left.
     func workDisk(_ server: LiveServer) {
         let member = members[server.member]
         let hasFaults = knobs.diskFaults && now < member.diskFaultsUntil
@@ -29,7 +29,7 @@ extension Simulator {
         for disk in member.disks { disk.operationsPerFault = rate }
         let isDone = writeOrders(server, limit: knobs.realTimeouts ? .max : 1 + random.below(12))
         for disk in member.disks { disk.operationsPerFault = nil }
-        // A driver has to stop the process here, and so does this one.
+        // A real driver must stop the process here, so the simulator does too.
         if server.mustStop { return stop(server.member) }
         if isDone && server.isStalled {
             server.isStalled = false
@@ -45,7 +45,7 @@ extension Simulator {
         }
     }
 
-    /// - Returns: false if the disk refused, and it is to be tried again.
+    /// - Returns: false if the write failed and must be retried.
     @discardableResult
     func writeOrders(_ server: LiveServer, limit: Int) -> Bool {
         do throws(StorageError) {
@@ -65,7 +65,7 @@ extension Simulator {
         }
     }
 
-    /// Whether it goes with other orders into one sync.
+    /// Whether an operation can share a sync with others.
     private func isGathered(_ order: StepEffects.Disk) -> Bool {
         switch order {
         case .append, .rollLog, .writeSnapshot, .noteCommitted: true
@@ -116,7 +116,7 @@ extension Simulator {
         }
     }
 
-    // MARK: Another history
+    // MARK: Truncation and replacement
 
     private func truncate(after zxid: Zxid, _ server: LiveServer) throws(StorageError) {
         let member = members[server.member]
@@ -167,7 +167,7 @@ extension Simulator {
         schedule(.snapshots(server.member, life: server.life), in: delay)
     }
 
-    /// What is to be truncated must not be written to a snapshot any more.
+    /// Cancels pending snapshots of a history that is being discarded.
     private func drop(_ server: LiveServer, where isLate: (TreeSnapshot) -> Bool) {
         let count = server.snapshots.count
         server.snapshots.removeAll(where: isLate)
@@ -199,7 +199,7 @@ extension Simulator {
 
     // MARK: Reports
 
-    /// Tells the core a little later, in order.
+    /// Delivers a report to the core after a short delay, in order.
     func report(_ report: DiskReport, to server: LiveServer) {
         server.toldUntil = max(server.toldUntil, now + upTo(400))
         schedule(.told(report, server.member, life: server.life), at: server.toldUntil)

@@ -112,7 +112,7 @@ extension Simulator {
         schedule(.vote(from: from, to: to), at: min(next, limit))
     }
 
-    /// The connection is no more; who is still there hears of it, or does not.
+    /// Breaks an election connection. Each running side may or may not be notified.
     func breakElection(_ one: Int, _ other: Int) {
         for (from, to) in [(one, other), (other, one)] {
             let wasUp = network[from, to].isUp

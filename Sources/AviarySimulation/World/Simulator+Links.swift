@@ -90,7 +90,7 @@ extension Simulator {
         readFromLearner(wire, server)
     }
 
-    /// It has waited for long enough for this server to lead.
+    /// Closes a parked connection that has timed out waiting for this server to lead.
     func unpark(_ wire: Wire) {
         guard let server = live(wire[.acceptor].node, wire[.acceptor].life),
             server.parked.contains(where: { $0 === wire })
@@ -202,8 +202,8 @@ extension Simulator {
         }
     }
 
-    /// Some learners hand on what no client may ask for: Apache's do with `check`, and an ensemble of
-    /// theirs never recovers from it (H.9 in docs/conformance/pitfalls.md).
+    /// Some learners forward requests that no client may send: Apache's do with `check`, and an
+    /// ensemble of theirs never recovers from it (H.9 in docs/conformance/pitfalls.md).
     private func addForeign(_ message: LearnerMessage, to bytes: inout ByteBuffer) {
         guard knobs.hasForeignRequests, case .request(var request) = message, oneIn(10) else {
             return
@@ -321,7 +321,7 @@ extension Simulator {
         QuorumPacketDecoder(maximumLength: knobs.maximumTransactionBytes)
     }
 
-    /// The links of a server that is no more.
+    /// Drops the links of a server that has stopped.
     func dropLinks(of server: LiveServer) {
         for wire in server.learners + server.parked + server.clients {
             abandon(wire, by: .acceptor)

@@ -3,7 +3,7 @@ import AviaryStorage
 import AviaryWire
 import Zab
 
-/// What a driver does for a server, but for disk and links.
+/// The simulated driver, except for disks and links.
 extension Simulator {
     // MARK: Starting
 
@@ -96,7 +96,7 @@ extension Simulator {
         stop(index, losesPower: !(knobs.killsProcesses && oneIn(2)))
     }
 
-    /// A process dies in the middle of what its disk was doing, and the machine goes on.
+    /// A process dies in the middle of what its disk was doing, while the machine stays up.
     func kill(_ index: Int) {
         guard let server = members[index].server else { return }
         writeSome(server)
@@ -127,7 +127,7 @@ extension Simulator {
         }
         checker.crashed(index)
         dropLinks(of: server)
-        // What was to reach it finds nobody.
+        // Its queued events now find it down.
         for happening in backlog { perform(happening) }
         schedule(.start(index), in: knobs.tick / 10 + upTo(Int64(knobs.faultLength)))
     }
@@ -231,7 +231,8 @@ extension Simulator {
         schedule(.timer(server.member, life: server.life), at: at)
     }
 
-    /// A server that was held up hears its clients before it takes them for dead. As `Host` does it.
+    /// After a stall, a server reads from its clients before it expires their sessions, as `Host`
+    /// does.
     func timerFired(_ server: LiveServer) {
         guard server.timerAt <= now else { return }
         let isLate = now - server.timerDue > min(knobs.tick / 4, 500_000) && !server.hasWaited

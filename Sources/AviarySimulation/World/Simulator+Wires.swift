@@ -149,7 +149,7 @@ extension Simulator {
         }
     }
 
-    /// All that has arrived by now, as one read of a socket brings it.
+    /// Takes everything that has arrived by now, like one socket read.
     private func takeBytes(_ wire: Wire, _ side: Wire.Side) {
         var writes = 0
         while let next = wire.pipes[side.rawValue].segments.first, next.at <= now,
@@ -202,8 +202,8 @@ extension Simulator {
 
     // MARK: Ending
 
-    /// One side closes. What it has sent arrives before the other hears of it; it itself is told
-    /// nothing more.
+    /// One side closes. The other receives the remaining data and then the close; the closing side
+    /// gets no more events.
     func close(_ wire: Wire, by side: Wire.Side) {
         if wire[side].isGone { return }
         wire[side].isGone = true
@@ -221,15 +221,15 @@ extension Simulator {
         wire.pipes[Wire.Side.initiator.rawValue].lastArrival = now
     }
 
-    /// The connection breaks: what is on its way may be cut short, even in a message, and each side
-    /// hears of it some time.
+    /// Breaks the connection. Data in flight may be cut off, even within a message, and each side
+    /// is notified after a random delay.
     func breakOff(_ wire: Wire, within limit: Int64) {
         for side in [Wire.Side.initiator, .acceptor] where !wire[side].isGone {
             cutShort(wire, toward: side, within: limit)
         }
     }
 
-    /// One side is no more.
+    /// One side has crashed.
     func abandon(_ wire: Wire, by side: Wire.Side) {
         wire[side].isGone = true
         guard wire.state == .open, !wire[side.other].isGone else { return }

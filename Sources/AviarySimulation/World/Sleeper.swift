@@ -1,6 +1,6 @@
-/// Somebody who stands still at times, and then finds all that has come, in its order.
+/// A participant that can be paused. When it resumes, it processes the queued work in order.
 package final class Sleeper {
-    /// Until when it stands still.
+    /// When the pause ends.
     package private(set) var end: Int64 = 0
     private let timeline: Timeline
     private var backlog: [() -> Void] = []

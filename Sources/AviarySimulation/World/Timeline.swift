@@ -1,6 +1,6 @@
 package import AviaryCore
 
-/// What is to happen, and chance: what a simulation draws from its one seed.
+/// A simulation's clock, event queue and seeded random numbers.
 package final class Timeline {
     /// In microseconds.
     package private(set) var now: Int64
@@ -21,15 +21,15 @@ package final class Timeline {
         schedule(at: now + delay, body)
     }
 
-    /// At one time, things happen in the order in which they were scheduled.
+    /// Events with the same time run in the order in which they were scheduled.
     package func schedule(at time: Int64, _ body: @escaping () -> Void) {
         agenda.add(body, at: max(now, time))
     }
 
-    /// When the next thing happens; nil if nothing will.
+    /// The time of the next event; nil if there is none.
     package var next: Int64? { agenda.firstTime }
 
-    /// Lets the next thing happen, and time pass until then.
+    /// Advances the time to the next event, and runs it.
     package func happen() {
         guard let (time, body) = agenda.next() else { return }
         now = max(now, time)
@@ -39,6 +39,6 @@ package final class Timeline {
     /// Drops all scheduled events, and whatever they keep alive.
     package func clear() { agenda = Agenda() }
 
-    /// Time passes without anything happening.
+    /// Advances the time without running events.
     package func pass(_ microseconds: Int64) { now += microseconds }
 }

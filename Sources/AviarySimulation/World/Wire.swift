@@ -5,11 +5,11 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// A connection: a learner's to its leader, or a client's to a server. What is sent on it keeps its
-/// order; it is late, stalls, or breaks in the middle of a message.
+/// A connection: a learner's to its leader, or a client's to a server. It preserves order, but may
+/// delay data, stall, or break in the middle of a message.
 final class Wire {
     enum Purpose {
-        /// As the learner's peer numbers it.
+        /// With the link id that the learner assigned.
         case quorum(LinkID)
         case client
     }
@@ -32,18 +32,18 @@ final class Wire {
         case bytes(ByteBuffer)
         /// The sender wants to know when everything before this has been delivered.
         case drained
-        /// The other side has closed, or is no more.
+        /// The other side has closed, or has crashed.
         case end
     }
 
-    /// What is on its way to one side.
+    /// The data in flight to one side.
     struct Pipe {
         var segments: Deque<(at: Int64, segment: Segment)> = []
         /// When the last one arrives, if nothing holds it up.
         var lastArrival: Int64 = 0
         /// The arrival of the first is on the agenda.
         var isScheduled = false
-        /// The reader has something else to do, and will read what comes meanwhile as well.
+        /// The reader is busy, and its next read will include whatever arrives meanwhile.
         var isReaderBusy = false
     }
 
@@ -69,24 +69,24 @@ final class Wire {
     // At a leader's end.
     /// The core knows of it.
     var isAnnounced = false
-    /// Which sessions the pings on their way speak for, and behind how many bytes sent.
+    /// The sessions that each ping in flight reports, and the stream offset at which the ping ends.
     var touches: Deque<(behind: Int, sessions: [SessionID])> = []
     var sentToAcceptor = 0
     var takenByAcceptor = 0
     /// For the checker: the history of the tree that was sent.
     var sentTree = Ledger.Place.start
-    /// For habits of Apache's: what was proposed since the learner acknowledged the history.
+    /// For Apache's habits: the proposals since the ACK of NEWLEADER that are not yet acknowledged.
     var owed: Deque<Zxid> = []
     var isSynchronized = false
     /// Whether a part of the history has been sent, and where the last read of the log ended.
     var isStreaming = false
     var logPosition: LogHistory.Position?
 
-    /// For sabotage, while history is sent: the last of it, which waits for what comes next.
+    /// For sabotage, while history is sent: the last transaction, held back until the next message.
     var lastOfHistory: [LeaderMessage]?
 
     // At a learner's end.
-    /// For habits of Apache's: the transactions that bring it to its leader's history.
+    /// For Apache's habits: the transactions received during synchronization.
     var history: [Zxid] = []
     var hasHistory = false
     var hasAcknowledgedHistory = false
@@ -107,7 +107,7 @@ final class Wire {
         ends = [initiator, acceptor]
     }
 
-    /// How a leader's core calls it: numbers are never used twice.
+    /// The link id on the leader's side, which is never reused.
     var leaderLink: LinkID { LinkID(UInt64(id) + 1) }
 
     subscript(side: Side) -> End {
@@ -115,7 +115,7 @@ final class Wire {
         set { ends[side.rawValue] = newValue }
     }
 
-    /// Nobody listens any more.
+    /// Both ends are closed.
     var isOver: Bool { ends[0].isGone && ends[1].isGone }
 }
 
@@ -126,7 +126,7 @@ protocol WireClient: AnyObject {
     func disconnected(_ simulator: Simulator)
 }
 
-/// A box for what cannot be copied.
+/// A box for the noncopyable reader.
 final class TreeReader {
     private var reader: SnapshotStreamReader?
 

@@ -55,7 +55,7 @@ package struct MemberSalvage: Sendable {
             summary: try LineageFile.load(last: .zero, in: files))
         var sources = [own]
         if entries.contains(where: { Replacement.markers.contains($0.name) }) {
-            // A leader's snapshot has not got its name yet. No log here follows it.
+            // A snapshot from a leader has not been renamed into place yet. No log here follows it.
             let received = entries.compactMap { SnapshotFile(unfinished: $0) }
             sources += received.map { Source(snapshots: [$0], logs: [], summary: nil) }
         }

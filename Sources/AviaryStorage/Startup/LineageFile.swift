@@ -1,7 +1,7 @@
 package import AviaryWire
 
-/// Where a member keeps what it can tell others of its history: a file of text beside its epochs, which
-/// Apache's servers leave alone.
+/// A member's lineage and commit point, in a text file beside its epoch files. Apache's servers
+/// ignore it.
 ///
 /// ```
 /// committed 0x0000000300000012 0x0000000300000012

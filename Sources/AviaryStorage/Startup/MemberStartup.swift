@@ -2,10 +2,11 @@ package import AviaryCore
 package import AviaryWire
 package import Zab
 
-/// The start of an ensemble's member, as the server, the simulator and the offline tools all run it: its tree,
-/// its epochs, the condition of its data, and the members.
+/// The startup of an ensemble member, shared by the server, the simulator and the offline tools. It
+/// recovers the tree, the epochs, the condition of the data, and the membership.
 ///
-/// Damaged files do not end it. The member begins without data, and its files stay untouched until it has a leader.
+/// Damaged files do not fail the startup. The member begins without data, and its files stay
+/// untouched until it has a leader.
 ///
 /// Source: the idea of "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018.
 package struct MemberStartup: Sendable {
@@ -20,7 +21,7 @@ package struct MemberStartup: Sendable {
         package var mayReconfigure = false
         /// `discardMembership`.
         package var discardedMembership: String?
-        /// Whether the file `initialize` says that an empty database is meant to be one.
+        /// Whether an `initialize` file says that the database is intentionally empty.
         package var isMeantToBeEmpty = false
         /// Whether the logs are compared with the lineage. Only a simulation turns this off.
         package var checksLineage = true
@@ -41,9 +42,9 @@ package struct MemberStartup: Sendable {
     package private(set) var membership: StoredMembership
     /// Nil unless the files are damaged.
     package private(set) var repair: Repair?
-    /// What an operator should know, besides `recovery.notes`.
+    /// Messages for the operator, in addition to `recovery.notes`.
     package private(set) var notes: [String] = []
-    /// Whether this member has left its ensemble's history by itself.
+    /// Whether this member has diverged from its ensemble on its own, and so starts a new history.
     private var beginsHistory = false
 
     package init(_ settings: Settings) {
@@ -59,7 +60,7 @@ package struct MemberStartup: Sendable {
             recovery: settings.recovery)
     }
 
-    /// Reads the files, puts right what a crash has left, and stores what the start has found.
+    /// Reads the files, repairs what a crash has left behind, and persists the resulting state.
     package mutating func recover<Files: FileSystem & ~Copyable>(
         snapshots files: inout Files, logs logFiles: inout Files
     ) throws(StorageError) -> DataTree {
@@ -117,7 +118,7 @@ package struct MemberStartup: Sendable {
         return hasPeers
     }
 
-    /// Judges files from which a tree was recovered.
+    /// Determines the epochs, the condition and the membership, after a tree was recovered.
     private mutating func examine<Files: FileSystem & ~Copyable>(
         _ tree: borrowing DataTree, in files: borrowing Files, hasPeers: Bool
     ) throws(StorageError) {
@@ -245,7 +246,8 @@ package struct MemberStartup: Sendable {
         return hasData && stored == nil ? settings.former?.members : former
     }
 
-    /// What ends a condition is removed or overwritten last, so that a start after a crash comes to it again.
+    /// Whatever clears a condition is written or removed last, so that a restart after a crash
+    /// detects the condition again.
     private func store<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
         if recovered.condition.isRecovering { try RecoveringFile.write(in: &files) }
         try EpochFiles.save(

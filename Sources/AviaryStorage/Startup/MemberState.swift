@@ -2,7 +2,8 @@ package import AviaryCore
 package import AviaryWire
 package import Zab
 
-/// Carries out a running member's orders for the files beside its snapshots, in the server and in the simulator.
+/// Performs a running member's writes to the files beside its snapshots, in the server and in the
+/// simulator.
 package struct MemberState: Sendable {
     private var membership: StoredMembership
     private var history: HistoryID?
@@ -39,7 +40,8 @@ package struct MemberState: Sendable {
         repair = nil
     }
 
-    /// The lineage comes first: an id without one shows that it was lost.
+    /// The lineage is saved first, so a history id without a lineage shows that the lineage was
+    /// lost.
     package mutating func save<Files: FileSystem & ~Copyable>(
         _ summary: LogSummary, in files: inout Files
     )
@@ -60,7 +62,7 @@ package struct MemberState: Sendable {
         try membership.save(to: &files)
     }
 
-    /// The tree as snapshots and log have it after a truncation.
+    /// Rebuilds the tree from the snapshots and the log after a truncation.
     package func recoverTree<Files: FileSystem & ~Copyable>(from store: inout SnapshotStore<Files>)
         throws(StorageError) -> DataTree
     {

@@ -7,13 +7,13 @@ package enum RecoveringFile {
     private static let ensembleExists = "It has seen a server with data, so it is not new.\n"
     private static let maximumByteCount = 256
 
-    /// Returns when it would outlive a crash.
+    /// Returns when the file is durable.
     static func write<Files: FileSystem & ~Copyable>(in files: inout Files) throws(StorageError) {
         if try files.contains(name) { return try files.syncDirectory() }
         try files.replace(name, with: text)
     }
 
-    /// Returns when it would outlive a crash.
+    /// Returns when the file is durable.
     package static func noteEnsembleExists<Files: FileSystem & ~Copyable>(in files: inout Files)
         throws(StorageError)
     {

@@ -49,7 +49,7 @@ package struct Repair: Sendable {
             file: marker)
     }
 
-    /// Leaves the directories as those of a new member, unless it has done so before.
+    /// Resets the directories to those of a new member, unless that was already done.
     ///
     /// - Returns: where the damaged files are now.
     @discardableResult
@@ -58,7 +58,7 @@ package struct Repair: Sendable {
     ) throws(StorageError) -> ReplacedFiles? {
         if hasBegun { return nil }
         try LineageFile.save(known, named: Self.marker, in: &store.files)
-        // A repair that begins again must not push out the files that its first attempt kept.
+        // A restarted repair must not evict the files that its first attempt kept.
         if cause.file != Self.marker {
             try ReplacedFiles.trim(
                 to: ReplacedFiles.maximumCount - 1, &store.files, logs: &store.logFiles)

@@ -1,7 +1,8 @@
 package import AviaryWire
 
-/// A member's data that a standalone server has used. That server counts on in the member's epoch, so its zxids are
-/// those of other transactions in the ensemble. The file `standalone` holds the last zxid before it began.
+/// A member's data that a standalone server has used. That server keeps numbering transactions in
+/// the member's epoch, so its zxids collide with the ensemble's. The file `standalone` holds the
+/// last zxid before it began.
 package enum StandaloneInterlude {
     static let name = "standalone"
     private static let maximumByteCount = 32
@@ -26,8 +27,8 @@ package enum StandaloneInterlude {
         try files.text(of: name, limit: maximumByteCount).map { $0 != last.hexadecimal } ?? false
     }
 
-    /// Gives the epochs that the standalone server wrote in another nonce, so that members without a history id
-    /// do not mistake its writes for their own either.
+    /// Assigns a new nonce to the epochs in which the standalone server wrote, so that members
+    /// without a history id do not mistake its writes for their own either.
     static func lineage(after summary: LogSummary, nonce: UInt64) -> Lineage {
         let written = Int64(summary.last.epoch)
         var lineage = summary.lineage

@@ -1,12 +1,14 @@
 package import AviaryWire
 package import Zab
 
-/// The members as the ensemble has decided them, in the file `membership` beside the snapshots. Deployments
-/// replace a `zoo.cfg` or mount it read-only, so only the data can say who the members are.
+/// The ensemble's committed and proposed configurations, in the file `membership` beside the
+/// snapshots. Deployments replace a `zoo.cfg` or mount it read-only, so only the data can say who
+/// the members are.
 ///
 /// The file has four paragraphs: a checksum of the rest, `addresses`, `committed` and `proposed`.
 package struct StoredMembership: Hashable, Sendable {
-    /// Where members have ever been listed. A `zoo.cfg` with none of these is for a copy on other hosts.
+    /// Every address at which a member has ever been listed. A `zoo.cfg` with none of them belongs
+    /// to a copy on other hosts.
     package private(set) var addresses: Set<String> = []
     package private(set) var committed: EnsembleConfiguration
     package private(set) var proposed: EnsembleConfiguration?
@@ -57,7 +59,8 @@ package struct StoredMembership: Hashable, Sendable {
     }
 }
 
-// MARK: - At the start
+// MARK:
+// - Startup
 
 extension StoredMembership {
     /// The members to start with: the configured ones, unless the data knows of a later reconfiguration.

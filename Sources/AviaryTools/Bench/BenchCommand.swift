@@ -144,7 +144,7 @@ package struct BenchCommand: AsyncParsableCommand {
     }
 }
 
-/// A file that is opened before the measuring, so that nobody waits for a plot that cannot be written.
+/// Opened before the benchmark runs, so that an unwritable path fails at once.
 private struct PlotFile {
     private let path: String
     private let descriptor: Descriptor

@@ -3,7 +3,7 @@ import AviaryCore
 import AviaryWire
 import Synchronization
 
-/// One session that asks.
+/// One benchmark session.
 final class BenchConnection: Sendable {
     let index: Int
     let zk: ZooKeeper
@@ -23,11 +23,11 @@ final class BenchConnection: Sendable {
         do throws(ClientError) {
             try await zk.run()
         } catch {
-            // Its requests fail with the same, and are counted.
+            // Its requests fail with the same error, and are counted.
         }
     }
 
-    /// The nodes that it has made, or may have made; their names are made up as they are asked for.
+    /// The nodes that it has created, or may have created. Their names are generated lazily.
     var created: some RandomAccessCollection<Path> {
         let nodes = nodes
         let index = index
@@ -103,7 +103,7 @@ extension BenchPlan {
         var configuration = ClientConfiguration()
         configuration.sessionTimeout = sessionTimeout
         configuration.credentials = credentials
-        // What takes longer is an error, and the end of the benchmark does not wait for it.
+        // A slower request counts as an error, and does not delay the end of the benchmark.
         configuration.requestTimeout = .seconds(30)
         configuration.maximumOutstanding = max(configuration.maximumOutstanding, 2 * depth)
         configuration.maximumQueuedBytes = .max
@@ -115,7 +115,7 @@ extension BenchPlan {
 }
 
 extension ClientError {
-    /// Whether nothing more comes of the session.
+    /// Whether the error ends the session.
     var isFinal: Bool {
         switch code {
         case .sessionExpired, .closed, .authenticationFailed: true

@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// The workloads that are not made of single requests on sessions that stay.
+/// The workloads that are not single requests on long-lived sessions.
 extension BenchLoad {
     // MARK: watch
 

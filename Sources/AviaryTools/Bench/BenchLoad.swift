@@ -2,7 +2,7 @@ import AviaryClient
 import AviaryCore
 import Synchronization
 
-/// Keeps the servers busy until the time is over.
+/// Generates load until the time is up.
 struct BenchLoad: Sendable {
     let plan: BenchPlan
     let recorder: BenchRecorder
@@ -11,7 +11,7 @@ struct BenchLoad: Sendable {
     /// When the warm-up began.
     let begin: Int64
 
-    /// Returns when all that counts is answered; a task that is cancelled stops at once.
+    /// Returns when all measured requests are answered, or at once if the task is cancelled.
     func run() async {
         await withDiscardingTaskGroup { group in
             switch plan.workload {
@@ -32,7 +32,7 @@ struct BenchLoad: Sendable {
         }
     }
 
-    // MARK: As fast as the servers answer
+    // MARK: Closed loop
 
     /// Replies come in the order of the requests, so that it is enough to wait for the oldest.
     private func ask(_ connection: BenchConnection) async {
@@ -69,7 +69,7 @@ struct BenchLoad: Sendable {
         }
     }
 
-    // MARK: At a rate
+    // MARK: Open loop, at a fixed rate
 
     private struct Sent: Sendable {
         let request: BenchRequest
@@ -135,7 +135,7 @@ struct BenchLoad: Sendable {
 }
 
 extension BenchLoad {
-    /// Tells of what a task was to do and did not begin.
+    /// Records the scheduled operations that a task never started.
     func miss(_ schedule: BenchSchedule) {
         if Task.isCancelled { return }
         var rest = schedule
@@ -146,7 +146,7 @@ extension BenchLoad {
     }
 }
 
-/// When the requests of one of several tasks are due, which take turns.
+/// The send times for one of several tasks that share a rate in round-robin order.
 struct BenchSchedule {
     private let begin: Int64
     private let rate: Double

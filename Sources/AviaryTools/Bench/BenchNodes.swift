@@ -5,22 +5,22 @@ import Synchronization
 /// The nodes of one benchmark, all below a node that it made itself. Nothing else is ever deleted.
 struct BenchNodes: Sendable {
     let root: Path
-    /// Those that are there before.
+    /// The nodes that are created before the measurement.
     let prepared: [Path]
-    /// What nodes are given.
+    /// The data written to each node.
     let data: [UInt8]
     private let begun = Begun()
 
-    /// How many of the prepared nodes may be there.
+    /// How many of the prepared nodes may exist.
     private final class Begun: Sendable {
         let count = Atomic<Int>(0)
     }
 
-    /// So many requests are on their way while nodes are made and removed.
+    /// The number of requests in flight while nodes are created and deleted.
     private static let depth = 500
     private static let requestTimeout = Duration.seconds(30)
 
-    /// Makes the root, under a name that nobody has.
+    /// Creates the root, under an unused name.
     init(_ plan: BenchPlan, _ zk: ZooKeeper) async throws(ClientError) {
         var random = SystemRandomNumberGenerator()
         var root = Self.randomRoot(&random)
@@ -35,7 +35,7 @@ struct BenchNodes: Sendable {
         self.root = root
         data = (0..<plan.size).map { _ in .random(in: 0...255, using: &random) }
         let count = plan.workload == .watch ? 1 : plan.workload.needsNodes ? plan.nodes : 0
-        // A workload without nodes of its own still draws one.
+        // A workload that needs no nodes still picks one at random, so the list is never empty.
         prepared = count == 0 ? [root] : (0..<count).map { root / "n\($0)" }
     }
 
@@ -60,14 +60,14 @@ struct BenchNodes: Sendable {
         try await remove([root], zk)
     }
 
-    /// Removes these, some of which may not be there.
+    /// Deletes these nodes, ignoring any that do not exist.
     func remove(
         _ paths: some RandomAccessCollection<Path>, _ zk: ZooKeeper
     ) async throws(ClientError) {
         try await ask(zk, paths, ignoring: .noNode) { .delete($0) }
     }
 
-    /// The same of many nodes, with many requests on their way.
+    /// Sends one request for each path, pipelined in batches.
     private func ask<Reply: Sendable>(
         _ zk: ZooKeeper, _ paths: some RandomAccessCollection<Path>,
         ignoring: ZooKeeperError? = nil,

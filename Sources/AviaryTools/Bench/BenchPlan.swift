@@ -3,7 +3,7 @@ import AviaryClient
 import AviarySystem
 import AviaryWire
 
-/// What a benchmark asks of the servers, over and over.
+/// The kind of load that a benchmark generates.
 enum BenchWorkload: String, CaseIterable, Sendable, ExpressibleByArgument {
     case get, exists, children, set, create, ephemeral, multi, mixed, watch, connect
 
@@ -22,10 +22,10 @@ enum BenchWorkload: String, CaseIterable, Sendable, ExpressibleByArgument {
         }
     }
 
-    /// The kinds of operation it does; their latencies are told apart.
+    /// Its kinds of operation, whose latencies are recorded separately.
     var kinds: [BenchKind] { self == .mixed ? [.get, .set] : [BenchKind(self)] }
 
-    /// Whether it works on nodes that are there before.
+    /// Whether it needs nodes that are created in advance.
     var needsNodes: Bool {
         switch self {
         case .get, .exists, .children, .set, .multi, .mixed, .watch: true
@@ -33,7 +33,7 @@ enum BenchWorkload: String, CaseIterable, Sendable, ExpressibleByArgument {
         }
     }
 
-    /// Whether it asks over sessions that stay, request by request.
+    /// Whether it sends individual requests on long-lived sessions.
     var usesRequests: Bool { self != .watch && self != .connect }
 }
 
@@ -56,12 +56,12 @@ enum BenchKind: String, Sendable {
     }
 }
 
-/// One benchmark, as told on the command line.
+/// A benchmark's settings, from the command line.
 struct BenchPlan: Sendable {
     var servers: String
     var workload: BenchWorkload
     var connections: Int
-    /// Requests in flight on each connection, while nothing is asked at a rate.
+    /// Requests in flight on each connection, if there is no `rate`.
     var depth: Int
     var nodes: Int
     var size: Int
@@ -72,7 +72,7 @@ struct BenchPlan: Sendable {
     var warmUpNanoseconds: Int64
     var nanoseconds: Int64
     var connectTimeout: Duration
-    /// Whether it is waited for as long where nobody listens yet.
+    /// Whether `connectTimeout` also applies if nothing is listening yet.
     var waitsForStart: Bool
     /// Nil: connections are not encrypted.
     var tls: ClientTLS?
@@ -80,18 +80,18 @@ struct BenchPlan: Sendable {
     var credentials: [AuthCredential] = []
     var sessionTimeout = Duration.seconds(30)
 
-    /// Requests that may wait on one connection when the servers fall behind the rate: so many that a
-    /// stall of some time shows in full, and all of them within a quarter of a gigabyte.
+    /// The limit of outstanding requests on one connection when the servers fall behind the rate.
+    /// It is high enough to measure a long stall in full, and keeps all requests within 256 MiB.
     var mostOutstanding: Int {
         let bytes = (size + 100) * (workload == .multi ? operations : 1)
         return max(1, min(10_000, (256 << 20) / connections / bytes))
     }
 
-    /// Operations of one round, between which there is no pause.
+    /// The operations in one round, which are issued together.
     var operationsPerTurn: Int { workload == .watch ? connections : 1 }
 }
 
-/// Nanoseconds of a clock that only goes forward.
+/// A monotonic clock, in nanoseconds.
 enum BenchClock {
     static func now() -> Int64 { Clock.monotonicNanoseconds }
 

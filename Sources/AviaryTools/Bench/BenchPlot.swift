@@ -24,7 +24,7 @@ struct BenchPlot {
         let value: @Sendable (BenchLatency) -> UInt64
     }
 
-    /// Colours that remain apart for those who do not see all of them (Okabe and Ito).
+    /// A palette that is safe for colour-blind readers (Okabe and Ito).
     private static let curves = [
         Curve(name: "max", color: "#999999") { $0.max },
         Curve(name: "p99", color: "#d55e00") { $0.p99 },
@@ -171,7 +171,7 @@ struct BenchPlot {
 
     private static func pixels(_ value: Double) -> String { BenchWords.fixed(value, 1) }
 
-    /// 1, 2 or 5 times a power of ten, so that there are about five of them.
+    /// 1, 2 or 5 times a power of ten, chosen to give about five grid lines.
     private static func niceStep(for highest: Double) -> Double {
         var step = 0.001
         while true {

@@ -2,7 +2,7 @@ import AviaryCommandLine
 import AviarySystem
 import AviaryText
 
-/// One line on standard error that tells how it goes: only on a terminal.
+/// A progress line on standard error, shown only on a terminal.
 struct BenchProgress: Sendable {
     private let plan: BenchPlan
 
@@ -22,13 +22,13 @@ struct BenchProgress: Sendable {
                 + Words.count(errors, "error"))
     }
 
-    /// Takes the line away again.
+    /// Clears the line.
     func finish() { Progress.draw("") }
 }
 
-/// Numbers for people.
+/// Formats numbers for display.
 enum BenchWords {
-    /// Three digits that matter, and the unit.
+    /// Three significant digits, and the unit.
     static func time(_ nanoseconds: UInt64) -> String {
         let value = Double(nanoseconds)
         if value < 999_500 { return "\(Int((value / 1e3).rounded())) µs" }

@@ -2,11 +2,11 @@ import AviaryClient
 import Histogram
 import Synchronization
 
-/// Takes what every request came to, from all tasks.
+/// Records the outcome of every request, from all tasks.
 ///
-/// With a rate, a request counts if it *should have been sent* within the time that is measured, and
-/// its latency begins then: a server that stalls does not hide the requests that had to wait for it.
-/// Without one, it counts if its reply came within that time.
+/// With a rate, a request counts if it *should have been sent* within the time that is measured,
+/// and its latency begins then: a server that stalls does not hide the requests that had to wait
+/// for it. Without one, it counts if its reply came within that time.
 final class BenchRecorder: Sendable {
     typealias Latencies = Histogram<UInt64>
 
@@ -14,16 +14,16 @@ final class BenchRecorder: Sendable {
     struct Totals: Sendable {
         /// In the order of the workload's kinds.
         var latencies: [Latencies]
-        /// What came back within the time, whatever it belongs to.
+        /// Replies that arrived within the window, whenever their requests were due.
         var completed = 0
-        /// How often what went wrong.
+        /// Error counts by kind.
         var errors: [String: Int] = [:]
         /// The first error, as a sentence.
         var firstError: String?
-        /// Operations that should have begun and never did, by how long they had waited at the end.
+        /// Operations that were due but never started, with how long each had waited by the end.
         var missed = BenchRecorder.noLatencies
 
-        /// Of what was done and what was missed.
+        /// The latencies of both completed and missed operations.
         var all: Latencies {
             var all = missed
             for kind in latencies { all.add(kind) }
@@ -39,13 +39,13 @@ final class BenchRecorder: Sendable {
         var intervalBegan: Int64
     }
 
-    /// What is measured: it begins after the warm-up.
+    /// The measurement window, which begins after the warm-up.
     let window: Range<Int64>
     private let kinds: [BenchKind]
     private let hasRate: Bool
     private let state: Mutex<State>
 
-    /// From a microsecond to an hour, in nanoseconds, to three digits.
+    /// From a microsecond to an hour, in nanoseconds, to three significant digits.
     static var noLatencies: Latencies {
         Latencies(
             lowestDiscernibleValue: 1000, highestTrackableValue: longestNanoseconds,
@@ -89,8 +89,8 @@ final class BenchRecorder: Sendable {
         }
     }
 
-    /// Operations were not begun that were due then. Each counts with the time that it has waited, or
-    /// the slower the servers are, the more of their latency would be left out.
+    /// Records operations that were due but never started. Each counts with the time that it
+    /// waited; otherwise, the slower the servers, the more of their latency would be omitted.
     func missed(_ count: Int, since due: Int64) {
         guard window.contains(due) else { return }
         let latency = min(UInt64(window.upperBound - due), Self.longestNanoseconds)
@@ -99,7 +99,7 @@ final class BenchRecorder: Sendable {
 
     var totals: Totals { state.withLock { $0.totals } }
 
-    /// What came within the time since this was last called.
+    /// The replies within the window since the last call.
     func takeInterval() -> BenchInterval {
         let now = min(BenchClock.now(), window.upperBound)
         let (latencies, begin) = state.withLock { state in
@@ -112,9 +112,9 @@ final class BenchRecorder: Sendable {
     }
 }
 
-/// A part of the time, for plots and progress.
+/// One interval of the measurement, for plots and progress.
 struct BenchInterval: Sendable {
-    /// Of its end, since the measuring began.
+    /// Its end, relative to the start of the measurement.
     let milliseconds: Int
     let count: Int
     let throughput: Double

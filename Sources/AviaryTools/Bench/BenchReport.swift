@@ -2,9 +2,9 @@ import AviaryCommandLine
 import AviaryText
 import Histogram
 
-/// Tells what came of a benchmark.
+/// Prints a benchmark's results.
 extension BenchResult {
-    // MARK: For people
+    // MARK: Text
 
     func write(to output: Output) {
         output.line(output.bold("\(plan.workload.rawValue) on \(plan.servers)"))
@@ -43,7 +43,7 @@ extension BenchResult {
         }
     }
 
-    /// What was asked, in a line.
+    /// The settings, in one line.
     var settings: String {
         var parts = [Words.count(plan.connections, "connection")]
         if plan.workload.usesRequests && plan.rate == nil {
@@ -80,7 +80,7 @@ extension BenchResult {
         return notes
     }
 
-    // MARK: For programs
+    // MARK: JSON
 
     func write(to json: inout JSONWriter) {
         let all = totals.all

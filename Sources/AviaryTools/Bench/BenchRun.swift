@@ -16,18 +16,18 @@ struct BenchFailure: Error {
         message: "interrupted before anything was measured", exitCode: BenchResult.interrupted)
 }
 
-/// What came of a benchmark.
+/// A benchmark's results.
 struct BenchResult: Sendable {
     let plan: BenchPlan
     let totals: BenchRecorder.Totals
     let intervals: [BenchInterval]
-    /// How long was measured.
+    /// The length of the measurement.
     let nanoseconds: Int64
     var isInterrupted = false
     /// Why nodes were left behind, and what to do about it.
     var leftBehind: String?
 
-    /// As shells have it for a program that SIGINT ended.
+    /// The shell's status for a program that SIGINT terminated.
     static let interrupted = ExitCode(130)
 
     var throughput: Double {
@@ -46,7 +46,7 @@ struct BenchRun: Sendable {
                 plan.servers, configuration: plan.clientConfiguration
             ) { zk in
                 _ = try await untilSignal(Self.signals()) { try await connect(zk) }
-                // From here on nobody ends the program before it has removed its nodes.
+                // From here on signals are trapped, so that the nodes are always removed.
                 let signals = await Self.signals()
                 let nodes = try await makeRoot(zk)
                 return try await run(nodes, zk, signals)
@@ -86,8 +86,8 @@ struct BenchRun: Sendable {
         }
     }
 
-    /// Measures with all sessions open, and closes them when the nodes are gone: the end of a session
-    /// with very many ephemeral nodes would be more than some servers can write.
+    /// Measures with all sessions open, and closes them only after the nodes are deleted: with very
+    /// many ephemeral nodes, the closeSession transaction would be too large for some servers.
     private func run(
         _ nodes: BenchNodes, _ zk: ZooKeeper, _ signals: UnixSignalsSequence
     ) async throws -> BenchResult {
@@ -136,9 +136,9 @@ struct BenchRun: Sendable {
         do throws(CancellationError) {
             try await BenchClock.sleep(until: recorder.window.upperBound)
         } catch {
-            // What there is, is the result.
+            // Cancelled: report what has been measured so far.
         }
-        // Only now has everything been recorded that belongs to it.
+        // The last interval is complete only now.
         let end = min(BenchClock.now(), recorder.window.upperBound)
         if end > recorder.window.lowerBound { parts.append(recorder.takeInterval()) }
         progress.finish()
@@ -164,7 +164,7 @@ struct BenchRun: Sendable {
     private static let intervals: Int64 = 60
     private static let shortestInterval: Int64 = 100_000_000
 
-    /// Cuts the time into intervals, all but the last, and shows how it goes.
+    /// Collects every interval but the last, and shows the progress.
     private func follow(_ recorder: BenchRecorder) async -> [BenchInterval] {
         let window = recorder.window
         let length = max(Self.shortestInterval, plan.nanoseconds / Self.intervals)
@@ -203,8 +203,8 @@ struct BenchRun: Sendable {
         }
     }
 
-    /// A session removes what it made itself, behind everything that it still has on its way. What one
-    /// that has ended made, falls to another.
+    /// Each session deletes its own nodes, so the deletes are ordered after its outstanding
+    /// creates. The main session deletes the nodes of sessions that have failed.
     private func removeAll(
         _ nodes: BenchNodes, _ connections: [BenchConnection], _ zk: ZooKeeper
     ) async throws {
@@ -244,7 +244,7 @@ extension BenchResult {
     }
 }
 
-/// Runs `body`; a signal cancels it, and what it returns then still counts.
+/// Runs `body`, and cancels it on a signal. A value that it still returns is used.
 ///
 /// - Throws: `.interrupted` instead of what it throws after the signal.
 private func untilSignal<Value: Sendable>(

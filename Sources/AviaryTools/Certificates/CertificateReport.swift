@@ -19,7 +19,7 @@ struct CertificateReport {
     }
 
     private var sections: [Section] = []
-    /// Who asks ports; nobody in particular unless the files are a client's.
+    /// The TLS settings for probing ports: no client certificate, unless the files are a client's.
     private var asker = TLSSettings()
 
     var isRight: Bool { count(.wrong) == 0 }
@@ -28,7 +28,7 @@ struct CertificateReport {
         sections.flatMap(\.lines).filter { $0.finding.weight == weight }.count
     }
 
-    // MARK: Looking
+    // MARK: Checking
 
     /// - Parameters:
     ///   - path: a configuration, or a directory with several.
@@ -45,7 +45,7 @@ struct CertificateReport {
         let ensemble = try SecuredEnsemble(existing: path)
         let active = ensemble.certificateFiles.filter(\.isActive)
         let clients = active.filter { $0.holder.contains("/") }
-        // Beside an existing configuration there is no zoo.cfg.
+        // A directory made with `--for` has no zoo.cfg.
         for folder in try ensemble.servers() where !folder.isRevoked && folder.configuration != nil
         {
             let others = active.filter { $0.side == .members && $0.holder != folder.server.folder }
@@ -90,7 +90,7 @@ struct CertificateReport {
             let finding = verify(member, .members, configuration)
             if finding.weight == .wrong { lines.append(Line(side: "members", finding: finding)) }
         }
-        // All about clients first.
+        // Findings about clients come first.
         let sorted =
             lines.filter { $0.side == "clients" } + lines.filter { $0.side != "clients" }
         sections.append(Section(title: file, lines: sorted))
@@ -119,7 +119,7 @@ struct CertificateReport {
                 lines: findings.map { Line(side: "port", finding: $0) }))
     }
 
-    // MARK: Saying
+    // MARK: Output
 
     func write(to writer: inout JSONWriter) {
         writer.beginObject()

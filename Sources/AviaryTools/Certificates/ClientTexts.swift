@@ -1,8 +1,8 @@
-/// What a client's folder has besides its certificate.
+/// The files in a client's folder besides its certificate.
 struct ClientTexts {
     let client: String
     let ensemble: String
-    /// As clients take them: hosts with ports and commas.
+    /// The connect string.
     let servers: String
     /// The node that it owns under a closed root.
     let subtree: String?

@@ -74,7 +74,7 @@ struct EnsembleCA {
         trusted.contains { $0.hasIssued(certificate) }
     }
 
-    // MARK: What servers and clients are given
+    // MARK: Files for servers and clients
 
     /// - Parameter path: a trust store that the text will replace. CAs that an operator has added there stay.
     func trustText(replacing path: String? = nil) throws -> String {

@@ -3,7 +3,7 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// The servers of a `zoo.cfg`, of Aviary or Apache, which need not be this machine's.
+/// The servers of a `zoo.cfg`, of Aviary or Apache, which may be on other machines.
 struct ExistingEnsemble {
     let names: ServerNames
     /// Where the file is, as an absolute path.
@@ -31,7 +31,7 @@ struct ExistingEnsemble {
     }
 }
 
-/// Reads a `zoo.cfg` on whatever machine it is.
+/// Reads a `zoo.cfg` that may belong to another machine.
 enum ForeignConfiguration {
     /// - Parameter own: the folder that holds the files until they are copied to the paths in `zoo.cfg`.
     /// - Returns: the configuration, with the first member as this server where there is no `myid` here.
@@ -58,7 +58,7 @@ enum ForeignConfiguration {
                         members += "\n" + content
                         return content
                     }
-                    // Packages install one that is only a hint.
+                    // Packages install a `myid` that holds only instructions.
                     let isNumber = content.contains(where: \.isNumber) && !content.contains(" ")
                     return isNumber ? content : firstMember(in: members) ?? content
                 } catch {

@@ -136,7 +136,7 @@ package struct InitCommand: ParsableCommand {
         }
     }
 
-    /// Those of the given options that only a new `zoo.cfg` can follow.
+    /// The given options that apply only to a new `zoo.cfg`.
     private var optionsOfNewServers: [String] {
         let options = [
             ("--data-dir", dataDir != nil), ("--log-dir", logDir != nil),
@@ -183,7 +183,7 @@ package struct InitCommand: ParsableCommand {
                 superDigest: password.digest, layout: report.layout,
                 subtrees: closedRoot ? subtrees : nil, metricsPort: metricsPort)
             folder.add("\(server.folder)/zoo.cfg", texts.configuration)
-            // It also shows a server where its dataDir is.
+            // The `myid` file also marks where the server's dataDir is.
             folder.add("\(server.folder)/data/myid", "\(server.id)\n")
         }
         try finish(&folder, &report)
@@ -243,7 +243,7 @@ package struct InitCommand: ParsableCommand {
 }
 
 extension [SecuredServer] {
-    /// As clients take it.
+    /// The connect string for the TLS ports.
     var connectString: String {
         map { HostText.text($0.host, ports: $0.securePort) }.joined(separator: ",")
     }

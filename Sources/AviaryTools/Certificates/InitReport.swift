@@ -6,7 +6,7 @@ import AviaryText
 struct InitReport {
     enum Kind: String {
         case new
-        /// Certificates for servers that there were already.
+        /// Certificates for existing servers.
         case existing
         case moreClients
         case moreServers
@@ -16,9 +16,9 @@ struct InitReport {
 
     var kind: Kind
     let ensemble: SecuredEnsemble
-    /// As clients take it.
+    /// The connect string.
     var connect: String
-    /// Those that were made now, as are the clients.
+    /// The servers created by this run; likewise `clients`.
     var servers: [SecuredServer] = []
     var clients: [String] = []
     var layout = ServerLayout(at: nil)
@@ -68,7 +68,7 @@ struct InitReport {
         "\(ensemble.path)/\(SecuredEnsemble.folder(ofClient: client))"
     }
 
-    // MARK: For people
+    // MARK: Text
 
     func print(to output: Output) {
         for note in notes { output.line("note: \(note)") }
@@ -174,7 +174,7 @@ struct InitReport {
         for server in servers {
             let host = server.scpHost
             let folder = Words.forShell(server.folder)
-            // With the dot it does not matter whether the target is there already.
+            // With the trailing dot, scp behaves the same whether or not the target exists.
             output.line(
                 kind == .new || kind == .moreServers
                     ? "  scp -pr \(root)/\(folder)/. \(host):\(target)"

@@ -2,7 +2,7 @@ import AviaryConfiguration
 import AviarySystem
 import AviaryTLS
 
-/// The `client.properties` of a client in Java, as far as they are about TLS.
+/// The TLS settings in a Java client's `client.properties`.
 struct JavaClientSettings {
     let values: ClientProperties
     let file: String

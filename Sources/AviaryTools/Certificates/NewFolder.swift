@@ -1,7 +1,7 @@
 import AviaryStorage
 import AviarySystem
 
-/// A directory whose files get their place together, or not at all.
+/// A directory that is created atomically, with all its files.
 struct NewFolder {
     private struct File {
         let path: String
@@ -18,7 +18,7 @@ struct NewFolder {
         files.append(File(path: path, text: text, isSecret: isSecret))
     }
 
-    /// - Parameter path: what is there already is not touched, and this throws.
+    /// - Parameter path: if it is a file or is not empty, it is left untouched and this throws.
     func write(to path: String) throws(StorageError) {
         let place = NewDirectory(path)
         if let found = NewDirectory.whatIsIn(place.path) {
@@ -39,7 +39,7 @@ struct NewFolder {
         }
     }
 
-    /// Each after the one that it is in.
+    /// Parents before their children.
     private var folders: [String] {
         var found: [String] = []
         for file in files {

@@ -1,4 +1,4 @@
-/// The way of an ensemble without TLS to one with it, while it serves.
+/// Instructions for migrating a running ensemble to TLS by rolling restarts.
 struct RestartTexts {
     let ensemble: String
     /// Where on each server the certificates will be, with a slash at the end.

@@ -4,7 +4,7 @@ import AviaryStorage
 import AviarySystem
 import AviaryTLS
 
-/// Renewing, revoking, and handing out what the CAs say.
+/// Renewal, revocation, and the distribution of trust stores and revocation lists.
 extension SecuredEnsemble {
     /// Runs a command on an existing directory, which is locked meanwhile.
     static func change(at directory: String, _ body: (inout SecuredEnsemble, Output) throws -> Void)

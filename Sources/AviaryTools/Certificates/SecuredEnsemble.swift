@@ -50,7 +50,7 @@ struct SecuredEnsemble {
         FileKind("\(NewDirectory(path).path)/\(authorityFolder)") == .directory
     }
 
-    /// What a subject, a file and Java's properties all take as it is.
+    /// Whether a name needs no escaping in a certificate subject, a file name or Java properties.
     static func isName(_ text: String) -> Bool {
         let isPlain = text.allSatisfy {
             $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0))

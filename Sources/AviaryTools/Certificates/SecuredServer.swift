@@ -10,15 +10,15 @@ struct SecuredServer: Sendable, Hashable {
     let host: String
     /// The directory with all that this server needs, below that of the ensemble.
     let folder: String
-    /// What others may call it besides `host`.
+    /// Its other host names and addresses.
     let otherNames: [String]
-    /// By how much its ports are above the usual ones: servers before it may be on the same machine.
+    /// The offset of its ports from the usual ones, since several servers may share a machine.
     let portOffset: Int
 
-    /// For what members call each other by.
+    /// The names that other members use for it.
     var memberNames: [String] { [host] + otherNames }
 
-    /// For what clients call it by, on the same machine too.
+    /// The names that clients use for it, including local clients.
     var clientNames: [String] {
         (memberNames + ["localhost", "127.0.0.1", "::1"]).withoutRepetitions
     }
@@ -33,10 +33,12 @@ struct SecuredServer: Sendable, Hashable {
 
     var securePort: Int { Self.firstSecurePort + portOffset }
     var plainPort: Int { 2181 + portOffset }
-    /// Near the usual one, which other servers of this ensemble may have; far from it, there may be no such port.
+    /// For a small offset it is near 8080. For a large one that could exceed the port range, so it
+    /// follows the secure port instead.
     var adminPort: Int { portOffset < 100 ? 8080 + portOffset : securePort + 100 }
 
-    /// As in a `zoo.cfg`; with the port for health checks if whoever reaches the server can ask there.
+    /// Its line in a `zoo.cfg`. A local server's line includes the plaintext port for health
+    /// checks.
     var line: String {
         let ports = HostText.text(host, ports: Self.firstQuorumPort + portOffset, 3888 + portOffset)
         return "server.\(id)=\(ports)" + (isLocal ? ";127.0.0.1:\(plainPort)" : "")
@@ -47,13 +49,13 @@ struct SecuredServer: Sendable, Hashable {
 
     var scpHost: String { host.contains(":") ? "[\(host)]" : host }
 
-    /// Whether nobody else can reach it.
+    /// Whether its host is a loopback address.
     var isLocal: Bool { HostText.isLoopback(canonical: HostText.canonical(host)) }
 }
 
 /// The servers that a command line names, as in `zk1.example,zk2.example=10.0.0.5`.
 struct ServerNames {
-    /// What is worth to know about them.
+    /// Warnings to show the user.
     private(set) var notes: [String] = []
     private(set) var servers: [SecuredServer] = []
     private let firstOffset: Int
@@ -61,8 +63,9 @@ struct ServerNames {
     private var present: [SecuredServer] = []
 
     /// - Parameters:
-    ///   - firstPort: on each machine the first server's, for clients with TLS.
-    ///   - present: existing servers, whose ports and numbers the new ones continue. Naming one adds nothing.
+    ///   - firstPort: the TLS client port of the first server on each machine.
+    ///   - present: existing servers, whose ports and numbers the new ones continue. Naming one
+    ///     adds nothing.
     init(
         _ text: String, firstPort: Int = SecuredServer.firstSecurePort,
         after present: [SecuredServer] = []
@@ -93,7 +96,7 @@ struct ServerNames {
         }
     }
 
-    /// The members of an ensemble that there is.
+    /// The members of an existing ensemble.
     init(_ members: [(id: Int64, hosts: [String])]) {
         firstOffset = 0
         for member in members {
@@ -121,7 +124,7 @@ struct ServerNames {
                 otherNames: others, portOffset: firstOffset + neighbours.count))
     }
 
-    /// Those by which other machines may know it.
+    /// The host's addresses, except loopback ones.
     private static func addresses(of host: String) -> [String] {
         guard let found = try? SocketAddress.all(ofHost: host, port: 0) else { return [] }
         return found.compactMap(\.ipAddress)
@@ -139,7 +142,7 @@ struct ServerNames {
     }
 }
 
-/// Why a command line cannot be followed, and what to write.
+/// A usage error, with its remedy.
 struct UsageError: Error {
     let reason: String
 

@@ -48,7 +48,7 @@ struct ServerFolder {
         return settings[key].map { "\(key)=\($0)" } ?? server.line
     }
 
-    /// The lines that make it read the revocation lists, as far as it lacks them.
+    /// The missing settings that it needs to read the revocation lists.
     func missingRevocationSettings(_ sides: [EnsembleCA.Side]) -> [String] {
         sides.filter { $0 == .clients || isMember }
             .filter { settings[$0.revocationKey]?.hasSuffix($0.revocationFile) != true }

@@ -63,7 +63,8 @@ struct ServerTexts {
         """
     }
 
-    /// The usual port is not named: a server starts without its pages if that is taken.
+    /// The default port is left implicit, so that a server still starts, without its admin server,
+    /// if that port is taken.
     private var adminAddress: String {
         let port = server.portOffset == 0 ? "" : "\nadmin.serverPort=\(server.adminPort)"
         return "admin.serverAddress=127.0.0.1" + port
@@ -78,7 +79,7 @@ struct ServerTexts {
             """
     }
 
-    /// One that nobody else can reach need not be seen.
+    /// A server on a loopback address listens only there.
     private var secureAddress: String {
         server.isLocal ? "secureClientPortAddress=\(server.host)\n" : ""
     }

@@ -2,7 +2,7 @@ import AviaryDigests
 import AviaryText
 import AviaryWire
 
-/// A new password for the pages that servers have for browsers, which know no certificate there.
+/// A generated superuser password for the web console, where browsers have no client certificate.
 struct SuperPassword {
     /// Below the ensemble's directory.
     static let file =
@@ -12,7 +12,7 @@ struct SuperPassword {
 
     let text = Hexadecimal.secret(byteCount: byteCount)
 
-    /// What servers know of it.
+    /// The `superDigest` that servers are configured with.
     var digest: String {
         let hash = Digests.sha1(Array("\(Self.user):\(text)".utf8))
         return "\(Self.user):\(Base64.encode(hash))"

@@ -33,7 +33,8 @@ struct ChartJobOptions: ParsableArguments {
         return try AuthenticatedServers.parse(arguments)
     }
 
-    /// Pods start and restart while a hook runs, so every failure but a `ContainerError` may pass.
+    /// Pods start and restart while a hook runs, so every failure but a `ContainerError` may be
+    /// transient.
     func retrying(_ body: (_ remaining: Duration) async throws -> Void) async throws {
         let deadline = ContinuousClock.now + timeout.duration
         var reported = ""

@@ -12,7 +12,7 @@ struct ContainerSecurity {
     static let superuserKey = "DigestAuthenticationProvider.superDigest"
     static let algorithmKey = "DigestAuthenticationProvider.digestAlg"
 
-    /// How the keys of `zoo.cfg` begin that protect a server.
+    /// The prefixes of security-related `zoo.cfg` keys.
     private static let keyPrefixes = [
         "enforce.auth.", "sessionRequireClientSASLAuth", "ssl", "secureClientPort", "quorum.auth.",
         "authProvider.", "java.security.auth.", "sasl.", "DigestAuthenticationProvider.",

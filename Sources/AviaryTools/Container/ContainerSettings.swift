@@ -155,7 +155,7 @@ struct ContainerSettings {
         return lines
     }
 
-    /// The value stays one value, whatever it contains.
+    /// Escapes the value, so that it cannot span lines.
     private static func line(_ key: String, _ value: String) -> String {
         let escapes: [Unicode.Scalar: String] = ["\\": "\\\\", "\n": "\\n", "\r": "\\r"]
         return "\(key)=" + value.unicodeScalars.map { escapes[$0] ?? String($0) }.joined()

@@ -3,13 +3,14 @@ import AviaryCommandLine
 import AviarySystem
 import FoundationEssentials
 
-/// Why a container cannot go on, with the remedy.
+/// Why a container cannot start or continue, with the remedy.
 struct ContainerError: Error, CustomStringConvertible {
     let description: String
 
     init(_ description: String) { self.description = description }
 
-    /// Prints the reason, unless the error is an exit code already, and returns what ends the program.
+    /// Prints the reason, unless the error is an exit code already, and returns the exit code to
+    /// throw.
     static func exit(for error: any Error) -> any Error {
         error is ExitCode ? error : ToolExit.unusable("\(error)")
     }

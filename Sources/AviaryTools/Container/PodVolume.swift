@@ -12,7 +12,8 @@ struct PodVolume {
     let dataDir: String
     private let logDir: String
 
-    /// What a member leaves that has never had a leader. One that has had one also has a lineage.
+    /// The files of a member that has never had a leader. One that has had a leader also has a
+    /// lineage file.
     private static let filesWithoutData = [
         "snapshot.0", "acceptedEpoch", "currentEpoch", "member", StoredMembership.name,
         RecoveringFile.name, HistoryFile.name,

@@ -78,7 +78,7 @@ struct VerifyDataCommand: ParsableCommand {
         try output.finish()
     }
 
-    /// Twice, if it must be: while a server writes, something may look damaged for a moment.
+    /// Retries once, because files may briefly look damaged while a server writes them.
     private func rehearse(
         _ start: inout StartRehearsal, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> DataTree {
@@ -104,7 +104,8 @@ struct VerifyDataCommand: ParsableCommand {
         return (member?.notes ?? []) + (isRecovering ? [note] : [])
     }
 
-    /// What this server does not mind, and another or its operator may.
+    /// Conditions that this server tolerates, but that may matter to another server or to the
+    /// operator.
     private func notes(
         _ epoch: Int64?, _ tree: borrowing DataTree
     ) -> [String] {

@@ -124,7 +124,7 @@ package struct LogCommand: ParsableCommand {
     /// What is to be read of one directory.
     private struct Group {
         let directory: String
-        /// Nil is all logs.
+        /// Nil means all logs.
         var names: [String]?
     }
 
@@ -208,7 +208,7 @@ package struct LogCommand: ParsableCommand {
                 }
                 return
             } catch {
-                // A page of what is being written may be seen before the one in front of it.
+                // While a log is being written, a page may become visible before the previous one.
                 guard follow, error.code == .corrupt, looks < 10 else { throw error }
                 looks += 1
                 Clock.sleep(milliseconds: 100)

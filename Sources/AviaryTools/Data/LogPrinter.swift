@@ -17,7 +17,7 @@ struct LogPrinter {
         }
     }
 
-    // MARK: For people
+    // MARK: Text
 
     private func printLine(_ entry: LogEntry) {
         let header = entry.header
@@ -70,7 +70,7 @@ struct LogPrinter {
     /// A multi with an error in it changed nothing.
     private func isRefused(_ parts: [Txn.Part]) -> Bool { parts.contains { $0.type == .error } }
 
-    // MARK: For programs
+    // MARK: JSON
 
     private func write(_ record: LogRecord, to json: inout JSONWriter) {
         let header = record.entry.header

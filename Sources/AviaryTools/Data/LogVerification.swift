@@ -8,8 +8,8 @@ struct LogVerification {
     let output: Output
     let isJSON: Bool
 
-    /// - Parameter names: of the files; nil is all logs.
-    /// - Returns: how much was found.
+    /// - Parameter names: the files to check; nil means all logs.
+    /// - Returns: the number of findings.
     func run(_ files: borrowing ServerFiles, names: [String]?) throws(StorageError) -> Int {
         var findings = 0
         var transactions = 0

@@ -2,11 +2,11 @@ import AviaryStorage
 import AviarySystem
 import AviaryWire
 
-/// A directory of data that is made under a temporary name, and gets its own when it is whole.
+/// A data directory that is built under a temporary name, and renamed when it is complete.
 struct NewDirectory {
-    /// What it is to be called.
+    /// The final path.
     let path: String
-    /// What it is called until then.
+    /// The path while it is being built.
     let temporaryPath: String
 
     init(_ path: String) {
@@ -15,7 +15,8 @@ struct NewDirectory {
         temporaryPath = "\(trimmed).unfinished-\(OwnProcess.id)"
     }
 
-    /// The name of a file in a directory that is not free, or the path itself; nil if it is free.
+    /// Nil if the path is absent or an empty directory. Otherwise the name of an entry in it, or
+    /// the path itself.
     static func whatIsIn(_ path: String, besides allowed: [String] = []) -> String? {
         switch FileKind(path) {
         case .absent: return nil
@@ -26,7 +27,7 @@ struct NewDirectory {
         return names.first { !allowed.contains($0) }
     }
 
-    /// Gives the directory its name, durably.
+    /// Renames the directory into place, durably.
     func complete() throws(StorageError) {
         try attempt("rename \(temporaryPath) to \(path)") {
             try Files.rename(temporaryPath, to: path)
@@ -44,9 +45,9 @@ struct NewDirectory {
         try attempt("sync \(parent)") { try directory.sync() }
     }
 
-    /// Removes what was made under the temporary name; what cannot be removed is named.
+    /// Removes what was made under the temporary name; warns if that fails.
     ///
-    /// - Parameter inner: the directory in it that has the files; nil if they are in itself.
+    /// - Parameter inner: the subdirectory that has the files; nil if they are at the top level.
     func abandon(inner: String?) {
         let folder = inner.map { "\(temporaryPath)/\($0)" } ?? temporaryPath
         for name in Files.names(in: folder) ?? [] { try? Files.remove("\(folder)/\(name)") }

@@ -19,7 +19,8 @@ struct Owner {
         status = try? Files.status(of: path)
     }
 
-    /// Gives files to the owner. Only root can, so the files of any other user stay that user's.
+    /// Changes the owner of files that root has created. Only root can do that, so other users'
+    /// files keep their owner.
     func take(_ paths: [String]) throws(StorageError) {
         guard let status else { return }
         for path in paths {

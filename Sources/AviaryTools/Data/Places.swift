@@ -6,7 +6,7 @@ import AviarySystem
 import AviaryText
 import AviaryWire
 
-/// Files of a server that are only looked at.
+/// Read-only access to a server's files.
 typealias ServerFiles = ReadOnlyFiles<PosixFiles>
 
 /// What a path on the command line names.
@@ -61,7 +61,7 @@ struct Place: Hashable {
 }
 
 extension Recovery.Settings {
-    /// Nodes with a time to live are taken for what they are, whatever the server allows.
+    /// Always recognizes TTL nodes, whether or not the server enables them.
     static var tools: Recovery.Settings {
         var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
         settings.extendedTypes = true
@@ -116,7 +116,7 @@ struct TimeArgument: ExpressibleByArgument {
     static let help = "as in 2026-11-21T04:46:12Z, or seconds since 1970"
 
     let time: Timestamp
-    /// How far the machine's clocks are ahead of what was taken for UTC, in minutes.
+    /// The machine's UTC offset in minutes, if a time without a zone was read as UTC; otherwise 0.
     private let ignoredMinutes: Int64
 
     var milliseconds: Int64 { time.milliseconds }
@@ -137,7 +137,7 @@ struct TimeArgument: ExpressibleByArgument {
         ignoredMinutes = ignored / 60_000
     }
 
-    /// Says on standard error that a time without a zone was taken for UTC, where clocks show another.
+    /// Warns on standard error that a time without a zone was read as UTC, if local time differs.
     func mentionZone(_ option: String) {
         if ignoredMinutes == 0 { return }
         let minutes = abs(ignoredMinutes)

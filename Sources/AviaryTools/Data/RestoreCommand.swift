@@ -86,8 +86,7 @@ package struct RestoreCommand: ParsableCommand {
     @Flag(help: "Print one JSON object.")
     var json = false
 
-    /// What may be in a dataDir before there is data: a member's number and former peers, a mark that it
-    /// may begin with nothing, and what a file system keeps for itself.
+    /// The entries that a dataDir may have and still count as empty.
     private static let allowedNames = [
         "myid", FormerMembers.name, "initialize", "lost+found", Recovery.versionDirectory,
     ]
@@ -193,7 +192,7 @@ package struct RestoreCommand: ParsableCommand {
         let snapshot: TreeSnapshot
         /// The last transaction that is in it.
         let last: Zxid
-        /// When it was; nil if only a snapshot has it.
+        /// That transaction's time; nil if only a snapshot has it.
         let time: Timestamp?
         let epoch: Int64?
         let members: RestoredMembers

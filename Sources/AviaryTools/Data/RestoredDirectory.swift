@@ -29,7 +29,8 @@ struct RestoredDirectory {
     /// Fills `version-2` under another name first, so that a server never starts on half of it. The
     /// files get the owner of the directory that they go into.
     ///
-    /// - Parameter makeRoom: called once the new files are verified, before they get their name.
+    /// - Parameter makeRoom: called once the new files are verified, before they are renamed into
+    ///   place.
     /// - Returns: the names of the epoch files.
     func write(
         _ tree: borrowing DataTree, epoch: Int64?, epochsFrom files: borrowing ServerFiles,

@@ -9,7 +9,7 @@ import Zab
 struct RestoredMembers {
     /// Nil for a standalone server, and if only the unknown `zoo.cfg` decides.
     private(set) var members: EnsembleConfiguration?
-    /// Where they come from; follows their ids.
+    /// Where the members come from, as a phrase to follow their ids.
     private(set) var origin = "as in zoo.cfg"
     private(set) var notes: [String] = []
 

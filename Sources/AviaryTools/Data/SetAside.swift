@@ -4,8 +4,7 @@ import AviarySystem
 import AviaryText
 import AviaryWire
 
-/// Moves the data of a server out of its way: each `version-2` gets another name beside it, and is
-/// empty then.
+/// Moves a server's data aside: each `version-2` is renamed, and replaced by an empty directory.
 struct SetAside {
     struct Move: Hashable {
         let from: String
@@ -91,7 +90,7 @@ struct SetAside {
         }
     }
 
-    /// All of it, or nothing.
+    /// Performs all moves, or rolls back those that were done.
     func carryOut() throws(StorageError) {
         try formerMembers?.write(members)
         var done: [Move] = []
@@ -127,7 +126,7 @@ struct SetAside {
         }
     }
 
-    /// For a shell: what brings the data back, whether or not there is other data by then.
+    /// A shell command that restores the data, even if there is new data by then.
     var undo: String {
         let words = ["aviary", "data", "set-aside"] + arguments
         let commands = [words] + moves.map { ["mv", "-T", $0.to, $0.from] }
@@ -167,7 +166,7 @@ extension SetAside {
 }
 
 extension Timestamp {
-    /// As in `20261121T044612Z`: a colon means more than time to some programs.
+    /// As in `20261121T044612Z`, without colons, which are special to some programs.
     var forFileNames: String {
         text.prefix { $0 != "." }.filter { $0 != "-" && $0 != ":" } + "Z"
     }

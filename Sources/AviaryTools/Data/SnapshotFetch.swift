@@ -100,7 +100,8 @@ enum SnapshotFetch {
             let prefix = "snapshot 0x"
             guard line.hasPrefix(prefix), let zxid = UInt64(line.dropFirst(prefix.count), radix: 16)
             else { throw StorageError(.failed, "\(server) refused the backup: \(line)") }
-            // One name may lead to several servers, and this connection to another than the session's.
+            // One name may resolve to several servers, so this connection may reach a different one
+            // than the session did.
             guard Zxid(Int64(bitPattern: zxid)) >= synced else {
                 throw StorageError(
                     .failed,

@@ -3,7 +3,7 @@ import AviaryCore
 import AviaryStorage
 import AviaryWire
 
-/// A server's start on its files, in memory and by the server's own code.
+/// A dry run of a server's startup, in memory and with the server's own code.
 struct StartRehearsal {
     private let configuration: ServerConfiguration?
     private(set) var recovery = Recovery(.tools)
@@ -46,7 +46,7 @@ struct StartRehearsal {
         do throws(StorageError) {
             try configuration.checkStandaloneStart(on: stored)
         } catch {
-            // For a tool this is a finding, and no failure of its own.
+            // A tool reports this as a finding about the data, not as its own failure.
             throw StorageError(.misplaced, error.message)
         }
         var settings = configuration.recoverySettings()

@@ -7,7 +7,7 @@ import AviaryWire
 /// Replaces the files of a damaged or recovering member by a snapshot of all that is readable in them.
 final class SurvivorSalvage {
     struct Report {
-        /// Why the member cannot vouch for its data.
+        /// Why the member's data may be incomplete.
         let cause: String
         let salvage: MemberSalvage
         let last: Zxid
@@ -15,7 +15,7 @@ final class SurvivorSalvage {
     }
 
     let report: Report
-    /// The one that the new snapshot begins.
+    /// The epoch that the new snapshot begins.
     let epoch: Int64
 
     private let tree: DataTree

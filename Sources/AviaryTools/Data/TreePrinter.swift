@@ -10,7 +10,7 @@ struct TreePrinter {
     let output: Output
     let isJSON: Bool
     let withData: Bool
-    /// Only what is at or below it.
+    /// Only nodes at or below this path are printed.
     let top: Path
 
     /// - Returns: false if there is nothing at the top.

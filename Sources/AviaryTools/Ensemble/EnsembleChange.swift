@@ -2,7 +2,7 @@ import ArgumentParser
 import AviaryWire
 import Zab
 
-/// What an operator asks for.
+/// A requested membership change.
 enum EnsembleChange: Sendable {
     case add(EnsembleConfiguration.Member, isObserver: Bool)
     case remove(ServerID)

@@ -5,7 +5,7 @@ import AviarySystem
 import AviaryWire
 import Zab
 
-/// Shows and changes who the members of an ensemble are, of Apache's servers as well.
+/// Shows and changes an ensemble's membership. It also works with Apache's servers.
 package struct EnsembleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ensemble",

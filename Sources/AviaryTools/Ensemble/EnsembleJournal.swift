@@ -6,7 +6,7 @@ import Zab
 /// back when it is run again. The member list alone does not tell a deliberate observer from a
 /// leader that is halfway through a transfer.
 struct EnsembleJournal: Sendable, Equatable {
-    /// Below the member list, so that only who may change the members can write it.
+    /// Below the member list, so that only clients that may reconfigure can write it.
     static let path: Path = "/zookeeper/config/change"
 
     let command: String

@@ -15,7 +15,7 @@ struct EnsemblePlan: Sendable {
     }
 
     private(set) var steps: [Step] = []
-    /// What an operator should know first.
+    /// Notes that are printed with the plan.
     private(set) var remarks: [String] = []
     /// Servers that are not members yet. The plan assumes that they run.
     private(set) var newcomers: [EnsembleConfiguration.Member] = []
@@ -102,7 +102,8 @@ struct EnsemblePlan: Sendable {
             }
             inSync.insert(id)
             if !member.isObserver, configuration.voters.count == 1 {
-                // Two voters need both votes, and an observer has none: it must come as a follower.
+                // A quorum of two voters needs both, and an observer sends no ACKs, so it must
+                // connect as a follower.
                 if !isNew { try take("server \(id) leaves the ensemble for a moment", without: id) }
                 try take("server \(id) becomes a voter", member)
             } else if isNew {

@@ -4,10 +4,12 @@ import AviaryDoctor
 import AviaryWire
 import Zab
 
-/// Asks Aviary's leader to step down, and sees that it follows another one afterwards. The members stay the same.
+/// Asks Aviary's leader to step down, and waits until it follows a new leader. The members stay the
+/// same.
 ///
-/// The request is a node below the member list, so that list's ACL decides who may ask. It counts only for the
-/// leader that it names, and in the epoch in which it was written: one that is left behind does nothing.
+/// The request is a node below the member list, so that list's ACL decides who may ask. It counts
+/// only for the leader that it names, and in the epoch in which it was written: one that is left
+/// behind does nothing.
 struct HandOver {
     /// The leader is of an earlier release, or this client may not create the request.
     struct Unsupported: Error {}

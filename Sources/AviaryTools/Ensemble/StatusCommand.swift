@@ -110,7 +110,7 @@ package struct StatusCommand: AsyncParsableCommand {
 }
 
 extension MemberFacts {
-    /// Follows the server's name; nil if it serves reads and writes.
+    /// Why it is not serving, as a phrase to follow its name; nil if it serves reads and writes.
     var reasonNotServing: String? {
         if let problem = reach.problem { return problem }
         if !now.isLogWritable { return "cannot write its log: the disk is full or hung" }
@@ -118,7 +118,7 @@ extension MemberFacts {
         return now.mode == "read-only" ? "has no quorum, and is read-only" : nil
     }
 
-    /// Without the connection that asked.
+    /// Excludes the connection that sent `srvr`.
     fileprivate var clients: Int? {
         now.server["Connections"].flatMap { Int($0) }.map { max(1, $0) - 1 }
     }

@@ -20,9 +20,9 @@ struct JobOptions: ParsableArguments {
     }
 }
 
-/// Runs a program while something is held, and ends as it does.
+/// Runs a program while holding a lock or a leadership, and exits with its status.
 struct HoldingRun: Sendable {
-    /// How it ends where not the program says how, as timeout(1) does.
+    /// Exit statuses that are not the program's own, following timeout(1).
     enum Status {
         static let timedOut: Int32 = 124
         static let lost = Job.lostStatus
@@ -38,7 +38,7 @@ struct HoldingRun: Sendable {
 
     let command: JobOptions
     let path: Path
-    /// Takes what is to be held, runs the closure meanwhile, and gives it back.
+    /// Acquires the lock or leadership, runs the closure, and releases it.
     let hold:
         @Sendable (ZooKeeper, LockOptions, @escaping @Sendable (Grant) async throws -> Int32)
             async throws ->
@@ -56,7 +56,7 @@ struct HoldingRun: Sendable {
         do {
             status = try await run(job, options, try Job.trapSignals())
         } catch {
-            // If only the release failed, the end of the session has made up for it.
+            // If only the release failed, closing the session has released it anyway.
             guard error is ClientError, let own = job.status else { throw complaint(about: error) }
             status = own
         }
@@ -101,7 +101,8 @@ struct HoldingRun: Sendable {
                     }, grace: zk.negotiatedTimeout / 8)
             }
         } onCancel: {
-            // Closing the session gives up its place too, and does not wait for a server that is unreachable.
+            // Closing the session also removes its place in the queue, and does not wait for a
+            // server that is unreachable.
             if job.preventStart() { Task { await zk.close() } }
         }
     }

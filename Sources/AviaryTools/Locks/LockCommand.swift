@@ -33,7 +33,7 @@ package struct LockCommand: AsyncParsableCommand {
                   On other servers, with paths below /app.
             """)
 
-    /// Whose names the lock's nodes have.
+    /// Which library's naming scheme the lock's nodes use.
     enum Layout: String, CaseIterable, ExpressibleByArgument {
         case curator, kazoo, both
 

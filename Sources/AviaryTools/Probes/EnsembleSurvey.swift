@@ -74,7 +74,8 @@ struct EnsembleSurvey: Sendable {
             if let listed {
                 servers[index].facts.listedAs = listed.id
             } else if servers.count(where: { $0.endpoint.host.name == host.name }) == 1 {
-                // A loopback address may be a tunnel to any member, so the server's own word wins.
+                // A loopback address may be a tunnel to any member, so the id that the server
+                // reports wins.
                 let isIdentified = servers[index].facts.id != nil
                 if isIdentified, HostAddresses.isLoopback(host.name) { continue }
                 servers[index].facts.listedAs = locator.onlyMember(on: host)

@@ -2,7 +2,7 @@ import AviaryClient
 import NIOCore
 import NIOPosix
 
-/// One word to a server, and its answer.
+/// Sends one four letter word to a server, and reads the answer.
 struct FourLetterQuestion: Sendable {
     let host: Host
     let transport: Transport
@@ -22,9 +22,9 @@ struct FourLetterQuestion: Sendable {
         }
     }
 
-    /// Empty if the server closes the connection without one.
+    /// Empty if the server closes the connection without answering.
     ///
-    /// - Throws: why there is none.
+    /// - Throws: if the connection fails or times out.
     func answer(to word: String) async throws(ConnectionFailure) -> String {
         let answer = MultiThreadedEventLoopGroup.singleton.any().makePromise(of: String.self)
         do {
@@ -50,7 +50,7 @@ struct FourLetterQuestion: Sendable {
         }
     }
 
-    /// Nothing is read from the connection before it is told to.
+    /// The channel is returned with `autoRead` off.
     private func connect() async throws -> any Channel {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let channel = try await transport.connect(host, loop, Self.limit).get()
@@ -61,12 +61,12 @@ struct FourLetterQuestion: Sendable {
     }
 }
 
-/// Says a word on a connection, and gathers what comes until the server closes it.
+/// Sends a word, and collects the reply until the server closes the connection.
 final class WordExchange: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// More than any server says.
+    /// More than any server sends.
     private static let longestAnswer = 1 << 20
 
     private let word: String

@@ -9,14 +9,14 @@ enum HostAddresses {
         (try? SocketAddress.all(ofHost: host, port: 0))?.compactMap(\.ipAddress)
     }
 
-    /// Each host of a list of members that does not lead to its member.
+    /// The hosts in a member list that do not resolve, or resolve to a loopback address.
     static func wrong(
         in configuration: EnsembleConfiguration?
     ) -> [(member: ServerID, host: String, problem: String)] {
         var wrong: [(member: ServerID, host: String, problem: String)] = []
         let members = configuration?.members ?? []
         let hosts = Set(members.flatMap { $0.addresses.map(\.host) })
-        // An ensemble on one machine is called so on purpose.
+        // An ensemble on one machine uses loopback names on purpose.
         let isLocal = hosts.allSatisfy { isLoopback($0) }
         for member in members {
             for host in Set(member.addresses.map(\.host)).sorted() where !HostText.isAddress(host) {

@@ -3,19 +3,19 @@ import AviaryTLS
 import NIOCore
 import NIOPosix
 
-/// Asks one port what it shows to clients, of any make. No session is opened.
+/// Probes the TLS setup of one client port, on Aviary or Apache. No session is opened.
 struct PortQuestion: Sendable {
     let host: Host
-    /// Of the client that asks; without files it is anybody.
+    /// The probing client's settings; without files it is anonymous.
     let client: TLSSettings
 
     private static let limit = TimeAmount.seconds(5)
 
     struct Meeting: Sendable {
         var look: TLSLook
-        /// To the four letter word; nil: there is none.
+        /// The answer to the four letter word, if any.
         var answer: String?
-        /// Why there is none.
+        /// Why there is no answer.
         var failure: String?
 
         var isServed: Bool { answer?.contains("ersion") == true }
@@ -51,7 +51,7 @@ struct PortQuestion: Sendable {
         await meet(try TLSContext(client, as: [.client]), word: word)
     }
 
-    /// Until the end of the certificate that it shows; nil: it shows none.
+    /// The days until its certificate expires; nil if it presents none.
     func certificateDaysLeft() async -> Int? {
         guard let context = try? TLSContext(client, as: [.client]) else { return nil }
         return await meet(context).look.certificates.first?.daysLeft
@@ -99,7 +99,7 @@ struct PortQuestion: Sendable {
             : TLSFinding(.right, "wants a certificate of each client, health checks included")
     }
 
-    /// Of a port that knows no TLS.
+    /// Probes a port that does not speak TLS.
     private func plain() async -> TLSFinding {
         do throws(ConnectionFailure) {
             let answer = try await FourLetterQuestion(host: host.name, port: host.port)

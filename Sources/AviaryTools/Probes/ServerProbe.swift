@@ -5,7 +5,7 @@ import AviaryDoctor
 import AviaryWire
 import Zab
 
-/// Asks servers of any make about themselves, for `status`, `ensemble` and `doctor`.
+/// Queries Aviary and Apache servers about their state, for `status`, `ensemble` and `doctor`.
 struct ServerProbe: Sendable {
     /// The servers that the operator named.
     let hosts: [Host]

@@ -1,7 +1,7 @@
 package import NIOCore
 
-/// A message of SASL between members, before anything else on the quorum port, and behind the initial
-/// message on the election port.
+/// A SASL message between members. It comes first on the quorum port, and after the initial message
+/// on the election port.
 ///
 /// Source: QuorumAuthPacket and QuorumAuth, ZooKeeper 3.9.5.
 package struct AuthenticationPacket: Hashable, Sendable {
@@ -14,7 +14,7 @@ package struct AuthenticationPacket: Hashable, Sendable {
     private static let magic: Int64 = 0x5F24_3501_3501_EDCC
     /// No other message between members begins with this byte.
     package static let firstByte: UInt8 = 0x5F
-    /// The first bytes for who takes them for a length.
+    /// The first four bytes, as read by a receiver that expects a frame length.
     package static let apparentLength = Int32(magic >> 32)
 
     package var status: Status

@@ -1,27 +1,27 @@
 package import NIOCore
 
-/// What a leader tells a learner.
+/// A message from a leader to a learner.
 ///
 /// Source: Leader, LearnerHandler and Learner.syncWithLeader, ZooKeeper 3.9.5.
 package enum LeaderMessage: Hashable, Sendable {
     /// The zxid is the new epoch with a counter of zero.
     indirect case leaderInfo(Zxid, protocolVersion: Int32, summary: LogSummary? = nil)
-    /// The learner's log is a beginning of the leader's.
+    /// The learner's log is a prefix of the leader's.
     case diff(Zxid)
-    /// The learner is to forget what it has beyond a zxid.
+    /// The learner must truncate its log after this zxid.
     case trunc(Zxid)
-    /// A snapshot follows in the stream, up to and with its signature.
+    /// A snapshot follows in the stream, ending with its signature.
     case snap(Zxid)
     /// The end of the history: the epoch with a counter of zero, and the leader's configuration.
     case newLeader(Zxid, configuration: ByteString?)
     case upToDate
-    /// A transaction as it stands in the log.
+    /// A transaction, serialized as in the log.
     case proposal(Zxid, ByteBuffer)
-    /// As many proposals in a row, this the first; each has a packet of its own.
+    /// Commits `count` consecutive proposals, starting at this zxid. Each is a separate packet.
     case commit(Zxid, count: Int = 1)
     /// Proposal and commit in one, for observers.
     case inform(Zxid, ByteBuffer)
-    /// The commit of a reconfiguration, and who is to lead in it.
+    /// The commit of a reconfiguration, and its designated leader.
     case commitAndActivate(Zxid, leader: ServerID)
     case informAndActivate(Zxid, leader: ServerID, ByteBuffer)
     case ping(Zxid)
@@ -33,12 +33,12 @@ package enum LeaderMessage: Hashable, Sendable {
     case confirm(round: Int64)
     /// The learner's tree differs from the quorum's, and has to be replaced.
     case digestMismatch
-    /// Returns a learner's `echo`, behind everything that was sent to it before.
+    /// Returns a learner's `echo`, after everything that was sent to it before.
     case echo(Int64)
-    /// Of no meaning to a learner.
+    /// A packet type that a learner does not handle.
     case unknown(type: Int32)
 
-    /// Reads a packet where it stands. What most of them are is not made a packet first.
+    /// Parses a packet in place. The most frequent types skip the intermediate `QuorumPacket`.
     init(
         _ layout: PacketLayout, in buffer: ByteBuffer, _ memo: inout IdentityMemo
     ) throws(WireError) {
@@ -85,7 +85,7 @@ package enum LeaderMessage: Hashable, Sendable {
         }
     }
 
-    /// Writes the packets that say this; none for what has no meaning.
+    /// Writes this message's packets; nothing for `unknown`.
     package func write(to buffer: inout ByteBuffer) {
         switch self {
         case .commit(let first, let count):
@@ -96,7 +96,7 @@ package enum LeaderMessage: Hashable, Sendable {
         }
     }
 
-    /// Nil for what is written without one, and for what has no meaning.
+    /// Nil for messages that are written directly, and for `unknown`.
     private var packet: QuorumPacket? {
         switch self {
         case .leaderInfo(let epoch, let version, let summary):

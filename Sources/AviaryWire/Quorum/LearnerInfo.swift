@@ -11,7 +11,7 @@ package struct LearnerInfo: WireRecord, Hashable {
     package var protocolVersion: Int32?
     /// Of the configuration the learner has committed. Nil in forms before 3.5.
     package var configurationVersion: Zxid?
-    /// Nil from a server that does not say.
+    /// Nil from a server that sends none.
     package var summary: LogSummary?
 
     package init(server: ServerID, configurationVersion: Zxid, summary: LogSummary? = nil) {
@@ -65,11 +65,11 @@ package struct SessionTouch: Hashable, Sendable {
 package struct ForwardedRequest: Hashable, Sendable {
     package var session: SessionID
     package var cxid: Int32
-    /// As it came; it need not be a known `OpCode`.
+    /// As received; it need not be a known `OpCode`.
     package var type: Int32
-    /// The connection's identities. Nil for what the server asks for by itself.
+    /// The connection's identities. Nil for a request that the server itself originates.
     package var identities: [Identity]?
-    /// As it travels: session, cxid, type, and the request's record.
+    /// The wire form: session, cxid, type, and the request's record.
     let data: ByteBuffer
 
     static let headerByteCount = 16

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// What a follower or an observer tells its leader.
+/// A message from a follower or an observer to its leader.
 ///
 /// Source: Learner, SendAckRequestProcessor and LearnerHandler, ZooKeeper 3.9.5.
 package enum LearnerMessage: Hashable, Sendable {
@@ -10,7 +10,8 @@ package enum LearnerMessage: Hashable, Sendable {
     /// The last zxid of the learner's log. A current epoch of -1 means that the epoch had been
     /// accepted before, and is not accepted once more.
     case ackEpoch(lastZxid: Zxid, currentEpoch: Int32)
-    /// As many proposals in a row, this the first; each has a packet of its own.
+    /// Acknowledges `count` consecutive proposals, starting at this zxid. Each is a separate
+    /// packet.
     case ack(Zxid, count: Int = 1)
     case ping(Zxid, touched: [SessionTouch])
     case revalidate(SessionID, timeoutMilliseconds: Int32)
@@ -23,14 +24,14 @@ package enum LearnerMessage: Hashable, Sendable {
     case echo(Int64)
     /// The learner keeps an audit log, and has written the lines of its clients up to this transaction.
     case audited(Zxid, writer: Int64)
-    /// Of no meaning to a leader.
+    /// A packet type that a leader does not handle.
     case unknown(type: Int32)
 
     package var isAcknowledgement: Bool {
         if case .ack = self { true } else { false }
     }
 
-    /// Reads a packet where it stands. What most of them are is not made a packet first.
+    /// Parses a packet in place. The most frequent types skip the intermediate `QuorumPacket`.
     init(
         _ layout: PacketLayout, in buffer: ByteBuffer, _ memo: inout IdentityMemo
     ) throws(WireError) {
@@ -84,7 +85,7 @@ package enum LearnerMessage: Hashable, Sendable {
         return list
     }
 
-    /// Writes the packets that say this; none for what has no meaning.
+    /// Writes this message's packets; nothing for `unknown`.
     package func write(to buffer: inout ByteBuffer) {
         if case .ack(let first, let count) = self {
             QuorumPacket.writeRun(.ack, first, count: count, to: &buffer)
@@ -93,7 +94,7 @@ package enum LearnerMessage: Hashable, Sendable {
         }
     }
 
-    /// Nil for what is written without one, and for what has no meaning.
+    /// Nil for messages that are written directly, and for `unknown`.
     private var packet: QuorumPacket? {
         switch self {
         case .followerInfo(let info, let accepted):

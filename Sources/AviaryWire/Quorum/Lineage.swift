@@ -1,11 +1,12 @@
 /// The epochs that a server's transactions come from.
 ///
-/// An epoch's number alone does not identify its leader: unrelated ensembles use the same numbers, and so may one
-/// whose disks were rolled back. So each of Aviary's leaders draws a nonce for its epoch.
+/// An epoch's number alone does not identify its leader: unrelated ensembles use the same numbers,
+/// and so may one whose disks were rolled back. So each of Aviary's leaders generates a random
+/// nonce for its epoch.
 package struct Lineage: Hashable, Sendable {
     package struct Epoch: Hashable, Sendable {
         package let number: Int64
-        /// 0 if its leader draws none, as Apache's.
+        /// 0 if its leader generates none, like Apache's.
         package let nonce: UInt64
         /// The last transaction of earlier epochs.
         package let base: Zxid
@@ -22,7 +23,8 @@ package struct Lineage: Hashable, Sendable {
         }
     }
 
-    /// In ascending order. What came before the first is known only if nothing did.
+    /// In ascending order. Earlier epochs are unknown, unless the first has no transactions before
+    /// it.
     package private(set) var epochs: [Epoch] = []
 
     /// The first epoch and the latest ones are kept.
@@ -30,7 +32,7 @@ package struct Lineage: Hashable, Sendable {
 
     package init() {}
 
-    /// - Precondition: no epoch is as late.
+    /// - Precondition: the epoch is later than all existing ones.
     package mutating func append(_ epoch: Epoch) {
         precondition(epoch.number > (epochs.last?.number ?? -1), "epochs come in their order")
         epochs.append(epoch)

@@ -3,7 +3,8 @@ import NIOCore
 /// Identifies the history of one ensemble, from its founding or restoration on.
 package struct HistoryID: Hashable, Sendable {
     package let value: UInt64
-    /// The epoch whose leader drew it, and which may never have been established; 0 if a tool drew it.
+    /// The epoch whose leader generated the id, which may never have been established; 0 if a tool
+    /// generated it.
     package let epoch: Int64
 
     package init(value: UInt64, epoch: Int64 = 0) {
@@ -12,11 +13,11 @@ package struct HistoryID: Hashable, Sendable {
     }
 }
 
-/// What a server has, as it reports to the other members.
+/// The state of a server's log, as it reports it to the other members.
 ///
-/// It follows the fields that ZooKeeper knows of a record, and ZooKeeper ignores it.
+/// It is appended after a record's standard fields, where ZooKeeper ignores it.
 package struct LogSummary: Hashable, Sendable {
-    /// How far the sender can vouch for its past; see docs/protocol.md.
+    /// Whether the sender's data is known to be complete; see docs/protocol.md.
     package enum Standing: Int32, Sendable {
         case complete, recovering
         /// Recovering, with files that may hold the only copy of something.
@@ -27,7 +28,7 @@ package struct LogSummary: Hashable, Sendable {
         package var standing: Standing
         /// Whether the sender has no trace of any data.
         package var isNew: Bool
-        /// Drawn at each start of the sender's process.
+        /// A random number that changes at each start of the sender's process.
         package var incarnation: UInt64
 
         package init(_ standing: Standing, isNew: Bool, incarnation: UInt64) {
@@ -63,7 +64,7 @@ extension LogSummary {
     /// Distinguishes it from what a later version of ZooKeeper may put in this place.
     private static let magic: Int64 = 0x4156_5041_5354_3031
 
-    /// Nil if the record ends here, or goes on with something else.
+    /// Nil if the record ends here, or continues with something else.
     init?(following reader: inout JuteReader) throws(WireError) {
         guard reader.remaining >= 8, try reader.readLong() == Self.magic else { return nil }
         self.init(last: Zxid(try reader.readLong()), committed: Zxid(try reader.readLong()))

@@ -1,14 +1,14 @@
-/// Joins the commits that come in one read of a link, so that each is not a step of its own.
+/// Coalesces the commits in one socket read, so that they take one step.
 ///
-/// They are told after the proposals that came between and behind them, which makes no difference:
-/// a commit is about what was proposed before it.
+/// They are delivered after the proposals that arrived between and after them. That is safe,
+/// because a commit refers only to earlier proposals.
 package struct CommitRun: Sendable {
     private var first = Zxid.none
     private var count = 0
 
     package init() {}
 
-    /// Lets the messages through that may go on, in their order.
+    /// Delivers, in order, the messages that need not be held back.
     package mutating func pass(_ message: LeaderMessage, _ deliver: (LeaderMessage) -> Void) {
         switch message {
         case .commit(let zxid, let more):
@@ -35,8 +35,8 @@ package struct CommitRun: Sendable {
 }
 
 extension LearnerMessage {
-    /// This message and the next one in one, if both acknowledge and the one goes on where the other
-    /// ends. What begins an epoch is acknowledged apart: it means something else.
+    /// Merges two consecutive ACKs; nil for other messages. An ACK with a counter of zero is never
+    /// merged, because it does not acknowledge a proposal.
     package func joined(with next: LearnerMessage) -> LearnerMessage? {
         guard case .ack(let first, let count) = self, first.counter > 0,
             case .ack(let zxid, let more) = next, zxid.comes(count, after: first)

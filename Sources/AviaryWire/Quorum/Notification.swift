@@ -16,7 +16,7 @@ package struct Notification: WireRecord, Hashable {
     package static let maximumLength = 524_288
 
     package var state: State
-    /// Whom the sender wants to lead; `Int64.min` from one that cannot vote.
+    /// The proposed leader; `Int64.min` from a server that cannot vote.
     package var leader: ServerID
     /// The last zxid of the proposed leader.
     package var zxid: Zxid
@@ -28,9 +28,10 @@ package struct Notification: WireRecord, Hashable {
     package var version: Int32
     /// The last committed configuration; from version 2 on.
     package var configuration: ByteString?
-    /// What the sender itself has; nil from a server that does not say.
+    /// The sender's own log summary; nil from a server that sends none.
     package var summary: LogSummary?
-    /// Whether the epoch stands in the message; the oldest form leaves it to the zxid.
+    /// Whether the message has an epoch field. In the oldest form, the epoch is taken from the
+    /// zxid.
     package private(set) var hasPeerEpoch = true
 
     package init(

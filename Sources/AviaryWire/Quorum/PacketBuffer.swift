@@ -1,10 +1,10 @@
 package import NIOCore
 
-/// What has come on a link of the quorum port and is not yet taken.
+/// Bytes received on a quorum link that have not been parsed yet.
 ///
-/// Packets share the memory of what came with them, since a copy of each would cost more than
-/// reading it. So what a socket read brought is copied as a whole, without the room behind it: a
-/// proposal is kept for learners that lag, and holds on to no more than its neighbours.
+/// Packets are slices of this buffer, because copying each would cost more than parsing it. Each
+/// socket read is therefore copied once into a buffer without spare capacity, so that a proposal
+/// kept for lagging learners retains only its neighbours.
 package struct PacketBuffer: Sendable {
     package var bytes = ByteBuffer()
     private var memo = IdentityMemo()
@@ -24,7 +24,8 @@ package struct PacketBuffer: Sendable {
         bytes = next
     }
 
-    /// Takes what a leader has said, with commits joined, up to a `snap`: behind it comes a tree.
+    /// Parses a leader's messages and coalesces commits. It stops at a `snap`, which a snapshot
+    /// stream follows.
     ///
     /// - Throws: at the first packet that cannot be read; those before it are taken.
     package mutating func takeMessages(
@@ -40,10 +41,10 @@ package struct PacketBuffer: Sendable {
         }
     }
 
-    /// Takes what a learner has said, with acknowledgements joined, in lists for a step each.
+    /// Parses a learner's messages into one list per step, and coalesces ACKs.
     ///
-    /// In a list no acknowledgement comes behind anything else. A leader commits at once, and does only
-    /// after the step what it is asked for: a sync would be answered before what was committed behind it.
+    /// In each list the ACKs come first. A leader commits within the step but processes requests
+    /// only after it, so an ACK that follows a sync would otherwise be reordered with that sync.
     ///
     /// - Throws: at the first packet that cannot be read; those before it are taken.
     package mutating func takeMessages(
@@ -68,7 +69,7 @@ package struct PacketBuffer: Sendable {
         }
     }
 
-    /// Takes packets until there is no whole one any more, or `take` returns false.
+    /// Parses packets until no complete one is left, or `take` returns false.
     @inline(__always)
     private mutating func takePackets(
         _ decoder: QuorumPacketDecoder, atMost limit: Int = .max,
@@ -86,7 +87,7 @@ package struct PacketBuffer: Sendable {
         }
     }
 
-    /// Holds on to no memory when nothing waits in it.
+    /// Frees the buffer if it is empty.
     package mutating func tidy() {
         if bytes.readableBytes == 0 { bytes = ByteBuffer() }
     }

@@ -1,16 +1,16 @@
 package import NIOCore
 
-/// What leader and learner send each other on the quorum port, before it is known what it means.
-/// Packets stand back to back in the stream, with no length around them.
+/// An uninterpreted packet on the quorum port. Packets follow each other in the stream without a
+/// length prefix.
 ///
 /// Source: `QuorumPacket` of zookeeper.jute, 3.9.5.
 package struct QuorumPacket: Hashable, Sendable {
-    /// As it came; it need not be a known `Kind`.
+    /// As received; it need not be a known `Kind`.
     package var type: Int32
     package var zxid: Zxid
     /// Null and empty are not the same: a learner's answer to a ping has an empty one.
     package var data: ByteBuffer?
-    /// Who asks; in requests only.
+    /// The client's identities; in requests only.
     package var identities: [Identity]?
 
     package init(
@@ -52,7 +52,7 @@ package struct QuorumPacket: Hashable, Sendable {
 
     package var kind: Kind? { Kind(rawValue: type) }
 
-    /// Its data holds on to the whole buffer.
+    /// Its data is a slice that retains the whole buffer.
     package init(
         _ layout: PacketLayout, in buffer: ByteBuffer, _ memo: inout IdentityMemo
     ) throws(WireError) {
@@ -75,7 +75,7 @@ package struct QuorumPacket: Hashable, Sendable {
         return list
     }
 
-    /// Packets of a kind that is no more than a zxid, for as many zxids in a row.
+    /// Writes `count` packets without data, for consecutive zxids.
     static func writeRun(_ kind: Kind, _ first: Zxid, count: Int, to buffer: inout ByteBuffer) {
         var zxid = first.rawValue
         var left = count
@@ -135,8 +135,8 @@ package struct QuorumPacket: Hashable, Sendable {
     private static let emptyByteCount = 20
 }
 
-/// The identities that were read last: a learner's requests come in runs of one client's, and each
-/// brings all of them.
+/// Caches the last parsed identities. A learner's requests come in runs from one client, and each
+/// carries all of that client's identities.
 package struct IdentityMemo: Sendable {
     private var bytes: [UInt8] = []
     private var identities: [Identity]?
@@ -146,7 +146,7 @@ package struct IdentityMemo: Sendable {
     /// Reads a packet's identities, with their count.
     mutating func read(_ span: RawSpan) throws(WireError) -> [Identity]? {
         var reader = JuteReader(span)
-        // A packet without any is not worth forgetting for.
+        // A packet without identities does not evict the cache.
         if span.byteCount <= 4 { return try QuorumPacket.readIdentities(from: &reader) }
         if bytes.raw.isEqual(to: span) { return identities }
         identities = try QuorumPacket.readIdentities(from: &reader)

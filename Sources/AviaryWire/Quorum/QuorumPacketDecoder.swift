@@ -1,15 +1,15 @@
 import NIOCore
 
-/// What a packet begins with, and where the rest of it is among the bytes it came with.
+/// A packet's header, and the positions of its other fields in the buffer.
 package struct PacketLayout: Sendable {
     /// See `QuorumPacket`.
     package let type: Int32
     package let zxid: Zxid
     /// Nil for null.
     let data: Range<Int>?
-    /// Their count included.
+    /// Includes their count.
     let identities: Range<Int>
-    /// Of the packet.
+    /// The offset just past the packet.
     package let end: Int
 
     /// Type and zxid.
@@ -29,7 +29,7 @@ package struct PacketLayout: Sendable {
 
     package var kind: QuorumPacket.Kind? { QuorumPacket.Kind(rawValue: type) }
 
-    /// The data, sharing the memory of what they came with; nil for null.
+    /// The data, as a slice of the buffer; nil for null.
     func data(in buffer: ByteBuffer) -> ByteBuffer? {
         guard let data else { return nil }
         return buffer.getSlice(at: buffer.readerIndex + data.lowerBound, length: data.count)
@@ -41,7 +41,7 @@ package struct PacketLayout: Sendable {
     }
 }
 
-/// Finds the packets in what a socket read of the quorum port brought.
+/// Finds packet boundaries in the bytes read from a quorum link.
 package struct QuorumPacketDecoder: Sendable {
     /// The longest data and the longest identity that are accepted, in bytes: `jute.maxbuffer` and
     /// its extra size.
@@ -50,7 +50,7 @@ package struct QuorumPacketDecoder: Sendable {
     /// Source: `BinaryInputArchive.maxBuffer` and `extraMaxBuffer`, ZooKeeper 3.9.5.
     package static let defaultMaximumLength = 2_097_150
 
-    /// More than any client has; each may be `maximumLength` long only if the rest is short.
+    /// More than any client has. Together, the identities are also limited to `maximumLength`.
     private static let maximumIdentities = 1024
 
     package init(maximumLength: Int = defaultMaximumLength) {

@@ -27,7 +27,7 @@ struct ContainerStartCommand: AsyncParsableCommand {
     var serverOptions: [String] = []
 
     func run() async throws {
-        // Of two values for one option, the last counts.
+        // If an option is given twice, the last value wins.
         let arguments = try setup.prepare() + serverOptions
         try await ServerCommand.parse(arguments).run()
     }

@@ -10,13 +10,13 @@ import UnixSignals
 enum Launcher {
     /// Returns after SIGTERM or SIGINT, when everything is closed.
     ///
-    /// - Parameter started: called with a line for people when clients can connect.
+    /// - Parameter started: called with a line to print when clients can connect.
     static func run(
         _ configuration: ServerConfiguration, logger: Logger,
         started: @escaping @Sendable (String) -> Void
     ) async throws(LaunchError) {
         let running = RunningServer()
-        // From here on none of them ends the process, as by default each would.
+        // Trapped, because by default each of these would terminate the process.
         let signals = await UnixSignalsSequence(trapping: .sigquit, .sighup, .sigusr1, .sigusr2)
         let listener = Task { await running.answer(signals, logger) }
         defer { listener.cancel() }
@@ -26,14 +26,14 @@ enum Launcher {
     }
 }
 
-/// The server, once there is one, for those who send signals to the process.
+/// Gives signal handlers access to the server once it has started.
 private final class RunningServer: Sendable {
     private let server = Mutex<Server?>(nil)
 
     func set(_ server: Server?) { self.server.withLock { $0 = server } }
 
-    /// Runbooks send SIGQUIT to see what a server does: Java's prints its threads and goes on. A closed
-    /// terminal and programs that rotate logs send SIGHUP.
+    /// Runbooks send SIGQUIT to inspect a server: a JVM prints a thread dump and keeps running. A
+    /// closed terminal and programs that rotate logs send SIGHUP.
     func answer(_ signals: UnixSignalsSequence, _ logger: Logger) async {
         for await signal in signals {
             guard signal == .sigquit else {
@@ -83,7 +83,8 @@ private struct ServerService {
             "Aviary \(AviaryVersion.number) listens on \(places(of: server)), data in "
                 + configuration.dataDir)
         server.announceAdminServer()
-        // Not only with a quorum: the first member of an ensemble has to start without one.
+        // Ready does not wait for a quorum: the first member of an ensemble has to start without
+        // one.
         notify("READY=1")
         for await failure in failures {
             await server.stop()

@@ -72,7 +72,7 @@ struct ServerCommand: AsyncParsableCommand {
             metadata: metadata)
     }
 
-    /// Says why on standard error, in one line, and returns what ends the program.
+    /// Prints the reason on standard error, in one line, and returns the exit code to throw.
     private func end(because reason: String, exitCode: Int32) -> ExitCode {
         writeToStandardError("aviary: \(reason)\n")
         return ExitCode(exitCode)

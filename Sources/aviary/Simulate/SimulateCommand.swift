@@ -137,7 +137,7 @@ struct SimulateCommand: ParsableCommand {
         let outcome = simulator.run()
         runs.add(outcome)
         guard outcome.violation != nil else { return }
-        // What happened before it: the same seed again, this time in words.
+        // Reruns the seed with a journal, to show the events before the violation.
         let again = Simulator(
             seed: seed, scenario: scenario, sabotage: sabotage, journalLines: Self.linesShown)
         let told = again.run()

@@ -3,7 +3,7 @@ import AviarySimulation
 import AviarySystem
 import AviaryText
 
-/// What came of one seed after the other.
+/// The accumulated results of a series of seeds.
 struct SimulationRuns {
     private let start = ContinuousClock.now
     let progress: Progress
