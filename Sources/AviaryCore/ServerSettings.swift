@@ -62,6 +62,8 @@ package struct ServerSettings: Hashable, Sendable {
     package var maximumOutboxBytes = 32 << 20
     /// For how long a client with a larger outbox may take nothing before it is disconnected.
     package var stalledReaderMilliseconds: Int64 = 1000
+    /// The outbox at which even a client that reads is disconnected: it cannot keep up with its events.
+    package var maximumBacklogBytes = 256 << 20
     /// Maximum entries in one ACL; a longer one is invalid.
     package var maximumACLEntries = 1024
     /// Maximum size of a transaction in the log, including header and digest. A request that would

@@ -442,7 +442,7 @@ final class Host: Sendable {
     private func scheduleTimer(_ due: Int64) {
         // NIO runs all tasks that are due before it polls, so overdue slices of work would starve the sockets.
         let delay = max(1, due - Clock.now.monotonicMilliseconds)
-        loops[0].scheduleTask(in: .milliseconds(delay)) { self.timerFired() }
+        loops[0].scheduleTask(in: .milliseconds(delay)) { self.timerFired(due) }
     }
 
     private static let memberTimerMilliseconds: Int64 = 250
@@ -451,12 +451,12 @@ final class Host: Sendable {
     /// Source: JvmPauseMonitor, ZooKeeper 3.9.5.
     private static let pauseMilliseconds: Int64 = 1000
 
-    private func timerFired() {
+    private func timerFired(_ due: Int64) {
         let now = Clock.now.monotonicMilliseconds
         let (isIgnored, isLate) = state.withLock { state in
-            let late = now - (state.timerDue ?? now)
-            // Timers from before a pause do not shorten its grace period.
-            if state.hasWaited, late < 0 { return (true, false) }
+            // An earlier deadline or a grace period has superseded it.
+            guard due == state.timerDue else { return (true, false) }
+            let late = now - due
             let isLate = late > Self.lateMilliseconds && !state.hasWaited
             if isLate && late >= Self.pauseMilliseconds { state.pauses.add(late) }
             state.hasWaited = isLate

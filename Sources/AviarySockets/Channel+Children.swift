@@ -21,9 +21,10 @@ extension Channel {
 }
 
 extension Channel {
-    /// Closes with a TCP reset: data that was not sent yet is lost.
+    /// Closes at once with a TCP reset: data that was not sent yet is lost.
     package func closeWithReset() {
-        resetOnClose().whenComplete { _ in self.close(promise: nil) }
+        resetOnClose().flatMap { self.pipeline.addHandler(SocketCloser(), position: .first) }
+            .whenFailure { _ in self.close(promise: nil) }
     }
 
     /// What the kernel holds and the peer has not acknowledged; 0 if that is not known. Call on the event loop.
@@ -45,6 +46,13 @@ extension Channel {
         (self as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
             ?? eventLoop.makeSucceededVoidFuture()
     }
+}
+
+/// Closes the socket from below TLS, which would send its backlog while it waits for a close_notify.
+private final class SocketCloser: ChannelOutboundHandler, Sendable {
+    typealias OutboundIn = ByteBuffer
+
+    func handlerAdded(context: ChannelHandlerContext) { context.close(promise: nil) }
 }
 
 /// `keepFromChildren` for a bootstrap.

@@ -280,7 +280,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
         let overrules = !own.hasData && vote.state == .leading && theirs?.hasData == true
         let isForeign =
             theirs.map {
-                $0.conflicts(with: own) || own.hasData && !$0.hasData || $0.hasOtherID(than: own)
+                $0.conflicts(with: own) || own.hasData && !$0.hasData
+                    || own.last <= .zero && $0.hasOtherID(than: own)
             } == true && !overrules
         guard !isForeign || !settings.applies(.candidateCheck),
             let next = try? EnsembleConfiguration(received: text),

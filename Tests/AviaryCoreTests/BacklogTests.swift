@@ -62,6 +62,19 @@ struct BacklogTests {
         #expect(watcher.isClosed == (reader == .stalled))
     }
 
+    @Test func `a watcher that reads and falls ever further behind is disconnected`() {
+        let harness = CoreHarness {
+            ($0.maximumOutboxBytes, $0.maximumBacklogBytes) = (20_000, 50_000)
+        }
+        let (watcher, writer) = (harness.client(), harness.client())
+        _ = watcher.ask(.addWatch) {
+            $0.writeText("/")
+            $0.writeInteger(Int32(1))
+        }
+        for number in 0..<5 { _ = writer.create("/\(value)\(number)") }
+        #expect(watcher.replies().isEmpty && watcher.isClosed)
+    }
+
     @Test
     func
         `only bytes from a client with a backlog keep its session, and an expiry discards the backlog`()

@@ -60,13 +60,12 @@ extension ServerCore {
         buffer.endFrame(start)
     }
 
-    /// Disconnects a client whose backlog is large and makes no progress, to bound memory use.
+    /// Disconnects a client whose backlog is large and makes no progress, or keeps growing, to bound memory use.
     mutating func limitOutbox(of slot: UInt32) {
-        if connections[slot].outbox.readableBytes > settings.maximumOutboxBytes,
-            connections[slot].isListed,
-            now.monotonicMilliseconds - connections[slot].unreadSince
-                >= settings.stalledReaderMilliseconds
-        {
+        let size = connections[slot].outbox.readableBytes
+        guard size > settings.maximumOutboxBytes, connections[slot].isListed else { return }
+        let unreadFor = now.monotonicMilliseconds - connections[slot].unreadSince
+        if unreadFor >= settings.stalledReaderMilliseconds || size > settings.maximumBacklogBytes {
             connections[slot].outbox.clear()
             close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
         }

@@ -34,6 +34,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// Some of them have come while the connection was unwritable, and the core has not seen them.
     private var hasUnseenInput = false
     private var readAheadShare = 0
+    private var isPollingBudget = false
     /// The client has closed its side behind requests that are still pending.
     private var isInputClosed = false
     private var state = State.new
@@ -163,7 +164,6 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if next == .takeMore, !isWritable { return }
         takeTurn()
         flush()
-        if isInputClosed, next == .read { close(byClient: true) }
         readIfHeld(context)
     }
 
@@ -183,8 +183,21 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             context.read()
         } else {
             hasHeldRead = true
+            pollBudget()
         }
     }
+
+    /// Other connections, also on other loops, may give back some of the read-ahead budget at any time.
+    private func pollBudget() {
+        guard hasHeldRead, !isPollingBudget, !isWritable, !isClosing, let context else { return }
+        isPollingBudget = true
+        context.eventLoop.assumeIsolated().scheduleTask(in: Self.budgetPollInterval) {
+            self.isPollingBudget = false
+            if let context = self.context { self.readIfHeld(context) }
+        }
+    }
+
+    private static let budgetPollInterval = TimeAmount.milliseconds(100)
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         if isWritable, let id { send(host.takeOutbox(of: id)) }
@@ -227,9 +240,13 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     private func readIfHeld(_ context: ChannelHandlerContext) {
-        if hasHeldRead && wantsInput {
+        if isInputClosed {
+            if next == .read { close(byClient: true) }
+        } else if hasHeldRead && wantsInput {
             hasHeldRead = false
             context.read()
+        } else {
+            pollBudget()
         }
     }
 

@@ -68,7 +68,7 @@ final class LeaderLink: ChannelInboundHandler {
         isOver = true
         tree = nil
         writer.flush()
-        writer.close()
+        writer.close(resets: true)
     }
 
     // MARK: The channel
@@ -159,7 +159,7 @@ final class LeaderLink: ChannelInboundHandler {
             "closing the connection to the leader",
             metadata: ["peer": "\(server)", "link": "\(id)", "reason": "\(reason)"])
         end(reason)
-        writer.close()
+        writer.close(resets: true)
     }
 
     private func end(_ reason: String) {

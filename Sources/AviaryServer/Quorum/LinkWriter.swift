@@ -1,4 +1,5 @@
 import AviaryCore
+import AviarySockets
 import AviaryStorage
 import AviaryWire
 import NIOCore
@@ -112,11 +113,12 @@ final class LinkWriter {
         goOn()
     }
 
-    func close() {
+    /// - Parameter resets: discards what the other side has not received yet.
+    func close(resets: Bool = false) {
         isClosed = true
         waiting = []
         stream = nil
-        channel.close(promise: nil)
+        if resets { channel.closeWithReset() } else { channel.close(promise: nil) }
     }
 
     /// Ends a buffer: what comes next does not belong to it.

@@ -53,7 +53,9 @@ extension Leader {
     private mutating func dropUnheardIfStalled(
         at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
-        guard lastCommitted < timeline.position(settings.silenceLimit, before: now) else { return }
+        guard lastCommitted < timeline.position(settings.silenceLimit, before: now),
+            settings.applies(.stepDown)
+        else { return }
         for (index, handler) in handlers.enumerated().reversed()
         where handler.phase == .active && handler.hasHeartbeats && !handler.isObserver
             && handler.aliveUntil <= now
