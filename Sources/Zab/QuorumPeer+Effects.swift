@@ -11,8 +11,8 @@ extension QuorumPeer {
         package var floor = Zxid.zero
         /// The last entries of the log without a gap, up to `lastZxid`; may be empty.
         package var proposals: [Proposal] = []
-        /// What was saved by `saveSummary` and `noteCommitted`; nil if there is none, as in a directory of
-        /// Apache's.
+        /// The summary saved by `saveSummary` and `noteCommitted`; nil if there is none, as in a
+        /// directory written by Apache ZooKeeper.
         package var summary: LogSummary?
         package var history: HistoryID?
         package var condition = DataCondition.complete
@@ -43,7 +43,7 @@ extension QuorumPeer {
     package struct LearnerView: Sendable {
         package let server: ServerID
         package let isObserver: Bool
-        /// Everything up to here is in its log.
+        /// The highest zxid that the learner has acknowledged as logged.
         package let acknowledged: Zxid
     }
 
@@ -83,9 +83,9 @@ extension QuorumPeer {
         /// In order, with all acknowledgements first: commits happen within the step, and requests
         /// are processed after it.
         case receivedFromLearner([LearnerMessage], LinkID)
-        /// What `readLog` asked for: one batch, from the last entry at or before `from`, and at
-        /// most up to `through`. Nil if the log does not reach back so far, or if a snapshot would
-        /// be cheaper and nothing was sent yet.
+        /// The answer to `readLog`: one batch, from the last entry at or before `from` up to
+        /// `through` at most. Nil if the log does not reach back that far, or if a snapshot would
+        /// be cheaper and nothing has been sent yet.
         case logRead([Proposal]?, LinkID)
 
         // The quorum port, on a learner.
@@ -93,7 +93,7 @@ extension QuorumPeer {
         case leaderLost(LinkID)
         /// Part of the leader's snapshot or of a message has arrived.
         case leaderProgressed(LinkID)
-        /// In order.
+        /// Messages from the leader, in the order received.
         case receivedFromLeader([LeaderMessage], LinkID)
         /// The whole stream after `snap` has arrived, including its signature. Its zxid is that of
         /// `snap`.
@@ -117,10 +117,10 @@ extension QuorumPeer {
     package enum Effect: Hashable, Sendable {
         // Disk, in order.
         case append(Proposal)
-        /// Move damaged files out of the way, unless that was done: a leader has their content. No
-        /// event follows.
+        /// Move damaged files aside, if not yet done, because a leader has their content. No event
+        /// follows.
         case quarantine
-        /// Both epoch files; answered by `epochsSaved`.
+        /// Write both epoch files; answered by `epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
         /// This member is complete again: remove what marks it as recovering. No event follows.
         case finishRecovery
@@ -129,10 +129,10 @@ extension QuorumPeer {
         /// Saves the lineage of the history that is logged from now on. No event follows, but it is
         /// durable before any later effect.
         indirect case saveSummary(LogSummary)
-        /// Everything up to here is committed. It may be lost in a crash of the machine.
+        /// Record this zxid as the commit point. The record may be lost if the machine crashes.
         case noteCommitted(Zxid)
-        /// Drop what is in the log after a zxid, every snapshot of a later one, and the tree if it
-        /// holds more; answered by `truncated`. If it fails, the process must not go on.
+        /// Drop log entries and snapshots later than this zxid, and the tree if it is later too;
+        /// answered by `truncated`. If this fails, the process must stop.
         case truncate(after: Zxid)
         /// Replace all data with the received snapshot: no entry of the old log may be replayed on
         /// top of it. Answered by `snapshotInstalled`.
@@ -141,8 +141,8 @@ extension QuorumPeer {
         // Tree.
         /// Apply what was appended, up to here.
         case commit(upTo: Zxid)
-        /// The same, though it is not known to be committed; no snapshot may be written before this
-        /// server leads (the dirty snapshot of ZooKeeper's Leader.lead).
+        /// Like `commit`, but the entries are not known to be committed, so no snapshot may be
+        /// written until this server leads (the dirty snapshot of ZooKeeper's Leader.lead).
         case adopt(upTo: Zxid)
         /// A configuration was committed or proposed. No event follows, but if reconfiguration is
         /// enabled, it is durable before any later effect.

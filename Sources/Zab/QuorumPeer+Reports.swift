@@ -4,7 +4,7 @@ extension QuorumPeer {
     /// Why a server has stopped leading or following.
     package enum Resignation: Hashable, Sendable {
         case diskStalled
-        /// A quorum has another tree than this server.
+        /// A quorum's tree differs from this server's.
         case digestMismatch
 
         // A leader's reasons.
@@ -17,7 +17,7 @@ extension QuorumPeer {
         case handOverRequested
         /// After a reconfiguration another server leads.
         case replaced(by: ServerID)
-        /// A voter has accepted a later epoch, and can only follow in one that is later still.
+        /// A voter has accepted a later epoch, so it can only follow in an even later epoch.
         case voterAhead(ServerID, epoch: Int64)
 
         // A learner's reasons.
@@ -43,22 +43,22 @@ extension QuorumPeer {
         case unexpected(String)
         /// The learner has a later version of the ensemble's configuration.
         case newerConfiguration(Zxid)
-        /// It has this server's own id.
+        /// The learner has this server's own id.
         case sameNumber
-        /// It reconnected over another link.
+        /// The learner reconnected over another link.
         case replaced
-        /// It has accepted a later epoch.
+        /// The learner has accepted a later epoch.
         case epochAhead(Int64)
-        /// Its log is ahead of the leader's, so it should lead.
+        /// The learner's log is ahead of the leader's, so the learner should lead.
         case shouldLead(Zxid)
-        /// It knows transactions to be committed that the leader lacks.
+        /// The learner has committed transactions that the leader lacks.
         case otherHistory
         case silent
-        /// It has not acknowledged a proposal in time.
+        /// The learner has not acknowledged a proposal in time.
         case slow(Zxid)
         /// Too many observers are already synchronizing.
         case tooMany
-        /// The log no longer has what it lacks, or cannot be read.
+        /// The entries that the learner needs are no longer in the log, or cannot be read.
         case logUnavailable(after: Zxid)
         /// An observer has forwarded a request of a session that was resumed elsewhere.
         case sessionMoved(SessionID)
@@ -81,10 +81,10 @@ extension QuorumPeer {
         case dismissed(ServerID?, LinkID, Dismissal)
         /// Another server's history has diverged from this one's: neither follows the other.
         case conflict(Conflict)
-        /// As `conflict`, but the other server has a leader and this one has none, so this one
-        /// stays out of the ensemble.
+        /// Like `conflict`, but only the other server has a leader, so this server stays out of the
+        /// ensemble.
         case excluded(Conflict)
-        /// This server founds an ensemble, although these voters were not heard.
+        /// This server is bootstrapping an ensemble without these absent voters.
         case foundedWithout([ServerID])
         /// These voters are a quorum and have lost their data, so this server leads with the best log that is left.
         case writesMayBeLost(after: Zxid, [ServerID])

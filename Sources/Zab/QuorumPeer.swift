@@ -23,9 +23,9 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// leader out of it and back.
     fileprivate struct Phase: ~Copyable, Sendable {
         private(set) var part: Part
-        /// Nil unless it leads.
+        /// The leader's state; nil unless this server leads.
         private(set) var leader: Leader?
-        /// Nil unless it follows or observes.
+        /// The learner's state; nil unless this server follows or observes.
         private(set) var learner: Learner?
     }
 
@@ -40,15 +40,15 @@ package struct QuorumPeer: ~Copyable, Sendable {
     package private(set) var role = Role.looking
     /// Why this server last stopped leading or following.
     package private(set) var lastResignation: Resignation?
-    /// The next epoch must exceed this one, which a voter reported only after this server had
-    /// chosen a lower one.
+    /// An epoch that the next epoch must exceed. A voter reported it after this server had already
+    /// chosen a lower epoch.
     private var epochToPass: Int64 = 0
-    /// How many roles in a row ended before they served.
+    /// How many consecutive roles ended before this server began serving.
     private var failures = 0
     /// The leader that a reconfiguration designated, which needs no election.
     private var appointed: ServerID?
     package private(set) var statistics = QuorumStatistics()
-    /// When this server began to look for a leader, and when it had one.
+    /// When this server began to look for a leader, and when the election ended.
     private var lookingSince = Instant(milliseconds: 0)
     private var electedAt = Instant(milliseconds: 0)
     /// When a leader next sends its vote to absent voters.
@@ -75,7 +75,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         election = FastLeaderElection(settings)
     }
 
-    /// When `deadlinePassed` is due. An earlier one may not matter any more.
+    /// When `deadlinePassed` is due. A previously returned deadline may be obsolete.
     package var deadline: Instant? {
         if isAlone { return nil }
         guard let first = election.deadline else { return phase.deadline }
@@ -186,7 +186,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         phase.resetStatistics()
     }
 
-    /// Nil unless this server leads.
+    /// The numbers of learners; nil unless this server leads.
     package var learnerCounts: LearnerCounts? { phase.leader?.learnerCounts(membership) }
 
     /// This server's learners; empty unless it leads.
@@ -267,7 +267,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     ///
     /// Rule 8 applies. A member without transactions conflicts with nobody, so it may have taken
     /// its list from another history: members with data do not adopt it, and a serving ensemble's
-    /// list replaces it. Once it has an id, only a leader can give it a list with another.
+    /// list replaces it. Once such a member has a history id, it accepts a list from another
+    /// history only from a leader.
     ///
     /// Source: FastLeaderElection's WorkerReceiver.run, ZooKeeper 3.9.5.
     private mutating func adoptMembers(
@@ -357,7 +358,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     ) {
         lastResignation = reason
         effects.append(.report(.resigned(reason)))
-        // No heartbeat will record it now, and a restart must not forget why a leader was refused.
+        // No heartbeat will record the commit point now, and a restart must not forget why a leader
+        // was refused.
         durable.noteCommitted(into: &effects)
         switch reason {
         case .committedMissing, .epochPassed:

@@ -16,8 +16,8 @@ extension QuorumSettings {
         max(minimumNotificationInterval, min(maximumNotificationInterval, silenceLimit / 3))
     }
 
-    /// How long new voters wait before they found an ensemble with only a quorum present; nil:
-    /// forever. `initLimit` only lowers the default, since some sites set it to hours.
+    /// How long new voters wait before bootstrapping an ensemble with only a quorum present; nil
+    /// means forever. `initLimit` only lowers the default, since some sites set it to hours.
     var foundingDelay: Int64? {
         joinsOnly || foundsWithAllVoters ? nil : foundingWait ?? min(initTime, 10_000)
     }
@@ -36,8 +36,8 @@ extension QuorumSettings {
         failures < 3 ? 0 : min(leaderConnectDelay << min(failures - 3, 16), silenceLimit / 2)
     }
 
-    /// How long a deposed leader and its learners may serve beside a new leader: one limit until the old
-    /// leader notices, and one until its learners do.
+    /// How long a deposed leader and its learners may serve beside a new leader: one timeout for
+    /// the old leader to notice, and another for its learners to notice.
     ///
     /// - Parameter hasLegacyVoters: whether the old leader may run Apache or an earlier release,
     ///   and so wait for `syncLimit`.

@@ -18,9 +18,9 @@ package struct QuorumSettings: Hashable, Sendable {
     package var syncLimit: Int64 = 5
     /// How long a leader and its quorum may be out of touch. The other timeouts derive from it.
     package var leaderTimeout: Int64 = 1500
-    /// `joinOnly`: without data, this server never helps to found an ensemble.
+    /// `joinOnly`: without data, this server never helps to bootstrap an ensemble.
     package var joinsOnly = false
-    /// `foundWithAllVoters`: founding an ensemble needs all voters, not just a quorum.
+    /// `foundWithAllVoters`: bootstrapping an ensemble needs all voters, not just a quorum.
     package var foundsWithAllVoters = false
     /// `foundingWait`: how long a quorum of new voters waits for the others; nil: see `foundingDelay`.
     package var foundingWait: Int64?
@@ -39,7 +39,7 @@ package struct QuorumSettings: Hashable, Sendable {
     package var connectToLearnerMasterLimit: Int64 = 0
     /// Committed proposals kept for learners that lag. `commitLogCount`.
     package var historyLimit = 500
-    /// The same in bytes; whichever is reached first applies.
+    /// The byte limit on those proposals. Whichever of the two limits is reached first applies.
     package var historyByteLimit = 32 << 20
     /// How much history is sent to a learner, or applied by it, in one step. One proposal may exceed it.
     package var batchByteLimit = defaultBatchByteLimit
@@ -76,7 +76,7 @@ package struct QuorumSettings: Hashable, Sendable {
             of: server, in: ensemble, proposed: proposedEnsemble, mayChange: mayReconfigure)
     }
 
-    /// Never 0, and unique to this leader; see `Lineage`.
+    /// The nonce for an epoch: never 0, and unique to this leader; see `Lineage`.
     func nonce(of epoch: Int64) -> UInt64 {
         var nonce = incarnation ^ UInt64(bitPattern: epoch &* 0x9e37_79b9)
         nonce ^= UInt64(bitPattern: server.rawValue) << 56

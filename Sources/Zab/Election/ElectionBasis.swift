@@ -13,8 +13,9 @@ struct Attendance {
 
     var absent: [ServerID] { verifier.voters.filter { id in !present.contains { $0.id == id } } }
 
-    /// A voter without transactions is recovering too if it has stored another history's id: it has nothing that
-    /// would show a conflict, and cannot vouch for this history.
+    /// The voters with one of the given standings. A voter with no transactions and another
+    /// history's id counts as recovering: its log cannot reveal a conflict, and it cannot vouch for
+    /// this history.
     func voters(_ standings: LogSummary.Standing...) -> [ServerID] {
         present.filter { voter in
             guard let summary = voter.summary else { return standings.contains(.complete) }
@@ -27,7 +28,8 @@ struct Attendance {
 
     var areAllNew: Bool { present.allSatisfy { $0.summary?.isNew ?? true } }
 
-    /// Rules 2 and 7: on what basis these voters may begin an epoch; nil if they must wait.
+    /// The basis on which these voters may begin an epoch (rules 2 and 7), or nil if they must
+    /// wait.
     func basis(mayFound: Bool) -> ElectionBasis? {
         if verifier.isQuorum(voters(.complete)) { return .quorum }
         if absent.isEmpty {

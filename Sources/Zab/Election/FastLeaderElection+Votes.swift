@@ -24,7 +24,7 @@ extension FastLeaderElection {
             effects.append(.send(notification, to: sender))
         }
         if finalizeAt != nil {
-            // Apache's servers restart the wait at each vote, and this one keeps step with them.
+            // Apache servers restart the finalize wait at each vote, so this server does too.
             if heard.summary == nil { finalizeAt = now.adding(milliseconds: settings.finalizeWait) }
             // Once a quorum agrees, only a better vote delays the decision.
             guard
@@ -113,8 +113,8 @@ extension FastLeaderElection {
         }
     }
 
-    /// A quorum names the leader, and the leader itself says that it leads: else a dead one could
-    /// be elected over and over by those who have not yet noticed.
+    /// Whether a quorum names the leader and the leader itself reports LEADING. Without the second
+    /// check, servers that have not noticed a leader's death could keep reelecting it.
     ///
     /// Source: FastLeaderElection.checkLeader, ZooKeeper 3.9.5.
     private func isSettled(_ cast: CastVote, by tally: VoteTally) -> Bool {
@@ -126,9 +126,10 @@ extension FastLeaderElection {
         return tally[cast.vote.leader]?.state == .leading
     }
 
-    /// A voter that cannot hear a leader's quorum joins it anyway after a while: that quorum may depend on a
-    /// member that is slow to catch up. Discovery keeps this safe, and a leader without a quorum steps down.
-    /// It does not wait if it has just spent that time on a rival that never answered.
+    /// Whether to follow a server that reports LEADING without seeing its quorum. A voter does so
+    /// after a timeout, since that quorum may depend on a member that is slow to catch up.
+    /// Discovery keeps this safe, and a leader without a quorum steps down. The voter skips the
+    /// wait if it has just timed out on another leader.
     private func takesLeadersWord(_ cast: CastVote, of sender: ServerID, at now: Instant) -> Bool {
         cast.state == .leading && cast.vote.leader == sender && membership.isVoter
             && own.standing == .complete && yieldsUntil == nil && position.peerEpoch > 0

@@ -7,7 +7,7 @@ package import AviaryWire
 /// is skipped if no voter is left that could cast a better vote; a server that casts a worse vote
 /// in this round is answered at once; and incoming votes do not postpone the next broadcast. In
 /// ZooKeeper, a server that has missed all votes of the round and asks a little more often than the
-/// others keeps them from ever answering.
+/// others keeps the others from ever resending their votes.
 package struct FastLeaderElection: Hashable, Sendable {
     package enum Event: Hashable, Sendable {
         case received(Notification, from: ServerID)
@@ -24,7 +24,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     }
 
     let settings: QuorumSettings
-    /// A copy of `DurableState`'s, as of the last event.
+    /// A copy of `DurableState.membership`, as of the last event.
     var membership: Membership
     /// This server's log summary, as of the last event.
     var own = LogSummary(last: .zero, committed: .zero)
@@ -50,7 +50,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// Until when this server refrains from voting for itself.
     private(set) var yieldsUntil: Instant?
     var failed = FailedLeaders()
-    /// Whether the last role ended before it served, in which case `peers` is recent.
+    /// Whether the last role ended before this server began serving. If so, `peers` is recent.
     var hasFailedToFollow = false
     /// Leaders that this server refused to follow, and their epochs.
     var refused: [ServerID: Int64] = [:]
@@ -125,7 +125,7 @@ package struct FastLeaderElection: Hashable, Sendable {
                 receive(heard, from: sender, at: now, into: &effects)
             }
         case .found(let server):
-            // It has restarted, or the network is back. A first connection says neither.
+            // The server has restarted, or the network is back. A first connection implies neither.
             if peers.unreachable.remove(server) != nil { failed.servers.removeAll { $0 == server } }
         case .lost(let server):
             peers.unreachable.insert(server)
@@ -159,7 +159,7 @@ package struct FastLeaderElection: Hashable, Sendable {
 
     /// Starts or stops abstaining, and then reprocesses the other servers' votes.
     ///
-    /// - Returns: whether it did.
+    /// - Returns: whether `isAbstaining` changed.
     @discardableResult
     private mutating func reconsiderAbstaining(at now: Instant, into effects: inout [Effect])
         -> Bool

@@ -10,12 +10,12 @@ struct KnownPeers: Hashable, Sendable {
     private(set) var legacy: Set<ServerID> = []
     /// Voters with no election connection.
     var unreachable: Set<ServerID> = []
-    /// When a quorum of new voters may begin to found an ensemble. Nil if it never may, or a server
-    /// with data has been seen.
+    /// When a quorum of new voters may bootstrap an ensemble. Nil if bootstrapping with only a
+    /// quorum is disabled, or a server with data has been seen.
     var foundingAt: Instant?
 
     mutating func record(_ vote: Notification, from sender: ServerID) {
-        // Apache's servers show their log only in a vote for themselves.
+        // Apache servers reveal their log position only when they vote for themselves.
         let earlier = legacy.contains(sender) ? summaries[sender] : nil
         summaries[sender] = LogSummary(of: sender, in: vote) ?? earlier
         votes[sender] = vote
@@ -27,7 +27,8 @@ struct KnownPeers: Hashable, Sendable {
         }
     }
 
-    /// The given servers, with this one's own summary. One that was not heard in this election may be complete by now.
+    /// The attendance of the given servers, using `own` as this server's summary. A server that has
+    /// not voted in this election counts as complete, since it may have recovered.
     func attendance(
         of servers: [ServerID], with own: LogSummary, of server: ServerID,
         in verifier: QuorumVerifier

@@ -32,7 +32,7 @@ struct CastVote: Hashable, Sendable {
     var state: Notification.State
     var version: Int32
 
-    /// Between servers that have a leader, the round and the zxid are not compared.
+    /// Whether two votes match. If neither sender is LOOKING, round and zxid are ignored.
     ///
     /// Source: Vote.equals, ZooKeeper 3.9.5.
     func agrees(with other: CastVote) -> Bool {

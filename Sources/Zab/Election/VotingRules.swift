@@ -1,22 +1,23 @@
 import AviaryWire
 
-/// What becomes of a vote. Ignoring one is always safe, since the network may lose any.
+/// How a received vote is treated. Ignoring a vote is always safe, since the network could have
+/// dropped it.
 enum VoteVerdict: Hashable, Sendable {
     case counts
-    /// Its sender or its candidate is no voter.
+    /// The sender or the candidate is not a voter.
     case notAVoter
-    /// Its sender or its candidate has another history.
+    /// The sender's or the candidate's history has diverged from this server's.
     case conflict
-    /// It names this server, with a zxid that this server's log no longer reaches.
+    /// The vote is for this server, but with a zxid beyond the end of its current log.
     case obsolete
-    /// This server has just failed to follow its candidate.
+    /// This server has just failed to follow the vote's candidate.
     case passedOver
-    /// This server is yielding to other candidates, but this one has a shorter log.
+    /// This server is yielding to other candidates, but the candidate's log is behind its own.
     case behind
 }
 
-/// Leaders that this voter has failed to follow, in a row. Each would be reelected with the same
-/// log, although its disk or its quorum port may be at fault.
+/// Leaders that this voter has consecutively failed to follow. Their logs would get them reelected,
+/// even though their disk or quorum port may be faulty.
 struct FailedLeaders: Hashable, Sendable {
     /// Oldest first.
     var servers: [ServerID] = []
@@ -58,7 +59,8 @@ extension FastLeaderElection {
         let attendance = attendance
         if attendance.voters(.complete).contains(settings.server) { return false }
         let basis = attendance.basis(mayFound: peers.mayFound(at: now))
-        // The others may have a proposed member list in which they are no quorum.
+        // The other voters may not form a quorum under a configuration that they have seen
+        // proposed.
         let areAllLooking =
             attendance.absent.isEmpty && peers.votes.values.allSatisfy { $0.state == .looking }
         return basis == nil || basis == .quorum && !areAllLooking || hasConflict
@@ -99,9 +101,9 @@ extension FastLeaderElection {
             .basis(mayFound: false) == .quorum
     }
 
-    /// A voter that is only proposed may be ahead of all current voters, so that it can follow none
-    /// of them. It becomes a candidate if a quorum of both configurations has the proposal, and so
-    /// can elect it.
+    /// Whether this voter must run for leader although it is only in the proposed configuration. It
+    /// may be ahead of all current voters, and so unable to follow any. It runs if a quorum of both
+    /// configurations has the proposal, and so can elect it.
     private var mustLeadAsProposedVoter: Bool {
         guard let version = membership.proposed?.version, hasFailedToFollow else { return false }
         let verifier = membership.verifier

@@ -5,13 +5,13 @@ extension QuorumPeer {
     package enum Waiting: Hashable, Sendable {
         /// Recovering voters do not count, so absent ones are needed.
         case voters(absent: [ServerID], recovering: [ServerID])
-        /// No voter has data. `until`: when a quorum of them proceeds without the absent ones; nil:
-        /// never.
+        /// No voter has data. At `until`, a quorum bootstraps the ensemble without the absent
+        /// voters; nil means never.
         case founding(absent: [ServerID], until: Instant?)
-        /// With `joinOnly`, and no voter has data.
+        /// `joinOnly` is set, and no voter has data.
         case ensembleToJoin(absent: [ServerID])
-        /// All voters are present, and these may have the only copy of a write in their damaged
-        /// files.
+        /// All voters are present, and the listed ones may have the only copy of a write in their
+        /// damaged files.
         case damaged([ServerID])
         /// The voters have different histories.
         case conflict
@@ -19,7 +19,8 @@ extension QuorumPeer {
 }
 
 extension FastLeaderElection {
-    /// Nil if there is a leader or an election can succeed, or if voters are simply missing.
+    /// What blocks the election. Nil if there is a leader, an election can succeed, or voters are
+    /// simply missing.
     var waiting: QuorumPeer.Waiting? {
         guard state == .looking else { return nil }
         if hasConflict { return .conflict }

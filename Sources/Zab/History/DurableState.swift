@@ -21,9 +21,10 @@ struct DurableState: Sendable {
     private(set) var floor: Zxid
     /// The epochs that the log's entries come from, and the one that is about to be entered.
     private(set) var lineage: Lineage
-    /// Stored with the lineage.
+    /// The history's id, which is stored with the lineage.
     private(set) var historyID: HistoryID?
-    /// Everything up to here is known to be committed; with a counter of 0, that its epoch is.
+    /// All transactions up to this zxid are committed. A counter of 0 means only that the epoch is
+    /// established.
     private(set) var committed: Zxid
     /// The last commit point that was sent to the disk.
     private var notedCommitted: Zxid
@@ -58,15 +59,15 @@ struct DurableState: Sendable {
         appended = recovered.lastZxid
         persisted = recovered.lastZxid
         applied = recovered.lastZxid
-        // A crash may fall between the first entry of an epoch and the saving of the epoch: a log
-        // with that entry has the whole history before the epoch, so the epoch counts as entered.
+        // A crash can occur after an epoch's first entry is logged but before the epoch is saved.
+        // Such a log has the whole history before the epoch, so the epoch counts as entered.
         currentEpoch = max(recovered.currentEpoch, Self.epoch(of: recovered.lastZxid))
         acceptedEpoch = max(recovered.acceptedEpoch, currentEpoch)
         floor = recovered.floor
         let least = LogSummary(logEndingWith: recovered.lastZxid, in: currentEpoch)
         if let summary = recovered.summary, summary.isOf(recovered, in: currentEpoch) {
             lineage = summary.lineage
-            // The note is not synced and has no checksum.
+            // The stored commit point is not fsynced and has no checksum.
             let isPlausible =
                 summary.committed.beginsEpoch || summary.holds(summary.committed, nonce: 0)
             committed = max(least.committed, isPlausible ? summary.committed : .zero)
@@ -83,7 +84,7 @@ struct DurableState: Sendable {
         precondition(history.last == recovered.lastZxid, "the history ends where the log does")
     }
 
-    /// Whether it has a transaction, or has served.
+    /// Whether this member has a transaction, or has served.
     private var hasData: Bool { max(appended, committed) > .zero }
 
     /// Whether this member has no trace of any data.
@@ -91,9 +92,9 @@ struct DurableState: Sendable {
         !hasData && (condition == .complete || condition == .recovering(hadData: false))
     }
 
-    /// The epoch whose history the log holds, by which members are ranked. It is ahead of `currentEpoch` if the
-    /// leader was lost in the middle of a synchronization, and is what a restart would find. An
-    /// interrupted founding or repair gives no rank.
+    /// The epoch whose history the log holds, used to rank members. It is ahead of `currentEpoch`
+    /// if the leader was lost during synchronization, and matches what a restart would compute. It
+    /// is 0 after an interrupted bootstrap or repair.
     var historyEpoch: Int64 {
         hasData && condition.standing != .damaged ? max(currentEpoch, Self.epoch(of: persisted)) : 0
     }
@@ -104,7 +105,8 @@ struct DurableState: Sendable {
         if condition.standing != .damaged {
             summary = LogSummary(lineage: lineage, last: max(.zero, appended), committed: committed)
             summary.history = historyID
-            // The log can have a part of an epoch whose leader was lost before this member had entered it.
+            // The log can hold part of an epoch whose leader was lost before this member entered
+            // that epoch.
             summary.lineage.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
             // An entry proves that its epoch was established, even if the synchronization that brought it failed.
             if appended.counter > 0 {
@@ -116,8 +118,8 @@ struct DurableState: Sendable {
         return summary
     }
 
-    /// How far committed transactions may be applied. Normally a member's own log has whatever its clients
-    /// see; with a lagging disk, the logs of a quorum are enough.
+    /// The highest zxid that may be applied once committed. Normally clients see only what is
+    /// durable in this member's log; if its disk lags, durability on a quorum is enough.
     var applicable: Zxid { isDiskLagging ? appended : persisted }
 
     /// To be called at each heartbeat of a serving member.
@@ -135,8 +137,8 @@ struct DurableState: Sendable {
 
     private static func epoch(of zxid: Zxid) -> Int64 { zxid == .none ? 0 : Int64(zxid.epoch) }
 
-    /// Nil if what was read for a learner lacks the end of an epoch: a start does not check the logs before its
-    /// snapshot.
+    /// Returns the entries read for a learner, or nil if they lack the end of an epoch. Startup
+    /// does not check logs older than the snapshot that it loads.
     func verified(_ log: [Proposal]?, _ settings: QuorumSettings) -> [Proposal]? {
         guard settings.applies(.gapCheck) else { return log }
         return log.flatMap { log in
@@ -159,12 +161,12 @@ struct DurableState: Sendable {
         effects.append(.append(proposal))
     }
 
-    /// The caller orders the disk to append it.
+    /// Records a proposal as appended. The caller issues the disk write.
     mutating func hasAppended(_ proposal: Proposal) {
         precondition(!isReplacing, "a log that is replaced is not added to")
         precondition(proposal.zxid > appended, "a log only grows at its end")
         if let last = lineage.epochs.last, last.number < Int64(proposal.zxid.epoch) {
-            // From the history of a leader that does not send its lineage.
+            // The proposal comes from a leader that does not send its lineage.
             lineage.enter(Int64(proposal.zxid.epoch), after: appended)
         }
         appended = proposal.zxid
@@ -187,15 +189,15 @@ struct DurableState: Sendable {
         if condition.isRecovering { effects.append(.finishRecovery) }
     }
 
-    /// A member without data has heard from a server that is not new, so its ensemble exists.
+    /// Records that the ensemble exists: this empty member has heard from a server that is not new.
     mutating func noteEnsembleExists(into effects: inout [QuorumPeer.Effect]) {
         guard condition == .recovering(hadData: false), saving?.isEntry != true else { return }
         condition = .recovering(hadData: true)
         effects.append(.noteEnsembleExists)
     }
 
-    /// Adopts the lineage of the history that this member is about to get, or to lead with. It is
-    /// on the disk before anything of that history is.
+    /// Adopts the lineage of the history that this member is about to receive or lead with. The
+    /// lineage is persisted before any of that history.
     ///
     /// - Parameter history: nil keeps the id that this member has.
     mutating func join(
@@ -209,7 +211,7 @@ struct DurableState: Sendable {
         effects.append(.saveSummary(stored))
     }
 
-    /// The same for a leader that sends no lineage: only its epoch is known.
+    /// Adds an epoch to the lineage, for a leader that sends no lineage of its own.
     mutating func join(_ epoch: Int64, into effects: inout [QuorumPeer.Effect]) {
         if lineage.epochs.last?.number == epoch { return }
         var lineage = lineage
@@ -217,8 +219,8 @@ struct DurableState: Sendable {
         join(lineage, into: &effects)
     }
 
-    /// A quorum has entered this epoch. All that the tree holds is committed too, even if it came from a
-    /// snapshot or from the log at a start, and so without a commit.
+    /// Records that a quorum has entered this epoch. Everything in the tree is then committed,
+    /// including data loaded from a snapshot or the log at startup, which had no COMMIT.
     mutating func hasEstablished(_ epoch: Int64) {
         servedEpoch = epoch
         committed = max(committed, Zxid(epoch: epoch), applied)
@@ -237,8 +239,8 @@ struct DurableState: Sendable {
         effects.append(.noteCommitted(logged))
     }
 
-    /// What may be noted as committed: a note beyond the end of the log would look like a lost tail. Nil while the
-    /// note is that of damaged files.
+    /// The commit point to store on disk, capped at the durable end of the log: a later one would
+    /// look like a lost tail. Nil while the stored commit point belongs to damaged files.
     var commitPoint: Zxid? {
         if condition.standing == .damaged { return nil }
         return committed.beginsEpoch ? committed : min(committed, persisted)
@@ -272,14 +274,14 @@ struct DurableState: Sendable {
         effects.append(.commit(upTo: zxid))
     }
 
-    /// The leader's history is what its log holds, whether or not that was ever committed.
+    /// Applies a new leader's whole log, which is its history whether or not it was committed.
     mutating func adopt(into effects: inout [QuorumPeer.Effect]) {
         guard applied < appended else { return }
         applied = appended
         effects.append(.adopt(upTo: appended))
     }
 
-    /// What holds after every event.
+    /// Checks the invariants that hold after every event.
     func checkInvariants() {
         precondition(
             persisted <= appended && applied <= appended || applied.beginsEpoch,
@@ -304,7 +306,7 @@ struct DurableState: Sendable {
         self.saving = nil
     }
 
-    /// The log now ends here, and the tree holds no more.
+    /// Records that the log now ends at `zxid`, and the tree holds nothing later.
     mutating func hasTruncated(after zxid: Zxid) {
         precondition(isReplacing, "nothing is being truncated")
         isReplacing = false

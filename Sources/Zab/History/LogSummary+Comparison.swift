@@ -8,7 +8,7 @@ extension Lineage {
 
     func contains(_ epoch: UInt32) -> Bool { epochs.contains { $0.number == Int64(epoch) } }
 
-    /// Whether one of another lineage's epochs had a different leader here.
+    /// Whether the two lineages record different leaders for any epoch up to `last`.
     func contradicts(_ other: Lineage, upTo last: UInt32) -> Bool {
         other.epochs.contains { epoch in
             let nonce = epoch.number <= Int64(last) ? nonce(of: UInt32(epoch.number)) : 0
@@ -38,7 +38,7 @@ extension LogSummary {
         let logged = Zxid(epoch: Int64(last.epoch))
         self.init(last: last, committed: last <= .zero ? .zero : last.epoch == 0 ? last : logged)
         if currentEpoch > 0, last >= .zero {
-            // Where the log has some of the epoch, it is not known what came before.
+            // If the log has entries of this epoch, the epoch's true base is unknown.
             let base = currentEpoch > Int64(last.epoch) ? last : Zxid(logged.rawValue - 1)
             lineage.enter(currentEpoch, after: base)
         }
@@ -57,26 +57,27 @@ extension LogSummary {
         }
     }
 
-    /// Apache servers do not report this, and count as complete.
+    /// The server's standing. Apache servers do not report one, and count as complete.
     var standing: Standing {
         let isBlank = leaderTimeout != nil && last <= .zero && lineage.epochs.isEmpty
         return status?.standing ?? (isBlank ? .recovering : .complete)
     }
 
-    /// Whether it has a transaction, or has served.
+    /// Whether the server has a transaction, or has served.
     var hasData: Bool { max(last, committed) > .zero }
 
     var isNew: Bool { status?.isNew ?? !hasData }
 
-    /// The last epoch that it has entered.
+    /// The last epoch that the server has entered.
     var epoch: Int64 { lineage.epochs.last?.number ?? 0 }
 
-    /// The id, once a transaction proves that the epoch which generated it was established.
+    /// The history id, or nil until a transaction proves that the epoch which generated the id was
+    /// established.
     var establishedHistory: HistoryID? {
         history.flatMap { last > .zero && last >= Zxid(epoch: $0.epoch) ? $0 : nil }
     }
 
-    /// Whether both have an id, established or not, and they differ.
+    /// Whether both summaries have a history id, established or not, and the ids differ.
     func hasOtherID(than other: LogSummary) -> Bool {
         guard let history, let theirs = other.history else { return false }
         return history.value != theirs.value
@@ -85,7 +86,8 @@ extension LogSummary {
     /// Whether this log would win an election against another.
     func isAhead(of other: LogSummary) -> Bool { rank > other.rank }
 
-    /// As `DurableState.historyEpoch`; Apache and earlier releases count their epoch even without data.
+    /// The election rank, computed like `DurableState.historyEpoch`. Apache servers and earlier
+    /// Aviary releases count their epoch even without data.
     private var rank: (Int64, Zxid) { (hasData || status == nil ? epoch : 0, last) }
 
     /// The last transaction that is surely committed; nil if it came before an epoch whose base is not known.
@@ -97,10 +99,10 @@ extension LogSummary {
         return epoch?.base.next == committed ? nil : epoch?.base
     }
 
-    /// Whether this history has a transaction in it, or an epoch if the counter is 0. True where too
-    /// little is known to say no.
+    /// Whether this history contains the transaction `zxid`, or its epoch if the counter is 0. Also
+    /// true if too little is known to rule that out.
     ///
-    /// - Parameter nonce: of the epoch; 0 if it is not known.
+    /// - Parameter nonce: the nonce of the zxid's epoch; 0 if it is not known.
     func holds(_ zxid: Zxid, nonce: UInt64) -> Bool {
         if zxid <= .zero { return true }
         let epochs = lineage.epochs
@@ -117,12 +119,12 @@ extension LogSummary {
         }
         if nonce != 0, epoch.nonce != 0, nonce != epoch.nonce { return false }
         if zxid.counter == 0 { return last >= epoch.base }
-        // After a rollback, an epoch can begin further back than the one before it.
+        // After a rollback, an epoch's base can be lower than the previous epoch's base.
         return zxid <= last && epochs[(index + 1)...].allSatisfy { zxid <= $0.base }
     }
 
-    /// Whether a server with another log may follow a leader with this one: they share a history,
-    /// and this one has all that the other knows to be committed.
+    /// Whether the server described by `other` may follow a leader with this log: they share a
+    /// history, and this log has everything that the other server knows to be committed.
     package func covers(_ other: LogSummary) -> Bool {
         if let own = establishedHistory, let theirs = other.establishedHistory,
             own.value != theirs.value
@@ -136,7 +138,8 @@ extension LogSummary {
             && !lineage.contradicts(other.lineage, upTo: other.committed.epoch)
     }
 
-    /// Rule 8: the server that would lose an election could not follow the winner.
+    /// Whether the loser of an election between the two servers could not follow the winner (rule
+    /// 8).
     package func conflicts(with other: LogSummary) -> Bool {
         !(isAhead(of: other) || other.covers(self)) || !(other.isAhead(of: self) || covers(other))
     }

@@ -14,7 +14,7 @@ package struct Proposal: Hashable, Sendable {
 }
 
 extension Proposal {
-    /// The parts of a multi; 1 for any other transaction.
+    /// The number of operations in a multi; 1 for any other transaction.
     package var operationCount: Int {
         let type = bytes.readerIndex + TxnHeader.typeOffset
         guard bytes.getInteger(at: type, as: Int32.self) == OpCode.multi.rawValue else { return 1 }
@@ -34,7 +34,8 @@ extension Proposal {
 }
 
 extension Sequence<Proposal> {
-    /// The first proposal with which these reach a size; nil if all together are smaller.
+    /// The zxid at which the proposals' cumulative size reaches `byteCount`; nil if their total is
+    /// smaller.
     func endOfBatch(byteCount: Int) -> Zxid? {
         var left = byteCount
         for proposal in self {

@@ -11,7 +11,7 @@ package struct ProposalHistory: Sendable {
     /// The zxid that immediately precedes the first proposal.
     package private(set) var base: Zxid
     private var proposals: Deque<Proposal> = []
-    /// How many committed ones are kept.
+    /// How many committed proposals are kept.
     private let limit: Int
     private let byteLimit: Int
     private var byteCount = 0
@@ -39,7 +39,7 @@ package struct ProposalHistory: Sendable {
 
     /// Drops the oldest committed proposals that exceed the limits.
     ///
-    /// An eighth at a time, so that most commits do no work here.
+    /// Drops an eighth of the limit at a time, so that most commits do no work here.
     package mutating func trim(committed: Zxid) {
         let surplus = limit / 8 + 1
         while proposals.count >= limit + surplus,
@@ -76,7 +76,8 @@ package struct ProposalHistory: Sendable {
         Array(proposals[firstIndex(after: start)...].prefix { $0.zxid <= end })
     }
 
-    /// The first proposal with which those after `start` reach a size; nil if all up to `end` are smaller.
+    /// The zxid at which the proposals after `start` add up to `byteCount` bytes; nil if those up
+    /// to `end` total less.
     func endOfBatch(after start: Zxid, upTo end: Zxid, byteCount: Int) -> Zxid? {
         proposals[firstIndex(after: start)...].lazy.prefix { $0.zxid <= end }
             .endOfBatch(byteCount: byteCount)

@@ -4,7 +4,8 @@ package import AviaryWire
 ///
 /// Source: LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
 package enum SyncPlan: Hashable, Sendable {
-    /// DIFF: the learner's history is a prefix of ours, and it receives the rest, which begins with these.
+    /// DIFF: the learner's history is a prefix of ours, and it receives the rest, which begins with
+    /// the given proposals.
     case diff(Zxid, [Proposal])
     /// TRUNC: the learner drops everything after a zxid, and receives our proposals from there.
     case truncate(after: Zxid, [Proposal])
@@ -76,9 +77,10 @@ package enum SyncPlan: Hashable, Sendable {
         return truncation(of: learner, after: previous, then: rest, leader)
     }
 
-    /// A learner may have a snapshot that contains the transactions to truncate, and load it later.
-    /// Sending a snapshot avoids that, but only if it is newer than the learner's whole log;
-    /// otherwise the learner would replay the rest of that log on top of it after a restart.
+    /// Chooses between TRUNC and SNAP. A learner may have a snapshot that contains the transactions
+    /// to truncate, and load it later. Sending a snapshot avoids that, but only if the new snapshot
+    /// is newer than the learner's whole log; otherwise the learner would replay the rest of that
+    /// log on top of the snapshot after a restart.
     private static func truncation(
         of learner: Zxid, after zxid: Zxid, then rest: [Proposal], _ leader: Leader
     ) -> SyncPlan {

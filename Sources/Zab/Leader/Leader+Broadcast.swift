@@ -46,7 +46,7 @@ extension Leader {
     }
 
     private mutating func noteOwed(_ zxid: Zxid, by index: Int, at now: Instant) {
-        // A learner does not acknowledge what is committed before it serves.
+        // A learner does not acknowledge proposals that are committed before it starts serving.
         guard handlers[index].phase == .active else { return }
         if handlers[index].owed == nil { handlers[index].owed = (zxid, now) }
         if handlers[index].timed == nil { handlers[index].timed = (zxid, now) }
@@ -92,10 +92,11 @@ extension Leader {
         }
     }
 
-    /// Commits what a quorum has in its logs. That includes this server, unless its disk lags.
+    /// Commits the proposals that a quorum has logged. They must be durable on this server too,
+    /// unless its disk lags.
     ///
-    /// An acknowledgement counts as long as the connection it came on: a learner that has
-    /// reconnected may have been told to truncate what it had acknowledged.
+    /// An ACK counts only while its connection lasts: a learner that has reconnected may have been
+    /// told to truncate what it had acknowledged.
     mutating func commit(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {

@@ -34,8 +34,8 @@ extension Leader {
         advance(&durable, at: now, into: &effects)
     }
 
-    /// Rejects a learner. It is sent the epoch first, so that it does not retry before the next
-    /// one.
+    /// Rejects a learner. The learner is sent the epoch first, so that it does not retry until the
+    /// next epoch.
     private mutating func turnAway(
         _ index: Int, _ reason: QuorumPeer.Dismissal, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
@@ -54,13 +54,13 @@ extension Leader {
         {
             return .otherHistory
         }
-        // A learner with a newer configuration wins the next election, so it does not follow in
-        // this one.
+        // A learner with a newer configuration wins the next election, so it is refused in this
+        // epoch.
         let version = info.configurationVersion ?? .zero
         return version > durable.membership.committed.version ? .newerConfiguration(version) : nil
     }
 
-    /// Rules 5 and 6.
+    /// Handles ACKEPOCH (rules 5 and 6).
     mutating func accept(
         _ index: Int, lastZxid: Zxid, currentEpoch: Int64, at now: Instant,
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
@@ -69,7 +69,8 @@ extension Leader {
         let isFresh = currentEpoch != -1
         // A learner that asks for a snapshot sends no real zxid in ACKEPOCH.
         let last = handlers[index].summary?.last ?? lastZxid
-        // A learner may have entered an epoch before its leader did; with the same log it has nothing more.
+        // A learner may have entered an epoch before its leader did, but is not ahead if their logs
+        // end at the same zxid.
         let isAhead = last != initialZxid && (currentEpoch, last) > (initialEpoch, initialZxid)
         let heard = peers.summaries.filter { peers.votes[$0.key] != nil }
         let mayBeExempt =
@@ -85,8 +86,9 @@ extension Leader {
         advance(&durable, at: now, into: &effects)
     }
 
-    /// Whether so many voters lack the proposed members that no quorum has them. Then nothing after the proposal was
-    /// committed, and the longer log of a voter that is only proposed, which could not lead, does not matter.
+    /// Whether so many voters lack the proposed configuration that no quorum can have logged it. If
+    /// so, nothing after that proposal was committed, and it is safe to ignore the longer log of a
+    /// voter that is only proposed and so cannot lead.
     private func rulesOutProposal(
         _ durable: borrowing DurableState, by voters: [(id: ServerID, summary: LogSummary?)]
     ) -> Bool {
@@ -132,7 +134,7 @@ extension Leader {
             [(settings.server, durable.summary)] + learners, in: durable.membership.verifier)
     }
 
-    /// Rules 2, 4 and 6.
+    /// Whether enough voters have promised this epoch (rules 2, 4 and 6).
     private mutating func hasEnoughPromises(_ durable: borrowing DurableState, at now: Instant)
         -> Bool
     {
@@ -143,7 +145,8 @@ extension Leader {
         }
         let accepted = attendance(durable) { $0.phase >= .accepted }
         if isEnough(accepted), !isEnough(attendance(durable, \.hasPromised)) {
-            // A voter that accepted this epoch over an earlier link does not count, but would in a new one.
+            // A voter that accepted this epoch over an earlier link does not count, but would count
+            // in a new epoch.
             let end = now.adding(milliseconds: establishment.silenceLimit)
             self.establishment?.deadline = min(establishment.deadline, end)
         }
@@ -156,13 +159,14 @@ extension Leader {
         return durable.acceptedEpoch == epoch && isEnough(promised)
     }
 
-    /// The epoch is above all that are known. Where a quorum may have written in epochs that nobody here
-    /// remembers, it comes from the clock.
+    /// Picks an epoch above all known epochs. If a quorum may have written in epochs that no
+    /// present voter remembers, the epoch is derived from the clock.
     private mutating func chooseEpoch(
         among present: Attendance, on basis: ElectionBasis, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        // A standalone server's data, which grows into an ensemble here, has been in no epoch.
+        // Data from a standalone server that is being expanded into an ensemble has never been in
+        // an epoch.
         let isLossy = basis == .bestSurvivor && (initialEpoch > 0 || initialZxid <= .zero)
         if isLossy || basis == .founding { epoch = max(epoch, epochByClock) }
         if basis == .founding { effects.append(.report(.foundedWithout(present.absent))) }
@@ -217,7 +221,8 @@ extension Leader {
         }
     }
 
-    /// Rule 4: an answer shows that a learner has kept its disk until the newcomers had left their former leader.
+    /// Pings the invited learners (rule 4). A reply proves that the learner still had its disk
+    /// after the newly connected learners had left their former leader.
     private mutating func pingInvited(into effects: inout [QuorumPeer.Effect]) {
         establishment?.pings += 1
         guard let round = establishment?.pings else { return }

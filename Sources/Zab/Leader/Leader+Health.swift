@@ -30,7 +30,8 @@ extension Leader {
 
     // MARK: The quorum
 
-    /// A learner without heartbeats sends nothing until it serves, and a JVM is slow to start.
+    /// Extends the time for which a learner counts as alive. A learner without heartbeats sends
+    /// nothing until it serves, and a JVM is slow to start.
     mutating func noteAlive(_ index: Int, at now: Instant) {
         let limit =
             if !handlers[index].hasHeartbeats && handlers[index].received == nil {
@@ -48,9 +49,9 @@ extension Leader {
         noteAlive(index, at: now)
     }
 
-    /// If commits have stalled, disconnects silent followers: one whose link has failed in one
-    /// direction may be the voter that is missing. Once it is looking, the other followers leave
-    /// too.
+    /// If commits have stalled, disconnects silent followers: a follower whose link has failed in
+    /// one direction may be the missing voter. Once that follower is LOOKING, the other followers
+    /// leave too.
     private mutating func dropUnheardIfStalled(
         at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -79,7 +80,8 @@ extension Leader {
 
     /// Whether a learner can help to finish the current stage.
     private func isOfUse(_ handler: LearnerHandler) -> Bool {
-        // A recovering learner that is still not invited waits for the quorum, and is no part of it.
+        // A recovering learner that is not yet invited is waiting for the quorum, and does not
+        // count towards it.
         if stage > .gathering, handler.phase == .introduced { return false }
         return stage != .inviting || handler.phase < .accepted || handler.hasPromised
     }
@@ -94,8 +96,8 @@ extension Leader {
 
     // MARK: The disk
 
-    /// Whether the others could start an epoch, and wait only for this server's disk. Comparing with them
-    /// keeps a leader in place where all disks are slow.
+    /// Whether the other voters could start an epoch, and are waiting only for this server's disk.
+    /// The test is relative to them, so that a leader stays if all disks are slow.
     private mutating func isHoldingUpQuorum(
         _ durable: borrowing DurableState, at now: Instant
     ) -> Bool {
@@ -120,8 +122,9 @@ extension Leader {
 
     // MARK: Digest mismatches
 
-    /// A mismatch does not show which side is wrong, so a quorum decides, once all have had time to report.
-    /// Without a quorum on either side everyone keeps serving.
+    /// Resolves digest mismatches. A mismatch does not show which side is wrong, so a quorum
+    /// decides, once all learners have had time to report. Without a quorum on either side everyone
+    /// keeps serving.
     private mutating func resolveMismatches(
         _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {

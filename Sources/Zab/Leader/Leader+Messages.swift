@@ -2,7 +2,7 @@ import AviaryWire
 
 /// Dispatches each learner message by the learner's phase.
 extension Leader {
-    /// Handles the messages of one socket read. Those after a message that closes the link are
+    /// Handles the messages of one socket read. Any that follow a message that closes the link are
     /// ignored.
     mutating func receive(
         _ messages: [LearnerMessage], from link: LinkID, at now: Instant,
@@ -69,7 +69,8 @@ extension Leader {
         }
     }
 
-    /// A process that was displaced by another with its id, and comes back, has not merely restarted.
+    /// Reports a duplicate server id when a process that was displaced by another with the same id
+    /// reconnects, which a mere restart cannot explain.
     mutating func reportDuplicate(of index: Int, into effects: inout [QuorumPeer.Effect]) {
         let newcomer = handlers[index]
         guard let incarnation = newcomer.summary?.status?.incarnation,

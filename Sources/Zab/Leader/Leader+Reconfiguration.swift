@@ -6,12 +6,12 @@ import AviaryWire
 extension Leader {
     struct Successor: Sendable {
         let id: ServerID
-        /// Whether the followers have had time to learn of it.
+        /// Whether the followers have had time to learn of the successor.
         var isKnown = false
     }
 
-    /// Gives a static configuration its first version, so that it takes precedence over any that an
-    /// operator has merely written to a file.
+    /// Gives a static configuration its first version, so that it takes precedence over any
+    /// configuration that an operator has merely written to a file.
     mutating func chooseConfiguration(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -81,8 +81,8 @@ extension Leader {
     /// Whether proposals are being forwarded to a quorum of voters.
     ///
     /// After a reconfiguration there is a grace period: a new voter may be connected as an
-    /// observer, and must reconnect as a follower. Those that stay observers do not know of the
-    /// change yet, and learn of it in an election.
+    /// observer, and must reconnect as a follower. New voters that remain connected as observers do
+    /// not know of the change yet, and learn of it in an election.
     mutating func hasQuorum(_ durable: borrowing DurableState, at now: Instant) -> Bool {
         let verifier = durable.membership.verifier
         if verifier.isQuorum(servers { $0.isForwarded && !$0.isObserver }) {
@@ -104,8 +104,9 @@ extension Leader {
         return isBroadcasting && next.verifier.isQuorum(alive)
     }
 
-    /// Followers disconnect when they learn of the new leader, and this server steps down after the
-    /// last one. If one stays, it waits only a heartbeat for the packets to arrive.
+    /// Whether a handover is under way. Followers disconnect when they learn of the new leader, and
+    /// this server steps down once the last has left. If a follower stays, this server waits only
+    /// one heartbeat for the packets to arrive.
     mutating func isHandedOver() -> Bool {
         guard let successor else { return false }
         if successor.isKnown { resign(.replaced(by: successor.id)) }

@@ -14,10 +14,11 @@ struct ConfirmationRounds: Sendable {
 /// A sync is answered when everything proposed before it is committed, and a quorum has shown since its
 /// arrival that no other leader exists. Committing a later proposal shows that too, so no commit waits for a sync.
 ///
-/// Deviation: ZooKeeper's leader asks nobody, and so answers syncs even after it has been replaced. The idea is
-/// Raft's ReadIndex.
+/// Deviation: ZooKeeper's leader does not confirm its leadership, and so answers syncs even after
+/// it has been replaced. The idea is Raft's ReadIndex.
 extension Leader {
-    /// The round that a sync has to wait for; 0 if these servers, which follow right now, are a quorum.
+    /// The confirmation round that a sync must wait for; 0 if `servers`, which are known to be
+    /// following now, already form a quorum.
     func round(following servers: [ServerID], _ membership: Membership) -> Int64 {
         membership.verifier.isQuorum(servers) || !settings.applies(.syncConfirmation)
             ? 0 : rounds.started + 1
@@ -42,7 +43,8 @@ extension Leader {
         askFollowers(into: &effects)
     }
 
-    /// Followers may have come, or the members changed, since the round began.
+    /// Repeats the round in flight, since followers may have connected or the membership may have
+    /// changed since it began.
     mutating func repeatConfirmation(
         _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -69,7 +71,7 @@ extension Leader {
         if handlers.contains(where: { $0.phase == .introduced }) { invite(durable, into: &effects) }
     }
 
-    /// - Parameter isConfirmed: a later proposal has a quorum.
+    /// - Parameter isConfirmed: whether a quorum has acknowledged a later proposal.
     mutating func answerSyncs(
         upTo zxid: Zxid, isConfirmed: Bool = false, into effects: inout [QuorumPeer.Effect]
     ) {

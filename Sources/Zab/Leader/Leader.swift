@@ -13,7 +13,7 @@ struct Leader: LearnerMaster, Sendable {
         case inviting
         /// A quorum that has the leader's history and has entered the epoch, this server included.
         case synchronizing
-        /// Nothing: this is the final stage.
+        /// The leader waits for nothing more: this is the final stage.
         case broadcasting
     }
 
@@ -28,22 +28,22 @@ struct Leader: LearnerMaster, Sendable {
         let silenceLimit: Int64
         /// When the stage must be over.
         var deadline: Instant
-        /// Nil while gathering.
+        /// The basis on which the epoch begins; nil while gathering.
         var basis: ElectionBasis?
         /// How often invited learners were pinged.
         var pings: Int64 = 0
         /// Since when a quorum of other voters has been waiting for this server's disk to finish a
         /// stage.
         var holdsUpSince: Instant?
-        /// Voters that have voted for another leader since.
+        /// Voters that have voted for another leader since the election.
         var dissenters: Set<ServerID> = []
     }
 
     let settings: QuorumSettings
     private(set) var stage: Stage
-    /// Nil once it broadcasts.
+    /// The state of epoch establishment; nil once the leader broadcasts.
     var establishment: Establishment?
-    /// In the order of their connections.
+    /// The learners, in the order in which they connected.
     var handlers: [LearnerHandler] = []
     var followers = LearnerAudience { $0.isForwarded && !$0.isObserver }
     var servingFollowers = LearnerAudience { $0.phase == .active && !$0.isObserver }
@@ -55,15 +55,16 @@ struct Leader: LearnerMaster, Sendable {
     /// How much of that log was known to be committed.
     private let initialCommitted: Zxid
     let initialEpoch: Int64
-    /// A new epoch with a counter of zero counts as proposed and committed.
+    /// The last zxid proposed. A new epoch's zxid, with a counter of zero, counts as proposed and
+    /// committed.
     var lastProposed: Zxid
     var lastCommitted: Zxid
     /// Reconfigurations of this epoch, and the designated leader of each.
     var changes: [(zxid: Zxid, leader: ServerID)] = []
-    /// The leader after the last reconfiguration, if it is another server. This one then commits
+    /// The leader after the last reconfiguration, if it is another server. This server then commits
     /// nothing more.
     var successor: Successor?
-    /// A reconfiguration changed some roles, and a quorum has not yet reconnected in the new ones.
+    /// A reconfiguration changed some roles, and a quorum has not yet reconnected in the new roles.
     var isSettling = false
     /// Since when the leader has been waiting for that quorum.
     var awaitsSince: Instant?
@@ -79,10 +80,11 @@ struct Leader: LearnerMaster, Sendable {
     /// The lineage of this server's history, including the new epoch once it is chosen.
     var lineage = Lineage()
     var history: HistoryID?
-    /// See `Zxid.epochByClock`; as of the election.
+    /// The clock-derived epoch at the time of the election; see `Zxid.epochByClock`.
     let epochByClock: Int64
     var peers = KnownPeers()
-    /// For each id, the last process whose link was replaced by another process's.
+    /// For each server id, the incarnation of the last process whose link was taken over by another
+    /// process.
     var displaced: [ServerID: UInt64] = [:]
     /// Ids that were reported to be used twice.
     var duplicates: Set<ServerID> = []
@@ -233,7 +235,7 @@ struct Leader: LearnerMaster, Sendable {
         if !isEnough { resign(.notWanted) }
     }
 
-    /// What holds after every event.
+    /// Checks the invariants that hold after every event.
     func checkInvariants(_ durable: borrowing DurableState) {
         precondition(isBroadcasting == (establishment == nil), "each stage has its state")
         precondition(lastCommitted <= lastProposed, "only what was proposed is committed")

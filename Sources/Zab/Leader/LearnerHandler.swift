@@ -22,7 +22,7 @@ struct LearnerHandler: Sendable {
         case introduced
         /// Waiting for ACKEPOCH.
         case invited
-        /// Waiting until the leader may send its history, and has read it.
+        /// Waiting until the leader may send its history, and has read that history from the log.
         case accepted
         /// A snapshot or a batch of the history is being sent. Ends when the rest fits into one
         /// batch.
@@ -40,40 +40,42 @@ struct LearnerHandler: Sendable {
     var phase = Phase.connected
     var server = ServerID(-1)
     var isObserver = false
-    /// The summary that it sent on connecting; nil for an Apache server.
+    /// The summary that the learner sent on connecting; nil for an Apache server.
     var summary: LogSummary?
-    /// Whether the learner accepted the epoch from this leader, not from another before.
+    /// Whether the learner accepted the epoch from this leader, rather than earlier from another.
     var hasPromised = false
-    /// Whether its log ranks above the leader's.
+    /// Whether the learner's log ranks above the leader's.
     var isAhead = false
-    /// The ping that it has to answer before its promise counts.
+    /// The ping that the learner has to answer before its promise counts.
     var unansweredPing: Int64?
     /// The confirmation round that a recovering learner waits for.
     var awaitedRound: Int64?
-    /// The last zxid that it sent in ACKEPOCH.
+    /// The last zxid that the learner sent in ACKEPOCH.
     var lastZxid = Zxid.none
-    /// Everything up to here is in its log.
+    /// The highest zxid that the learner has acknowledged as logged.
     var acknowledged = Zxid.zero
-    /// How far it has been sent the committed history.
+    /// The zxid up to which the learner has been sent the committed history.
     var synchronizedTo = Zxid.zero
-    /// The oldest proposal known to await its ACK, and since when.
+    /// The oldest proposal known to await the learner's ACK, and since when.
     var owed: (zxid: Zxid, since: Instant)?
-    /// A proposal that it has not acknowledged, and when it was made; see `AcknowledgementTimes`.
+    /// A proposal that the learner has not acknowledged, and when it was made; see
+    /// `AcknowledgementTimes`.
     var timed: (zxid: Zxid, since: Instant)?
-    /// When it times out.
+    /// When the learner times out.
     var deadline: Instant
-    /// Until when it counts as following, unless it is heard again.
+    /// When the learner stops counting as a live follower, unless another message arrives.
     var aliveUntil = Instant(milliseconds: .min)
     var catchUp: CatchUp
-    /// Everything up to here has reached it, as its answers to pings show. Nil until the first answer.
+    /// The last zxid that the learner has received, according to its ping replies. Nil until the
+    /// first reply.
     var received: Zxid?
-    /// The last round in which it confirmed that it follows.
+    /// The last round in which the learner confirmed that it follows.
     var confirmedRound: Int64 = 0
-    /// When it reported a digest mismatch.
+    /// When the learner reported a digest mismatch.
     var mismatchSince: Instant?
-    /// Whether it is brought up to date by a snapshot.
+    /// Whether the learner is brought up to date by a snapshot.
     var takesSnapshot = false
-    /// Whether the log is being read for it.
+    /// Whether the log is being read for this learner.
     var isReadingLog = false
 
     init(link: LinkID, at now: Instant, deadline: Instant) {
@@ -82,21 +84,23 @@ struct LearnerHandler: Sendable {
         self.deadline = deadline
     }
 
-    /// Whether it is being sent the history.
+    /// Whether the learner is being sent the history.
     var isCatchingUp: Bool { phase == .streaming || phase == .synchronizing }
 
-    /// Whether proposals are forwarded to it.
+    /// Whether proposals are forwarded to this learner.
     var isForwarded: Bool { phase >= .synchronizing }
 
-    /// Whether it announced `LogSummary.leaderTimeout`, and so exchanges heartbeats while it catches up.
+    /// Whether the learner announced `LogSummary.leaderTimeout`, and so exchanges heartbeats while
+    /// it catches up.
     var hasHeartbeats: Bool { summary?.leaderTimeout != nil }
 
-    /// Whether it was recovering when it introduced itself.
+    /// Whether the learner was recovering when it introduced itself.
     var isRecovering: Bool { summary?.standing ?? .complete != .complete }
 }
 
 extension LearnerHandler {
-    /// An observer of an established epoch does not vote, so having accepted a later epoch does not
-    /// bind it. Only Aviary's observers know that.
+    /// Whether the learner may join despite having accepted a later epoch. An observer of an
+    /// established epoch does not vote, so that promise does not bind it. Only Aviary observers
+    /// implement this.
     var mayIgnoreEpoch: Bool { isObserver && hasHeartbeats }
 }

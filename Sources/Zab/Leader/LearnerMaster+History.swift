@@ -1,15 +1,16 @@
 import AviaryWire
 
-/// Brings a learner up to date: after a DIFF, TRUNC or SNAP it is sent the committed history in batches, each once
-/// its link has drained, from the log where memory no longer reaches back. Nothing queues for it meanwhile, so a gap
-/// of any size, and any amount of new writes, costs the memory of one batch.
+/// Brings a learner up to date. After DIFF, TRUNC or SNAP, the committed history is sent in
+/// batches, each after the link has drained. Entries no longer in memory are read from the log.
+/// Nothing is queued for the learner meanwhile, so memory use is one batch, whatever the gap or the
+/// write rate.
 extension LearnerMaster {
     /// Sends a learner the next part of what it lacks up to a zxid. To be called when it has
     /// accepted the epoch, and again at each `logRead` and `learnerDrained`.
     ///
-    /// - Parameter log: what was read for it, if it was.
-    /// - Returns: whether it has been sent everything, so that new transactions are forwarded to
-    ///   it.
+    /// - Parameter log: the entries read from the log for this learner, if any.
+    /// - Returns: whether the learner has been sent everything, so that new transactions are
+    ///   forwarded to it.
     mutating func bring(
         _ index: Int, to last: Zxid, _ history: ProposalHistory, log: [Proposal]?,
         into effects: inout [QuorumPeer.Effect]
@@ -39,8 +40,8 @@ extension LearnerMaster {
 
     /// Sends DIFF, TRUNC or SNAP.
     ///
-    /// - Returns: the proposals that follow it at once; nil if an event is awaited, or the learner
-    ///   is gone.
+    /// - Returns: the proposals to send right after that packet; nil if an event is awaited, or the
+    ///   learner was disconnected.
     private mutating func begin(
         _ index: Int, to last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?,
         into effects: inout [QuorumPeer.Effect]
@@ -77,7 +78,7 @@ extension LearnerMaster {
         return Array(proposals.prefix { $0.zxid <= end })
     }
 
-    /// - Returns: nil if the log is being read, or the learner is gone.
+    /// - Returns: the next batch; nil if the log is being read, or the learner was disconnected.
     private mutating func nextBatch(
         for index: Int, to last: Zxid, _ history: ProposalHistory, _ log: [Proposal]?,
         into effects: inout [QuorumPeer.Effect]
@@ -95,7 +96,8 @@ extension LearnerMaster {
         }
         guard let first = log.first?.zxid, let end = log.last?.zxid, first <= sent, sent < end
         else {
-            // When it reconnects, the same read fails at the start, and it gets a snapshot.
+            // When the learner reconnects, the same read fails during planning, so it gets a
+            // snapshot.
             disconnect(index, .logUnavailable(after: sent), into: &effects)
             return nil
         }

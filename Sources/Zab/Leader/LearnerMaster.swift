@@ -6,7 +6,7 @@ import AviaryWire
 /// Source: LearnerMaster, ZooKeeper 3.9.5.
 protocol LearnerMaster {
     var settings: QuorumSettings { get }
-    /// In the order of their connections.
+    /// The learners, in the order in which they connected.
     var handlers: [LearnerHandler] { get set }
     var timeline: ZxidTimeline { get }
 }
@@ -27,9 +27,9 @@ extension LearnerMaster {
         handlers[index].deadline = now.adding(milliseconds: settings.initTime)
     }
 
-    /// A learner that catches up may take as long as it makes progress.
+    /// Records catch-up progress. A learner does not time out as long as it makes progress.
     ///
-    /// - Returns: whether it has made any.
+    /// - Returns: whether the learner has made progress.
     @discardableResult
     mutating func note(
         progress: Int64, of index: Int, at now: Instant, into effects: inout [QuorumPeer.Effect]
@@ -68,7 +68,8 @@ extension LearnerMaster {
         disconnect(index, .unexpected("\(caseName(message)) while \(phase)"), into: &effects)
     }
 
-    /// A server that reconnects has noticed the loss of its old connection before this one has.
+    /// Closes the previous link of a learner that reconnected before this server noticed the link's
+    /// loss.
     mutating func dropOlderLink(
         than index: Int, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -96,7 +97,8 @@ extension LearnerMaster {
         send(message, to: index, into: &effects)
     }
 
-    /// Lets a learner serve. Its lag counts from now, so that it is dropped before a long backlog delivers this.
+    /// Sends UPTODATE. The learner's lag is measured from now, so that it is dropped before a long
+    /// backlog would deliver the packet.
     mutating func activate(_ index: Int, into effects: inout [QuorumPeer.Effect]) {
         handlers[index].phase = .active
         if handlers[index].hasHeartbeats { handlers[index].received = timeline.latest }

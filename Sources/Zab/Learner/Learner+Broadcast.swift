@@ -50,7 +50,8 @@ extension Learner {
         }
     }
 
-    /// To be called at each heartbeat once the history is acknowledged, so that serving never begins with a stale tree.
+    /// Resigns if the disk has stalled. Called at each heartbeat once the history is acknowledged,
+    /// so that serving never begins with a stale tree.
     mutating func checkDisk(at now: Instant, _ durable: inout DurableState) {
         timeline.record(durable.appended, at: now, horizon: settings.syncTime)
         if !durable.checkDisk(against: timeline, settings, at: now) { resign(.diskStalled) }
@@ -86,7 +87,8 @@ extension Learner {
     private mutating func applyBatch(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) -> Bool {
-        // A leader that is not established sends all of its log with commits.
+        // A leader whose epoch is not yet established sends COMMITs for its whole log, so they do
+        // not prove a commit.
         guard let known = leaderSummary?.committed,
             let end = durable.history.endOfBatch(
                 after: durable.applied,

@@ -28,7 +28,7 @@ extension Learner {
             if stage == .synchronized { checkDisk(at: now, &durable) }
             return
         }
-        // Rule 4: a leader that is still inviting asks whether this process is still there.
+        // Rule 4: a leader that is still collecting ACKEPOCHs checks that this process is alive.
         if stage == .savingAccepted || stage == .accepted, case .confirm(let round) = message {
             return send(.ping(Zxid(round: round), touched: []), into: &effects)
         }
@@ -107,7 +107,8 @@ extension Learner {
     ) {
         stage = .accepted
         acknowledgedAt = now
-        // Rule 6: the leader cannot see that a learner without a position is ahead of it, so that one must not count.
+        // Rule 6: a learner that sends no log position must not count if it is ahead of the leader,
+        // because the leader could not detect that.
         let isAhead = (durable.historyEpoch, durable.persisted) > (vote.peerEpoch, vote.zxid)
         if request == .snapshot, isAhead { request = .snapshotWithoutPromise }
         let epoch = Int32(truncatingIfNeeded: currentEpoch)
@@ -168,8 +169,8 @@ extension Learner {
         }
     }
 
-    /// Whether a history that ends here still has all that is known to be committed. A leader that
-    /// sends its lineage was checked earlier.
+    /// Whether a history ending at `end` has every transaction known to be committed; resigns if
+    /// not. A leader that sends its lineage was checked earlier.
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
         let known = durable.condition.lostHistory ?? durable.summary
         if leaderSummary != nil || end >= known.lastCommitted ?? .zero { return true }
@@ -182,7 +183,7 @@ extension Learner {
         return false
     }
 
-    /// With their backoff, these take about a second.
+    /// With backoff, these attempts take about a second.
     private static let attemptsAtLaggingLeader = 6
 
     /// Persists the leader's lineage before any of its history is written.
@@ -252,8 +253,8 @@ extension Learner {
                 refuse(message)
                 return
             }
-            // UPTODATE may have been queued all that time, in which case the data before it is just
-            // as stale.
+            // UPTODATE may have been queued for longer than `syncLimit`, in which case the data
+            // before it is equally stale.
             if acknowledgedAt.adding(milliseconds: settings.syncTime) < now {
                 return resign(.leaderSilent)
             }

@@ -29,7 +29,7 @@ struct Learner: Sendable {
         case savingCurrent
         /// UPTODATE, which follows once a quorum is synchronized.
         case synchronized
-        /// Nothing: this is the final stage.
+        /// The learner waits for nothing more: this is the final stage.
         case active
     }
 
@@ -48,7 +48,8 @@ struct Learner: Sendable {
     /// Constant, because a change of role needs a new connection.
     let isObserver: Bool
     /// The servers to connect to, in rotation. Each observer starts with a different observer
-    /// master. It cannot know in advance which of them leads, and so does not listen on that port.
+    /// master. An observer cannot know in advance which voter is the leader, which does not listen
+    /// on that port.
     private let masters: [ServerID]
     var stage = Stage.connecting
     private(set) var link: LinkID
@@ -66,11 +67,11 @@ struct Learner: Sendable {
     var request = SyncRequest.incremental
     /// Messages that arrived while the log is being replaced.
     var held: Deque<LeaderMessage> = []
-    /// Proposed, and not known to be committed.
+    /// Proposals not yet known to be committed.
     var pending: Deque<Zxid> = []
     /// Proposals still to be acknowledged, including those committed without this server's ACK.
     var unacknowledged: Deque<Zxid> = []
-    /// Known to be committed.
+    /// The last zxid known to be committed.
     var committed = Zxid.zero
     /// The zxid of the leader's snapshot. An Apache leader may also send transactions that the
     /// snapshot already contains.
@@ -84,11 +85,11 @@ struct Learner: Sendable {
     var leaves: (after: Zxid, for: ServerID)?
     /// Sync responses that wait until the commits before them are applied.
     var late: Deque<(after: Zxid, message: LeaderMessage)> = []
-    /// The leader's timeout, if it has announced one. A leader that has not keeps serving for
-    /// `syncLimit` after it loses its quorum, so it must not be replaced any sooner.
+    /// The leader's timeout, if it has announced one. A leader that announces none keeps serving
+    /// for `syncLimit` after it loses its quorum, so it must not be replaced any sooner.
     var leaderTimeout: Int64?
     private let startupLimit: Int64
-    /// How many roles in a row ended before they served.
+    /// How many consecutive roles ended before this server began serving.
     let failures: Int
     /// When connecting would time out without the backoff.
     private let promptDeadline: Instant
@@ -107,7 +108,7 @@ struct Learner: Sendable {
     private var hasMismatch = false
     /// The vote that elected the leader.
     let vote: Vote
-    /// Nil unless this is a follower that serves observers.
+    /// The observer master; nil unless this is a follower that serves observers.
     var observerMaster: ObserverMaster?
     private(set) var resignation: QuorumPeer.Resignation?
 
@@ -144,7 +145,7 @@ struct Learner: Sendable {
 
     var isActive: Bool { stage == .active }
 
-    /// Nil until it serves.
+    /// The learner's role; nil until it serves.
     var role: QuorumPeer.Role? {
         guard isActive else { return nil }
         return isObserver ? .observing(leader) : .following(leader)
@@ -225,10 +226,10 @@ struct Learner: Sendable {
         }
     }
 
-    /// Whether this follower has done its part, and the leader has found no quorum for it in time:
-    /// its own disk or another follower's may be stalled. An election only helps if it brings in a
-    /// voter that cannot reach this leader. The leader cannot tell such a voter from a dead one,
-    /// but a follower hears its votes.
+    /// Whether this follower has sent its ACK, but the leader has not reached a quorum in time: the
+    /// leader's disk or another follower's may be stalled. An election only helps if it brings in a
+    /// voter that cannot reach this leader. The leader cannot distinguish such a voter from a dead
+    /// one, but a follower receives its votes.
     private func isLeaderStalled(at now: Instant, _ durable: borrowing DurableState) -> Bool {
         guard let leaderTimeout, !isObserver else { return false }
         if stage == .accepted || stage == .synchronized {
@@ -305,7 +306,8 @@ struct Learner: Sendable {
         requestEcho(at: now, into: &effects)
     }
 
-    /// A backlog on a slow link keeps delivering the pings of a leader that has long stopped.
+    /// Requests an echo to measure the link's delay: a backlog on a slow link can keep delivering
+    /// pings long after the leader has stopped.
     private mutating func requestEcho(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
         guard let leaderTimeout, settings.applies(.lagLimit) else { return }
         let last = echoes ?? (sent: now, returned: acknowledgedAt)
@@ -315,7 +317,7 @@ struct Learner: Sendable {
         send(.echo(now.milliseconds), into: &effects)
     }
 
-    /// The leader decides whose tree is wrong.
+    /// Reports a digest mismatch to the leader, which decides whose tree is wrong.
     mutating func reportMismatch(into effects: inout [QuorumPeer.Effect]) {
         guard isActive, !hasMismatch else { return }
         hasMismatch = true

@@ -26,7 +26,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
 
     private var epochZxid: Zxid { Zxid(epoch: epoch) }
 
-    /// Nil while no observer is connected.
+    /// When the next ping is due; nil while no observer is connected.
     var deadline: Instant? { handlers.isEmpty ? nil : nextPing }
 
     mutating func lost(_ link: LinkID) {
@@ -118,7 +118,8 @@ struct ObserverMaster: LearnerMaster, Sendable {
 
     // MARK: History
 
-    /// An observer that got further with another follower waits until this one has caught up.
+    /// Sends an observer the next part of the history. An observer that is ahead of this follower
+    /// waits until the follower has caught up.
     private mutating func synchronize(
         _ index: Int, _ durable: borrowing DurableState, log: [Proposal]? = nil,
         into effects: inout [QuorumPeer.Effect]

@@ -44,7 +44,7 @@ package struct EnsembleConfiguration: Sendable, Hashable {
             self.electionPort = electionPort
         }
 
-        /// As in an election's initial message.
+        /// The election address, formatted as in an election connection's initial message.
         package var electionText: String { HostText.text(host, ports: electionPort) }
     }
 
@@ -82,12 +82,11 @@ package struct EnsembleConfiguration: Sendable, Hashable {
     package let weights: [ServerID: Int64]
     /// The zxid of the reconfig that created it; zero if an operator wrote it.
     package let version: Zxid
-    /// As members send it to each other, and as `/zookeeper/config` holds it.
+    /// The configuration's text, as members exchange it and as `/zookeeper/config` holds it.
     package let text: ByteString
 
-    /// - Parameters:
-    ///   - weights: those that differ from 1. Ignored without groups.
-    ///   - text: the text as received; nil generates it in ZooKeeper's format.
+    /// - Parameters: - weights: the weights that differ from 1. Ignored without groups. - text: the
+    ///   text as received; nil generates it in ZooKeeper's format.
     package init(
         members: [Member], groups: [Group] = [], weights: [ServerID: Int64] = [:],
         version: Zxid = .zero, text: ByteString? = nil
@@ -146,13 +145,13 @@ package struct EnsembleConfiguration: Sendable, Hashable {
     /// The maximum text length that fits into an election notification.
     package static let longestText = Notification.maximumLength - 44
 
-    /// The same with another version.
+    /// A copy of this configuration with another version.
     package func versioned(_ version: Zxid) -> EnsembleConfiguration {
         EnsembleConfiguration(members: members, groups: groups, weights: weights, version: version)
     }
 
-    /// Whether the same servers are members, in the same roles and with the same votes. Each may name
-    /// their hosts in its own way.
+    /// Whether the same servers are members, in the same roles and with the same votes. Host names
+    /// may differ between the two configurations.
     package func hasSameVotes(as other: EnsembleConfiguration) -> Bool {
         members.map(\.id) == other.members.map(\.id) && voters == other.voters
             && groups == other.groups && weights == other.weights

@@ -2,7 +2,7 @@ import NIOCore
 
 /// Host names and addresses as a configuration writes them, without brackets.
 package enum HostText {
-    /// IPv6 addresses in the one form that Java writes, `0:0:0:0:0:0:0:1`; others as they are.
+    /// Formats an IPv6 address as Java does (`0:0:0:0:0:0:0:1`). Other hosts are unchanged.
     package static func canonical(_ host: String) -> String {
         guard host.contains(":") else { return host }
         let parts = host.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)

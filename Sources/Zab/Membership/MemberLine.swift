@@ -97,7 +97,7 @@ package enum MemberLine {
         }
     }
 
-    /// A port alone is for all interfaces.
+    /// Parses a client address. A port without a host means all interfaces.
     private static func client(
         _ text: Substring, _ kind: String, example port: String, after others: String = ""
     ) throws(Mistake) -> Client {

@@ -38,7 +38,8 @@ package struct MemberRules: Sendable {
         return clash
     }
 
-    /// Checks only the members that change, so that a list that Apache's leader has accepted can be repaired.
+    /// Checks only the members that change, so that an invalid list that an Apache leader accepted
+    /// can be repaired.
     package consuming func allows(
         _ next: EnsembleConfiguration, after current: EnsembleConfiguration
     ) -> Bool {

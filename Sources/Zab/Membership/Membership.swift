@@ -52,7 +52,8 @@ package struct Membership: Hashable, Sendable {
         mayChange || next.hasSameVotes(as: committed)
     }
 
-    /// Records a proposed configuration. From now on a quorum must be one in it too.
+    /// Records a proposed configuration. From now on, a quorum needs a quorum of both
+    /// configurations.
     ///
     /// - Returns: whether anything changed.
     mutating func propose(_ next: EnsembleConfiguration) -> Bool {
@@ -62,7 +63,7 @@ package struct Membership: Hashable, Sendable {
         return true
     }
 
-    /// - Parameter overrules: whether it replaces a later version too.
+    /// - Parameter overrules: whether `next` also replaces a configuration with a later version.
     /// - Returns: whether anything changed.
     mutating func commit(_ next: EnsembleConfiguration, overrules: Bool = false) -> Bool {
         guard next.version > committed.version || overrules && next.version < committed.version,

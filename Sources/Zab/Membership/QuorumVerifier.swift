@@ -63,7 +63,8 @@ package struct QuorumVerifier: Hashable, Sendable {
         rule = .joint(current: current, next: next)
     }
 
-    /// The part that is committed: the first of a joint quorum, else the whole.
+    /// The verifier of the committed configuration: the first half of a joint verifier, otherwise
+    /// `self`.
     package var current: QuorumVerifier {
         if case .joint(let current, _) = rule { return current }
         return self
@@ -71,7 +72,7 @@ package struct QuorumVerifier: Hashable, Sendable {
 
     package func isQuorum(_ servers: [ServerID]) -> Bool { isQuorum(of: servers.contains) }
 
-    /// Whether they are a quorum of the committed or of the proposed members.
+    /// Whether `servers` form a quorum of either the committed or the proposed configuration.
     func isQuorumOfEitherList(_ servers: [ServerID]) -> Bool {
         guard case .joint(let current, let next) = rule else { return isQuorum(servers) }
         return current.isQuorum(servers) || next.isQuorum(servers)
