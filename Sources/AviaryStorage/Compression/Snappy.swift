@@ -137,7 +137,7 @@ private struct BlockReader: ~Escapable {
         return unsafe bytes.unsafeLoad(fromByteOffset: position, as: UInt8.self)
     }
 
-    /// Little-endian.
+    /// Reads a little-endian integer.
     mutating func integer(_ byteCount: Int) throws(Snappy.Damage) -> Int {
         var value = 0
         for index in 0..<byteCount { value |= Int(try byte()) << (8 * index) }

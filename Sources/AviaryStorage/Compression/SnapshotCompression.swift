@@ -32,7 +32,7 @@ struct SnapshotCompressor {
     /// Buffered input that does not fill a block yet.
     private var rest: [UInt8] = []
 
-    /// Nil for an uncompressed snapshot.
+    /// Returns nil for an uncompressed snapshot.
     init?(_ compression: SnapshotCompression) {
         switch compression {
         case .none: return nil
@@ -74,7 +74,7 @@ enum SnappyStream {
     static let magic: [UInt8] = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0]
     /// The magic, a version, and the minimum compatible version.
     static let head = magic + length(1) + length(1)
-    /// Uncompressed.
+    /// The size of a block before compression.
     static let blockByteCount = 32 << 10
     /// The largest block accepted when reading.
     static let maximumBlockByteCount = 1 << 20
@@ -97,7 +97,7 @@ struct DecompressedSnapshot: Sendable {
 
     private static let readByteCount = 1 << 20
 
-    /// Nil for a snapshot that is not compressed.
+    /// Returns nil for an uncompressed snapshot.
     init?<Files: FileSystem & ~Copyable>(
         _ file: SnapshotFile, _ files: borrowing Files, maximumBytes: Int = .max
     ) throws(StorageError) {

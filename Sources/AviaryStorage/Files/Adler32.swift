@@ -5,7 +5,7 @@ import CChecksums
 package struct Adler32: Hashable, Sendable {
     /// One more than the sum of the bytes.
     private var low: UInt64 = 1
-    /// The sum of what `low` was after each byte.
+    /// The sum of the values of `low` after each byte.
     private var high: UInt64 = 0
 
     private static let modulus: UInt64 = 65521

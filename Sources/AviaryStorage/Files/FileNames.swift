@@ -16,7 +16,7 @@ enum FileNames {
     /// The name for a copy of a log's truncated tail, kept for inspection.
     static func torn(_ log: String, at offset: Int) -> String { "torn.\(log).\(offset)" }
 
-    /// The zxid in a name, if the name has this prefix and nothing else.
+    /// The zxid in a name that consists of `prefix` and a hexadecimal number; otherwise nil.
     static func zxid(in name: some StringProtocol, prefix: String) -> Zxid? {
         guard name.hasPrefix(prefix), let value = UInt64(name.dropFirst(prefix.count), radix: 16)
         else { return nil }
@@ -45,7 +45,7 @@ package struct LogFile: Hashable, Sendable {
         self.size = entry.size
     }
 
-    /// By ascending zxid.
+    /// The logs among `entries`, by ascending zxid.
     static func sorted(_ entries: [FileEntry]) -> [LogFile] {
         entries.compactMap { LogFile($0) }.sorted { $0.zxid < $1.zxid }
     }
@@ -128,7 +128,7 @@ package struct SnapshotFile: Hashable, Sendable {
         self.compression = compression
     }
 
-    /// By ascending zxid.
+    /// The snapshots among `entries`, by ascending zxid.
     static func sorted(_ entries: [FileEntry]) -> [SnapshotFile] {
         entries.compactMap { SnapshotFile($0) }.sorted { ($0.zxid, $0.name) < ($1.zxid, $1.name) }
     }

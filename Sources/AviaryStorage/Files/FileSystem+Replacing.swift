@@ -23,13 +23,13 @@ extension FileSystem where Self: ~Copyable {
         try list().contains { $0.name == name }
     }
 
-    /// At most `limit` bytes of a small file; nil if there is none.
+    /// Reads at most `limit` bytes of a small file; nil if the file does not exist.
     func text(of name: String, limit: Int) throws(StorageError) -> String? {
         guard let entry = try list().first(where: { $0.name == name }) else { return nil }
         return String(decoding: try read(name, at: 0, count: min(entry.size, limit)), as: UTF8.self)
     }
 
-    /// Removes those of the files that exist, and returns when the removal is durable.
+    /// Removes the named files that exist, and returns when the removal is durable.
     package mutating func removeDurably(_ names: [String]) throws(StorageError) {
         let present = try list().map(\.name).filter(names.contains).sorted()
         for name in present { try remove(name) }

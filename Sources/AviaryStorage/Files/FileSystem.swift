@@ -1,5 +1,5 @@
-/// The files of one directory, by name. The real one is `PosixFiles`; a simulated one can lose
-/// what was not synced.
+/// The files of one directory, by name. The real implementation is `PosixFiles`; the simulator's
+/// can lose what was not synced.
 ///
 /// Offsets and sizes are in bytes.
 package protocol FileSystem: ~Copyable {
@@ -22,7 +22,7 @@ package protocol FileSystem: ~Copyable {
     /// Replaces any existing file with the new name.
     mutating func rename(_ file: String, to name: String) throws(StorageError)
     mutating func remove(_ file: String) throws(StorageError)
-    /// No more is written to the file for now.
+    /// Closes the file. It may be written to again later.
     mutating func close(_ file: String) throws(StorageError)
 }
 
@@ -43,11 +43,11 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
         case failed
         /// Another process holds the directory's lock.
         case inUse
-        /// The bytes are not what was written.
+        /// The file's contents are corrupt.
         case corrupt
         /// Required files are missing.
         case missing
-        /// A file is where it must not be.
+        /// A file is in the wrong place.
         case misplaced
     }
 
@@ -56,7 +56,7 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
     package let message: String
     /// The name of the file concerned, if any.
     package let file: String?
-    /// Where in the file, in bytes.
+    /// The byte offset of the problem in the file.
     package let offset: Int?
     /// The error from the operating system or the decoder.
     package let cause: String?

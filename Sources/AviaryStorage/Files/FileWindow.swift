@@ -40,7 +40,8 @@ struct FileWindow: Sendable {
     }
 
     // MARK: What is in the window
-    // All offsets must be in it. Bytes are handed to a closure: a span of a `var` cannot be returned.
+    // Passes a range of bytes, which must lie within the window, to `body`. A closure is needed
+    // because a span of a `var` cannot be returned.
 
     func read<Result, Failure: Error>(
         _ offsets: Range<Int>, _ body: (RawSpan) throws(Failure) -> Result

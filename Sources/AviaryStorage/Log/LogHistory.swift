@@ -14,13 +14,14 @@ package struct LoggedEntry: Hashable, Sendable {
 
 /// Reads committed history from the log, even while it is being appended to.
 package enum LogHistory {
-    /// Consecutive entries, and where the last of them is.
+    /// Consecutive entries, and the position of the last entry.
     package struct Batch: Sendable {
         package var entries: [LoggedEntry] = []
         package var end: Position?
     }
 
-    /// Saves the next read from searching its file. Valid until the log is truncated or replaced.
+    /// A position from which the next read can resume without searching its file. Valid until the
+    /// log is truncated or replaced.
     package struct Position: Sendable {
         fileprivate let zxid: Zxid
         fileprivate let file: String
@@ -33,9 +34,9 @@ package enum LogHistory {
     /// LearnerHandler.syncFollower and queueCommittedProposals, ZooKeeper 3.9.5.
     ///
     /// - Precondition: `last` is durable.
-    /// - Parameters:
-    ///   - batchBytes: the batch ends with the entry at which those after `first` reach this size.
-    ///   - limitBytes: the maximum size of all entries through `last`. Nil: what follows the batch is not checked.
+    /// - Parameters: - batchBytes: the batch ends with the entry at which the entries after `first`
+    ///   reach this size. - limitBytes: the maximum size of all entries through `last`. If nil,
+    ///   entries after the batch are not checked.
     /// - Returns: nil if the log does not reach back that far, if an entry is missing
     ///   (ZOOKEEPER-2418), or if the entries exceed `limitBytes`.
     package static func read<Files: FileSystem & ~Copyable>(
@@ -51,7 +52,7 @@ package enum LogHistory {
                 let resumes = position?.zxid == first && position?.file == log.name
                 try run.read(log, from: resumes ? position?.offset : nil, files)
             } catch {
-                // It may have been purged since.
+                // The log may have been purged since it was listed.
                 let isGone = try !files.list().contains { $0.name == log.name }
                 if error.code == .failed && isGone { return nil }
                 throw error
@@ -60,7 +61,7 @@ package enum LogHistory {
         return run.isEnded && !run.isBroken ? run.batch : nil
     }
 
-    /// In bytes; 0 if there is none.
+    /// The size of the newest snapshot in bytes; 0 if there is no snapshot.
     package static func newestSnapshotSize<Files: FileSystem & ~Copyable>(
         in files: borrowing Files
     ) throws(StorageError) -> Int {
@@ -96,7 +97,7 @@ package enum LogHistory {
         let limitBytes: Int?
         var batch = Batch()
         var reached: Zxid?
-        /// Of the entry at or before `first`, and of those after it.
+        /// The size of the entry at or before `first`, and the total size of the entries after it.
         var byteCounts = (first: 0, rest: 0)
         var isBroken = false
 
@@ -150,7 +151,7 @@ struct RecentEntries: Sendable {
         self.limit = limit
     }
 
-    /// In the order of their zxids.
+    /// The entries, in zxid order.
     var all: [LoggedEntry] { Array(entries[start...] + entries[..<start]) }
 
     mutating func append(_ entry: LoggedEntry) {

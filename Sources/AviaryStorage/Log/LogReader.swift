@@ -51,8 +51,8 @@ struct LogReader: Sendable {
         }
     }
 
-    /// Calls `body` for each entry of the file, with its offset and this reader, until that returns
-    /// false.
+    /// Calls `body` for each entry of the file, with its offset and this reader, until `body`
+    /// returns false.
     ///
     /// - Returns: the repair that the file's tail needs if this is the last log; nil if it needs
     ///   none, or `body` stopped.
@@ -125,7 +125,8 @@ struct LogReader: Sendable {
         return .entry(try take(frame, files))
     }
 
-    /// Nil if too few bytes remain for a prefix, or its length is still zero.
+    /// Reads the next entry's prefix; nil if too few bytes remain, or the length field is still
+    /// zero.
     private mutating func frame<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> Frame? {

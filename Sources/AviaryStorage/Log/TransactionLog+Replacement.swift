@@ -32,7 +32,7 @@ extension TransactionLog where Files: ~Copyable {
     ) throws(StorageError) -> ReplacedFiles? {
         try roll()
         let number = try ReplacedFiles.next(snapshots.files, logs: files)
-        // An interrupted truncation leaves one set too many.
+        // An interrupted truncation leaves one extra set of replaced files.
         try ReplacedFiles.trim(to: ReplacedFiles.maximumCount, &snapshots.files, logs: &files)
         try snapshots.replaceAll(after: zxid, number)
         try cut(after: zxid, number)
@@ -117,7 +117,7 @@ extension TransactionLog where Files: ~Copyable {
         }
     }
 
-    /// Nil if no entry can be read there.
+    /// The zxid of the entry at `offset`; nil if no entry can be read there.
     private func firstZxid(of log: LogFile, at offset: Int) -> Zxid? {
         var reader = LogReader(log, at: offset)
         do throws(StorageError) {

@@ -6,7 +6,8 @@ import NIOCore
 ///
 /// After an error the appended entries are kept, and `flush` may be retried. The file's contents
 /// after the last sync are then unknown, and a later successful sync would not prove that the
-/// failed one lost nothing. So the file is truncated there, and the entries go to a new file.
+/// failed sync lost nothing. So the file is truncated to the last synced position, and the entries
+/// go to a new file.
 ///
 /// Source: FileTxnLog, ZooKeeper 3.9.5, which exits at the first error. Nothing may be acknowledged
 /// before `flush` has returned.
@@ -17,7 +18,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
     private var current: Segment?
     /// The zxid of the last appended transaction.
     package private(set) var lastZxid: Zxid
-    /// Appended and not known to be durable; flushed as one.
+    /// Entries that are appended but not known to be durable. They are flushed as one batch.
     private var pending = ByteBuffer()
     /// The zxid of the first pending entry.
     private var firstPending: Zxid?
@@ -32,10 +33,9 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         var size = 0
     }
 
-    /// - Parameters:
-    ///   - preallocateBytes: the steps in which a file grows; 0 lets it grow as it is written.
-    ///   - sizeLimitBytes: the log is rolled once a file exceeds this; 0 means no limit.
-    ///   - lastZxid: the last one in the log, as recovered.
+    /// - Parameters: - preallocateBytes: the steps in which a file grows; 0 lets it grow as it is
+    ///   written. - sizeLimitBytes: the log is rolled once a file exceeds this; 0 means no limit. -
+    ///   lastZxid: the last zxid in the log, as recovered.
     package init(
         files: consuming Files, preallocateBytes: Int, sizeLimitBytes: Int, lastZxid: Zxid
     ) {
@@ -76,7 +76,7 @@ package struct TransactionLog<Files: FileSystem & ~Copyable>: ~Copyable {
         }
     }
 
-    /// The next transaction opens a new file.
+    /// Flushes and closes the current file. The next transaction opens a new file.
     package mutating func roll() throws(StorageError) {
         try flush()
         guard let segment = current else { return }
@@ -168,12 +168,12 @@ enum LogFormat {
     /// Magic, version 2 and a database id of 0.
     static let header: [UInt8] = [0x5a, 0x4b, 0x4c, 0x47, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0]
     static let headerByteCount = 16
-    /// Before the payload: checksum and length.
+    /// The size of the checksum and length that precede the payload.
     static let prefixByteCount = 12
     static let terminator = UInt8(ascii: "B")
     /// The bytes of framing around an entry's payload.
     static let frameByteCount = prefixByteCount + 1
-    /// A transaction's header alone.
+    /// The size of a transaction header with no record.
     static let smallestPayloadByteCount = 32
     static let smallestEntryByteCount = smallestPayloadByteCount + frameByteCount
     /// Space that is always kept free at the end of a file, so that it ends in zeros.

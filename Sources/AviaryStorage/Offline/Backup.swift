@@ -3,9 +3,10 @@ import AviaryWire
 
 /// A copy of a server's state, made from its files while it may still be writing them.
 ///
-/// The log files are listed once, after the snapshot was read. Each but the last was finished when
-/// it was listed, and the last is copied up to its last whole entry: so the copy is what the server
-/// had at one moment after the listing, with every transaction acknowledged before.
+/// The log files are listed once, after the snapshot was read. All but the last were complete by
+/// then, and the last is copied up to its last complete entry. The copy is thus the server's state
+/// at some moment after the listing, and includes every transaction acknowledged before the
+/// listing.
 package struct Backup: Sendable {
     package struct Settings: Sendable {
         package var recovery: Recovery.Settings
@@ -41,7 +42,8 @@ package struct Backup: Sendable {
         self.settings = settings
     }
 
-    /// Copies into an empty directory, and recovers the copy to verify that a server could.
+    /// Copies into an empty directory, and recovers the copy to verify that a server could start
+    /// from it.
     ///
     /// - Parameter pause: waits briefly before a retry.
     /// - Returns: the tree of the copy.
@@ -76,7 +78,7 @@ package struct Backup: Sendable {
         _ pause: () -> Void
     ) throws(StorageError) -> DataTree {
         self = Backup(settings)
-        // Read before the logs, which only grow.
+        // Read the lineage before the logs, which only grow.
         var source = settings.recovery
         source.summary = try LineageFile.load(last: .zero, in: files)
         try Repair.checkNoneIsUnfinished(in: files)
@@ -84,7 +86,7 @@ package struct Backup: Sendable {
         let newest = try copySnapshots(files, &target)
         try copyLogs(neededBy: newest, logFiles, &target, pause)
         epochs = try FileCopy.copyEpochs(from: files, to: &target)
-        // Its recovery may have ended after the logs were copied.
+        // The member's recovery may have ended after the logs were copied.
         if wasRecovering, !epochs.contains(RecoveringFile.name) {
             try RecoveringFile.write(in: &target)
             epochs.append(RecoveringFile.name)
@@ -147,7 +149,7 @@ package struct Backup: Sendable {
         let firstNeeded = all.lastIndex { $0.zxid <= snapshot } ?? 0
         for log in settings.includesAll ? all[...] : all.dropFirst(firstNeeded) {
             let content = try measure(log, isLast: log == all.last, files, pause)
-            // Only zeros, or an incomplete first entry.
+            // Skip a log that holds only zeros, or an incomplete first entry.
             guard let last = content.last else { continue }
             try FileCopy.copy(log.name, byteCount: content.byteCount, from: files, to: &target)
             logs.append(CopiedFile(name: log.name, byteCount: content.byteCount))

@@ -47,9 +47,9 @@ enum FileCopy {
 
     /// Copies whichever of a member's epoch and history files exist.
     ///
-    /// The accepted epoch is raised first and the current one after it, so they are read in reverse
-    /// order: the copy never has a current epoch that was not accepted. Likewise, it has no history
-    /// id without a lineage.
+    /// A server raises the accepted epoch before the current epoch, so the files are read in the
+    /// reverse order: the copy never has a current epoch that was not accepted. Likewise, the copy
+    /// never has a history id without a lineage.
     ///
     /// - Returns: the names of what was copied.
     static func copyEpochs<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(

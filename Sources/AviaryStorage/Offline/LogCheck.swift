@@ -21,7 +21,7 @@ package struct LogCheck: Hashable, Sendable {
         }
 
         package let kind: Kind
-        /// In bytes.
+        /// The byte offset of the problem in the file.
         package let offset: Int
         /// A description of the problem.
         package let message: String
@@ -30,7 +30,7 @@ package struct LogCheck: Hashable, Sendable {
     }
 
     package let file: String
-    /// In bytes.
+    /// The file's size in bytes.
     package let size: Int
     /// The number of transactions.
     package private(set) var count = 0
@@ -79,7 +79,7 @@ package struct LogCheck: Hashable, Sendable {
         self.size = size
     }
 
-    /// Whether entries may have been lost after the last one.
+    /// Whether entries may have been lost after the last readable entry.
     private var endsUnknown: Bool { findings.contains { $0.kind == .damaged || $0.kind == .empty } }
 
     private mutating func read<Files: FileSystem & ~Copyable>(

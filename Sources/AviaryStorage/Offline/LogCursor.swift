@@ -4,7 +4,7 @@ package import AviaryWire
 /// A transaction and its location in the log.
 package struct LogRecord: Hashable, Sendable {
     package let file: String
-    /// Of the entry in its file, in bytes.
+    /// The byte offset of the entry in its file.
     package let offset: Int
     package let entry: LogEntry
 }
@@ -16,17 +16,16 @@ package struct LogCursor: Sendable {
     private var ahead: [LogFile]
     /// Whether the header of the current file was seen.
     private var isBegun = false
-    /// An entry without its end mark may still get it; until then it is not shown.
+    /// Whether the cursor tails a live log. If so, an entry is withheld until its end mark has been
+    /// written.
     private let isFollowing: Bool
     /// The newest log that was listed.
     private var newest: LogFile?
     /// The irregular endings of files that did not end with a complete entry.
     package private(set) var ends: [LogRepair] = []
 
-    /// - Parameters:
-    ///   - names: the files to read; nil means all logs.
-    ///   - zxid: logs that end before it are left out.
-    ///   - following: `refresh` will be called for what is appended later.
+    /// - Parameters: - names: the files to read; nil means all logs. - zxid: logs that end before
+    ///   it are left out. - following: whether `refresh` will be called to read later appends.
     package init<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, names: [String]? = nil, from zxid: Zxid = .zero,
         following: Bool = false
@@ -128,7 +127,7 @@ package struct LogCursor: Sendable {
 }
 
 extension LogCursor {
-    /// When a transaction was made; nil if the logs do not have it, or are damaged before it.
+    /// A transaction's timestamp; nil if the logs lack the transaction, or are damaged before it.
     package static func time<Files: FileSystem & ~Copyable>(
         of zxid: Zxid, in files: borrowing Files
     ) throws(StorageError) -> Timestamp? {

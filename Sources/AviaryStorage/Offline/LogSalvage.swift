@@ -31,7 +31,7 @@ package struct LogSalvage: Sendable {
         return tree
     }
 
-    /// - Parameter recovery: has loaded the tree.
+    /// - Parameter recovery: the recovery that loaded the tree.
     mutating func replay<Files: FileSystem & ~Copyable>(
         _ logs: [LogFile], in logFiles: borrowing Files, onto tree: inout DataTree,
         after recovery: Recovery, discard: (LogRecord) -> Void

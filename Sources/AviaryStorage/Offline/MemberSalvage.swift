@@ -1,7 +1,8 @@
 package import AviaryCore
 package import AviaryWire
 
-/// The latest tree that the files of a damaged or recovering member still yield, and what it lacks.
+/// The latest tree that can be recovered from a damaged or recovering member's files, and the
+/// transactions that the tree lacks.
 package struct MemberSalvage: Sendable {
     /// Snapshots and logs that belong together, each by ascending zxid.
     private struct Source {
@@ -15,7 +16,8 @@ package struct MemberSalvage: Sendable {
     package private(set) var corruptions: [LogSalvage.Corruption] = []
     /// Intact transactions that follow a missing one, and so cannot be applied.
     package private(set) var discarded: [LogRecord] = []
-    /// The last transaction that the member has recorded as committed. Later ones may have been too.
+    /// The last transaction that the member has recorded as committed. Later transactions may have
+    /// been committed too.
     package private(set) var committed = Zxid.zero
 
     private let settings: Recovery.Settings
@@ -24,10 +26,11 @@ package struct MemberSalvage: Sendable {
         self.settings = settings
     }
 
-    /// Changes no file.
+    /// Recovers the tree without changing any file.
     ///
     /// - Returns: the tree, without sessions: their clients may have seen what is lost.
-    /// - Throws: `corrupt` or `missing` if no snapshot is readable, and no log can do without one.
+    /// - Throws: `corrupt` or `missing` if no snapshot is readable, and the logs do not start from
+    ///   an empty tree.
     package mutating func recover<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> DataTree {
@@ -45,7 +48,7 @@ package struct MemberSalvage: Sendable {
         return try recover(best.source, files, logFiles)
     }
 
-    /// The files in use, and during a repair those that it has taken out of use.
+    /// The live files and, during a repair, the sets of files that the repair has set aside.
     private static func sources<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, _ logFiles: borrowing Files
     ) throws(StorageError) -> [Source] {
@@ -70,7 +73,8 @@ package struct MemberSalvage: Sendable {
                 }
                 let snapshots = entries.filter(isOfSet).compactMap { SnapshotFile(replaced: $0) }
                 let logs = logEntries.filter(isOfSet).compactMap { LogFile(replaced: $0) }
-                // Logs are renamed first, so a set without snapshots may lack the files still in use.
+                // Logs are renamed first, so a set without snapshots may be incomplete: the rest is
+                // still among the live files.
                 let isPartial = snapshots.isEmpty
                 return Source(
                     snapshots: isPartial ? own.snapshots : snapshots.sorted { $0.zxid < $1.zxid },

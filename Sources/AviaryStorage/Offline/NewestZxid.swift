@@ -2,7 +2,7 @@ package import AviaryWire
 
 /// Finds the highest zxid in a server's files, even if they are corrupt.
 package enum NewestZxid {
-    /// The last transaction that a file has or is named after; zero if there is none.
+    /// The highest zxid in any log entry or file name; zero if there is none.
     package static func find<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> Zxid {
@@ -20,8 +20,8 @@ package enum NewestZxid {
         return newest
     }
 
-    /// The latest epoch that clients may have seen: that of the last transaction, or one that the
-    /// member has accepted since.
+    /// The latest epoch that clients may have seen: the last transaction's epoch, or a later epoch
+    /// that the member has accepted since.
     package static func epoch<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> Int64 {

@@ -16,7 +16,7 @@ package struct Restoration: Sendable {
     package struct Settings: Sendable {
         package var recovery: Recovery.Settings
         package var target = Target.end
-        /// Nil is the whole tree.
+        /// The subtree to restore; nil means the whole tree.
         package var subtree: Subtree?
         /// Closes all sessions, which deletes their ephemeral nodes. A subtree never keeps any.
         package var dropsEphemerals = false
@@ -62,7 +62,8 @@ package struct Restoration: Sendable {
             let reason = "the transaction before it is \(tree.lastProcessedZxid)"
             throw try outside(limit, because: reason, files, logFiles)
         }
-        // Only a note: backups of earlier releases may name a commit that came after their logs were copied.
+        // This is only a warning, because backups made by earlier releases may record a commit that
+        // happened after their logs were copied.
         if limited.limit == nil, let summary = try LineageFile.load(last: .zero, in: files),
             summary.committed.counter > 0, summary.committed > tree.lastProcessedZxid
         {
@@ -97,8 +98,8 @@ package struct Restoration: Sendable {
             return epochs
         }
         try EpochFiles.save(accepted: epoch, current: epoch, in: &target)
-        // Start a new history, so that members with the old one neither follow nor lead this one.
-        // The same tree gets the same nonce on every member.
+        // Start a new history, so that members with the old history neither follow nor lead this
+        // member. The same tree gets the same nonce on every member.
         var summary = LogSummary(last: snapshot.zxid, committed: snapshot.zxid)
         let nonce = Lineage.Epoch.nonce(snapshot.digest)
         summary.lineage.append(Lineage.Epoch(number: epoch, nonce: nonce, base: .zero))
@@ -229,7 +230,7 @@ package struct Coverage: Hashable, Sendable, CustomStringConvertible {
 
     private static func add(_ zxid: Zxid, to runs: inout [ClosedRange<Zxid>]) {
         guard let run = runs.last else {
-            // The first transaction of an epoch may follow any of an earlier one.
+            // The first transaction of an epoch may follow any transaction of an earlier epoch.
             let before = zxid.counter == 1 ? Zxid.zero : Zxid(zxid.rawValue - 1)
             runs.append(before...zxid)
             return

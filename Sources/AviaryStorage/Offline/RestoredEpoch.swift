@@ -7,14 +7,12 @@ import AviaryWire
 /// server is unknown, so the restored tree starts an epoch later than any that it could have
 /// reached.
 package enum RestoredEpoch {
-    /// Leaves half of the epoch range for future elections.
+    /// The highest epoch allowed, which leaves half of the range for future elections.
     private static let highest = Int64(Int32.max / 2)
 
-    /// - Parameters:
-    ///   - named: an epoch that the operator chose, so that all members get the same; nil derives
-    ///     it from the clock.
-    ///   - known: the latest epoch found in the files.
-    ///   - milliseconds: the current time, since 1970.
+    /// - Parameters: - named: an epoch that the operator chose, so that all members get the same
+    ///   epoch; nil derives it from the clock. - known: the latest epoch found in the files. -
+    ///   milliseconds: the current time, since 1970.
     /// - Throws: `failed` if clients may have seen the epoch that was named.
     package static func choose(
         named: Int64?, after known: Int64, atMilliseconds milliseconds: Int64

@@ -4,8 +4,8 @@ package import AviaryWire
 /// the directory from a `dataDir` whose log is elsewhere, and a truncated backup from a log that
 /// ends in an unacknowledged write.
 ///
-/// Tools write the mark into a directory that they produce. A server removes it at its start, because it
-/// may log to another directory.
+/// Tools write the mark into a directory that they produce. A server removes the mark at startup,
+/// because the server may log to another directory.
 package enum SelfContainedMark {
     package static let name = "self-contained"
 

@@ -13,7 +13,7 @@ package struct StoredFile: Hashable, Sendable {
     package let name: String
     /// The zxid in the file's name.
     package let zxid: Zxid
-    /// In bytes.
+    /// The file's size in bytes.
     package let size: Int
     package private(set) var isPurged = false
 

@@ -91,7 +91,7 @@ package enum TreeDifference: Hashable, Sendable {
         private var walk: TreeSnapshot.SortedWalk
         private let top: Path
         private(set) var node: TreeSnapshot.Node?
-        /// Nil at the end.
+        /// The current node's path; nil at the end of the walk.
         private(set) var path: Path?
 
         init(_ snapshot: TreeSnapshot, _ top: Path) {

@@ -52,9 +52,8 @@ package struct LargestNodes: Hashable, Sendable {
         var nodes = 1
     }
 
-    /// - Parameters:
-    ///   - limit: how many of each are wanted.
-    ///   - top: limits the search to this subtree.
+    /// - Parameters: - limit: how many nodes and how many subtrees to keep. - top: limits the
+    ///   search to this subtree.
     package init(_ limit: Int, of snapshot: TreeSnapshot, below top: Path = .root) {
         self.limit = limit
         var open: [Open] = []

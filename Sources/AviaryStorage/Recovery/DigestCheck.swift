@@ -4,8 +4,8 @@ import AviaryWire
 struct DigestCheck: Sendable {
     /// Before this zxid, a tree from a fuzzy snapshot need not match any digest.
     private var comparedFrom = Zxid.zero
-    /// Set if a snapshot's tree does not match its own digest. It may contain part of the next
-    /// transaction, whose replay then resolves the mismatch.
+    /// Set if a snapshot's tree does not match its own digest. The snapshot may contain part of the
+    /// next transaction, whose replay then resolves the mismatch.
     private var suspect: Zxid?
     private var mismatches = 0
     private var first: Zxid?

@@ -107,7 +107,7 @@ extension Recovery {
 }
 
 extension DataTree {
-    /// Paths, data, and a fixed overhead per node.
+    /// The estimated memory use: paths, data, and a fixed overhead per node.
     package var estimatedMemoryBytes: Int { Int(approximateDataSize) + 128 * nodeCount }
 }
 

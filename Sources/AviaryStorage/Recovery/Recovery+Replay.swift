@@ -107,9 +107,9 @@ extension Recovery {
 
     /// Keeps an entry for the history.
     ///
-    /// Of the entries up to the snapshot, only those of its own epoch count, since one leader
-    /// ordered them all. Entries of an earlier epoch may never have been committed if the snapshot
-    /// came from another server.
+    /// Entries up to the snapshot's zxid are kept only if they are from the snapshot's epoch, since
+    /// one leader ordered them all. Entries of an earlier epoch may never have been committed if
+    /// the snapshot came from another server.
     private mutating func remember(_ zxid: Zxid, _ reader: LogReader) {
         if let last = recent.last, zxid <= last { return }
         if let start, zxid <= start.zxid && zxid.epoch != start.zxid.epoch { return }
@@ -145,8 +145,8 @@ extension Recovery {
         settings.summary?.lineage.end(before: epoch) ?? .zero
     }
 
-    /// A lost tail looks like an unacknowledged write, unless the member has recorded a later
-    /// commit.
+    /// Throws if the logs end before the recorded commit point. Without that record, a lost tail
+    /// would look like an unacknowledged write.
     func checkCommitted<Files: FileSystem & ~Copyable>(
         _ last: Zxid, _ files: borrowing Files
     ) throws(StorageError) {
@@ -204,8 +204,8 @@ extension Recovery {
                 + "offset \(repair.offset); kept it as \(copy)")
     }
 
-    /// A read-only log, such as another user's, can stay as it is: new entries go to another file,
-    /// and an earlier log may end in any way that this one does.
+    /// Truncates a log if possible. A read-only log, such as another user's, can stay as it is: new
+    /// entries go to another file, and such a tail is also valid in a log that is not the last.
     ///
     /// - Returns: whether the log was truncated.
     private mutating func shorten<Files: FileSystem & ~Copyable>(

@@ -42,7 +42,7 @@ package struct Recovery: Sendable {
     /// The time to read the snapshot and the logs, in milliseconds.
     package private(set) var snapshotTime: Int64 = 0
     package private(set) var logTime: Int64 = 0
-    /// There was no snapshot: a first one is to be written before anything is logged.
+    /// Whether there was no snapshot, so that one must be written before anything is logged.
     package private(set) var isNew = false
     /// The database is unexpectedly empty. The member uses zxid -1, so that its vote carries no
     /// weight until it has followed a leader. No snapshot must be written.
@@ -145,7 +145,7 @@ package struct Recovery: Sendable {
         snapshotTime = loaded - began
         logTime = settings.clock() - loaded
         try checkThatNothingIsMissed(tree.lastProcessedZxid, files)
-        // A member that lacks something gets it from its leader.
+        // An ensemble member skips this check, since it gets missing data from its leader.
         if settings.limit == nil && !settings.keepsOrphans {
             try SelfContainedMark.check(tree.lastProcessedZxid, in: files)
         }
@@ -155,7 +155,8 @@ package struct Recovery: Sendable {
         isNew = candidates.isEmpty && !isUninitialized
         floor = start?.reach ?? tree.lastProcessedZxid
         if recent.last == tree.lastProcessedZxid { history = recent.all }
-        // A standalone server has no use for epochs, and may have outgrown those of an ensemble.
+        // A standalone server ignores epochs, and its log may be ahead of the epoch files that an
+        // ensemble left.
         if settings.limit == nil && settings.keepsOrphans {
             _ = try EpochFiles.load(last: tree.lastProcessedZxid, in: files)
         }
@@ -216,7 +217,8 @@ package struct Recovery: Sendable {
 
     // MARK: Sessions
 
-    /// Deletes ephemeral nodes whose session is not in the table, since no closeSession ever would.
+    /// Deletes ephemeral nodes whose session is not in the table, since no closeSession would ever
+    /// delete them.
     ///
     /// Source: ZooKeeperServer.loadData, ZooKeeper 3.9.5.
     private mutating func removeOrphans(from tree: inout DataTree) {
@@ -237,7 +239,7 @@ extension Recovery {
         package let zxid: Zxid
         /// The transaction that the snapshot's digest belongs to; nil if it has no digest.
         package let digestZxid: Zxid?
-        /// Valid only if `digestZxid` is set.
+        /// The snapshot's digest; valid only if `digestZxid` is set.
         package let digest: UInt64
         /// The latest transaction in the snapshot, according to its contents.
         package let reach: Zxid
@@ -245,8 +247,8 @@ extension Recovery {
         /// The latest transaction that the loaded tree may contain.
         ///
         /// Apache's server records a digest after applying a transaction (DataTree.processTxn,
-        /// 3.8), so the snapshot may contain part of the next one. No stat reveals what that one
-        /// deleted.
+        /// 3.8), so the snapshot may contain part of the next transaction. No stat reveals what
+        /// that transaction deleted.
         func reach(of tree: borrowing DataTree) -> Zxid {
             let named = max(reach, tree.snapshot.newestVisibleZxid)
             if digestZxid == zxid && digest != tree.digest { return max(named, zxid.next) }
@@ -264,7 +266,7 @@ extension Recovery {
 
     package struct ReplayedLog: Hashable, Sendable {
         package let name: String
-        /// Transactions that were applied: those that the snapshot did not have.
+        /// The number of transactions applied from this log, excluding any already in the snapshot.
         package internal(set) var count = 0
     }
 }

@@ -2,12 +2,12 @@ import AviaryWire
 
 /// Logs and snapshots that were set aside when a leader's history replaced them.
 ///
-/// They stay for a while, under names that no server mistakes for a log or a snapshot, such as
+/// The files stay for a while, under names that no server mistakes for a log or a snapshot, such as
 /// `replaced.3.log.1a`: if it is the leader that has lost data, this may be the last copy. The
-/// number identifies the replacement. A purge removes what an earlier purge has seen, and there are
-/// never more than `maximumCount` replacements.
+/// number identifies the replacement. The second purge after a replacement removes its files, and
+/// there are never more than `maximumCount` replacements.
 package struct ReplacedFiles: Hashable, Sendable {
-    /// A shell glob that matches all of them.
+    /// A shell glob that matches all of these files.
     package let pattern: String
     /// The command that shows the transactions, or the newest snapshot if there are none.
     package let inspection: String
@@ -15,7 +15,7 @@ package struct ReplacedFiles: Hashable, Sendable {
     static let maximumCount = 2
     private static let prefix = "replaced."
 
-    /// Nil if there are none of this number.
+    /// Returns nil if no replaced files have this number.
     init?<Files: FileSystem & ~Copyable>(
         number: Int, _ files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) {

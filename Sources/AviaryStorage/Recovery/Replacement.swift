@@ -2,10 +2,10 @@ import AviaryWire
 
 /// The crash-safe replacement of all of a member's data by a leader's snapshot.
 ///
-/// The snapshot is written and synced under its temporary name, and then a marker that names it.
-/// The marker is the commit point, after which all other files are set aside. No entry of an old
-/// log may ever be replayed on the new snapshot, and an older snapshot and later logs must not look
-/// like one history (ZOOKEEPER-3642; docs/conformance/pitfalls.md, H.3).
+/// The snapshot is written and synced under its temporary name, and then a marker file that names
+/// it is written. The marker is the commit point, after which all other files are set aside. No
+/// entry of an old log may ever be replayed on the new snapshot, and an older snapshot and later
+/// logs must not look like one history (ZOOKEEPER-3642; docs/conformance/pitfalls.md, H.3).
 ///
 /// Apache's server does not know the marker, and may be started on the directory at any point. If
 /// the snapshot is newer than everything else, it is renamed first, and Apache loads it. Otherwise

@@ -57,7 +57,8 @@ package struct SnapshotContent: Sendable {
         return false
     }
 
-    /// Ends a part with the checksum of everything so far. The seal itself is covered by the next.
+    /// Ends a part with the checksum of everything so far. The seal itself is covered by the next
+    /// checksum.
     ///
     /// - Parameter summed: how many of the buffer's bytes are in the checksum.
     private mutating func seal(_ buffer: inout ByteBuffer, _ summed: inout Int) {

@@ -18,7 +18,7 @@ struct SnapshotReader: Sendable {
     /// A snapshot's metadata.
     struct Trailer: Sendable {
         /// The transaction that the digest belongs to; until it is replayed the tree may be fuzzy.
-        /// Nil if there is none.
+        /// Nil if there is no digest.
         var digestZxid: Zxid?
         var digest: UInt64 = 0
         /// The highest zxid anywhere in the snapshot, including node stats. Transactions after the
@@ -92,7 +92,8 @@ struct SnapshotReader: Sendable {
         }
     }
 
-    /// The digest section if the file is long enough to have one, and the last zxid if that follows.
+    /// Reads the digest section if the file is long enough to have one, and then the last zxid if
+    /// present.
     private mutating func readDigest<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, into trailer: inout Trailer
     ) throws(StorageError) {

@@ -19,7 +19,7 @@ enum SnapshotRecord {
         return .list(key: key, try ACL.readList(from: &reader) ?? [])
     }
 
-    /// Nil at the end of the nodes.
+    /// Reads a node record; nil at the end-of-nodes marker.
     static func node(from reader: inout JuteReader) throws(WireError) -> SnapshotRecord? {
         try SnapshotNode(from: &reader).map { .node($0) }
     }
@@ -55,8 +55,8 @@ struct SnapshotLoader: Sendable {
     private(set) var hasRoot = false
 
     private static let openToAllKey: Int64 = -1
-    /// For a node whose ACL is missing. After a fuzzy snapshot the log sets it; if not, only a
-    /// superuser can access the node.
+    /// The ACL for a node whose own ACL is missing. After a fuzzy snapshot, log replay sets the
+    /// real ACL; otherwise only a superuser can access the node.
     private static let closedToAll = [ACL([], "world", "anyone")]
 
     /// - Returns: nil, or an error description, in which case the tree is unusable.

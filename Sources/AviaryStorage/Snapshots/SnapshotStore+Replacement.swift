@@ -99,7 +99,7 @@ extension SnapshotStore where Files: ~Copyable {
 
     /// Deletes all replaced files to free disk space.
     ///
-    /// - Returns: whether there was any.
+    /// - Returns: whether any files were deleted.
     package mutating func makeRoom() throws(StorageError) -> Bool {
         let hadSnapshots = try ReplacedFiles.removeAll(&files)
         return try ReplacedFiles.removeAll(&logFiles) || hadSnapshots

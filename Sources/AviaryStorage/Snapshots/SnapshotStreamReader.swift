@@ -19,7 +19,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
 
     private enum Stage: Hashable, Sendable {
         case sessionCount
-        /// At least one is left.
+        /// At least one session remains to be read.
         case sessions(left: Int32)
         case listCount
         case lists(left: Int32)
@@ -28,10 +28,9 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
         case whole
     }
 
-    /// - Parameters:
-    ///   - hashSeed: random, so that paths cannot be chosen to collide.
-    ///   - maximumLength: of one string or buffer, in bytes: `jute.maxbuffer` and its extra size. No
-    ///     record may be longer than a path and data of this length.
+    /// - Parameters: - hashSeed: random, so that paths cannot be chosen to collide. -
+    ///   maximumLength: the maximum size of one string or buffer, in bytes: `jute.maxbuffer` and
+    ///   its extra size. No record may be longer than a path and data of this length.
     package init(
         hashSeed: UInt64, extendedTypes: Bool,
         maximumLength: Int = QuorumPacketDecoder.defaultMaximumLength
@@ -41,8 +40,8 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
         self.maximumLength = maximumLength
     }
 
-    /// Nodes that name an access control list which the stream did not have; a transaction that
-    /// follows should set it. Only the super user may use them before.
+    /// The number of nodes whose ACL was missing from the stream. A later transaction should set
+    /// their ACL; until then only the superuser can access them.
     package var nodesWithoutList: Int { loader.nodesWithoutList }
 
     /// Consumes all complete records, and leaves a trailing partial one in the buffer.
@@ -74,7 +73,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
     /// member's tree. An Apache leader's snapshot is fuzzy and may include transactions after its
     /// zxid; the digest is meaningless until they have been reapplied.
     ///
-    /// - Parameter zxid: that of the SNAP.
+    /// - Parameter zxid: the zxid of the SNAP packet.
     package consuming func finish(zxid: Zxid) -> DataTree {
         precondition(stage == .whole, "a tree is whole when its signature was read")
         precondition(damage == nil, "a stream that was refused gives no tree")

@@ -15,7 +15,7 @@ package struct SnapshotStreamWriter: Sendable {
     private var body: SnapshotBody
     private var isSigned = false
 
-    /// - Parameter snapshot: its zxid is that of the SNAP.
+    /// - Parameter snapshot: the tree at the zxid of the SNAP packet.
     package init(_ snapshot: TreeSnapshot) {
         body = SnapshotBody(snapshot)
     }

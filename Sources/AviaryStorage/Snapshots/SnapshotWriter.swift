@@ -11,7 +11,7 @@ enum SnapshotFormat {
     static let headerByteCount = 16
     /// What ends the nodes and each seal: the string `/`.
     static let end: [UInt8] = [0, 0, 0, 1, UInt8(ascii: "/")]
-    /// A checksum and `end`.
+    /// The size of a checksum followed by `end`.
     static let sealByteCount = 13
     static let digestByteCount = 20
     static let zxidByteCount = 8
@@ -23,7 +23,7 @@ struct SnapshotWriter<Files: FileSystem & ~Copyable>: ~Copyable {
     /// See `SnapshotContent`.
     private let isReceived: Bool
     private var compressor: SnapshotCompressor?
-    /// What was written so far.
+    /// The number of bytes written so far.
     private(set) var byteCount = 0
 
     /// The bytes written and synced at a time: one large sync would stall the log's syncs.

@@ -2,9 +2,9 @@ package import AviaryWire
 
 /// The epochs of a member of an ensemble.
 package struct Epochs: Hashable, Sendable {
-    /// The highest epoch that it has agreed to follow.
+    /// The highest epoch that the member has agreed to follow.
     package let accepted: Int64
-    /// The epoch whose history it holds.
+    /// The epoch whose history the member holds.
     package let current: Int64
 
     package init(accepted: Int64, current: Int64) {
@@ -15,10 +15,10 @@ package struct Epochs: Hashable, Sendable {
 
 /// The files with a member's current and accepted epochs. Each holds only a decimal number.
 ///
-/// A member appends the first entries of an epoch, syncs them, and then saves the epoch as current;
-/// it has saved it as accepted long before. So the log can be ahead of `currentEpoch`. A member
-/// that has an entry of an epoch has all that came before the epoch, so then that epoch is the
-/// current one. `acceptedEpoch` is never behind the log, unless the files and the log come from
+/// A member saves an epoch as accepted first. Later it appends and syncs the epoch's first entries,
+/// and only then saves the epoch as current, so the log can be ahead of `currentEpoch`. A log with
+/// an entry of an epoch has the whole history before that epoch, so that epoch then counts as
+/// current. `acceptedEpoch` is never behind the log, unless the files and the log come from
 /// different servers or times.
 ///
 /// Apache's server starts on such a directory only if `currentEpoch.tmp` names the epoch to enter,
@@ -26,7 +26,7 @@ package struct Epochs: Hashable, Sendable {
 package enum EpochFiles {
     private static let current = "currentEpoch"
     static let accepted = "acceptedEpoch"
-    /// The epoch of the log, where that is later than the current one.
+    /// The file that holds the log's epoch while that is later than the current epoch.
     private static let announced = "currentEpoch.tmp"
     /// A marker file that distinguishes a member's directory, which must have epoch files, from a
     /// standalone server's.
@@ -34,10 +34,10 @@ package enum EpochFiles {
     /// `currentEpoch` comes first here, although it is raised after `acceptedEpoch`.
     package static let names = [current, accepted]
 
-    /// Enough for any number.
+    /// Enough bytes for any epoch number.
     private static let maximumByteCount = 32
 
-    /// The number in one of the files; nil if it is not there or holds none.
+    /// The epoch in the named file; nil if the file is missing or holds no number.
     package static func epoch<Files: FileSystem & ~Copyable>(
         _ name: String, in files: borrowing Files
     ) throws(StorageError) -> Int64? {
@@ -52,12 +52,12 @@ package enum EpochFiles {
     /// recreates missing files.
     ///
     /// Source: QuorumPeer.loadDataBase, ZooKeeper 3.9.5. Deviation: files that say -1, which Apache
-    /// writes for an empty database that it does not trust, count as missing as long as it is
-    /// empty.
+    /// writes for an empty database that it does not trust, count as missing as long as the
+    /// database is empty.
     ///
     /// - Parameter last: zero or less if the database is empty.
-    /// - Throws: `corrupt` if the files cannot belong to this log, `missing` if a member's are
-    ///   gone.
+    /// - Throws: `corrupt` if the files cannot belong to this log, `missing` if a member has lost
+    ///   its epoch files.
     package static func load<Files: FileSystem & ~Copyable>(
         last: Zxid, in files: borrowing Files
     ) throws(StorageError) -> Epochs {
@@ -97,9 +97,9 @@ package enum EpochFiles {
         )
     }
 
-    /// A standalone server that becomes a member has no epochs yet, and neither has a copy of some
-    /// server's logs and snapshots. A directory that was a member's before has lost them, which is
-    /// an error.
+    /// Throws if a member's directory has lost an epoch file. Missing files are fine for a
+    /// standalone server that becomes a member, or for a copy of another server's logs and
+    /// snapshots.
     private static func checkThatNoneIsLost<Files: FileSystem & ~Copyable>(
         _ name: String, _ files: borrowing Files
     ) throws(StorageError) {
@@ -126,7 +126,8 @@ package enum EpochFiles {
                     + "transactions up to \(last), which is epoch \(epoch): these files are inconsistent; "
                     + StorageError.remedy(joiningWithout: files.directory), file: Self.current)
         }
-        // Apache writes here what it is about to save, and may have been interrupted.
+        // Apache first writes the new epoch to this file, and may have been interrupted before the
+        // rename.
         let announced = try Self.epoch(announced, in: files) ?? epoch
         return (epoch...accepted).contains(announced) ? announced : epoch
     }
@@ -149,12 +150,12 @@ package enum EpochFiles {
 
     // MARK: Saving
 
-    /// Returns when both are durable, the accepted epoch before the current one. What the disk has
-    /// is never lowered: its current epoch may have been raised by `announce`.
+    /// Saves both epochs durably, the accepted epoch first. A stored epoch is never lowered:
+    /// `announce` may have raised the current epoch.
     ///
-    /// After an error it is not known what the files hold, and no other epochs than these may be
-    /// saved or reported. Source: QuorumPeer.writeLongToFile and AtomicFileOutputStream, ZooKeeper
-    /// 3.9.5, which do not sync the directory.
+    /// After an error the files' contents are unknown, and only these same epochs may be saved or
+    /// reported. Source: QuorumPeer.writeLongToFile and AtomicFileOutputStream, ZooKeeper 3.9.5,
+    /// which do not sync the directory.
     package static func save<Files: FileSystem & ~Copyable>(
         accepted: Int64, current: Int64, in files: inout Files
     ) throws(StorageError) {
@@ -169,13 +170,15 @@ package enum EpochFiles {
         }
     }
 
-    /// To be called before the first entry of an epoch is logged, or a snapshot of it gets its name, and
-    /// after everything before it is durable. Until the epoch is saved as current, the log is ahead.
+    /// Records that the log is about to enter an epoch. Call this once all earlier data is durable,
+    /// and before the epoch's first entry is logged or a snapshot from the epoch is renamed into
+    /// place. The log is then ahead until the epoch is saved as current.
     static func announce<Files: FileSystem & ~Copyable>(
         _ epoch: Int64, after last: Zxid, in files: inout Files
     ) throws(StorageError) {
         guard let current = try Self.epoch(current, in: files), current < epoch else { return }
-        // If the log is ahead already, it must not be taken for one that has the history of this epoch.
+        // If the log is already ahead of `currentEpoch`, save the log's epoch first, so that the
+        // log is not assumed to have the new epoch's history.
         try raise([Self.current: Int64(last.epoch)], in: &files)
         try files.replace(announced, with: "\(epoch)")
     }

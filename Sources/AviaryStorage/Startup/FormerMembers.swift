@@ -1,8 +1,8 @@
 import AviaryWire
 import Zab
 
-/// The members that a server knew when its data was set aside or restored. The file lies beside `myid`, in the
-/// format of `membership`. Even an empty one shows that the server had data.
+/// The members that a server knew when its data was set aside or restored. The file lies beside
+/// `myid`, in the format of `membership`. Even an empty file shows that the server had data.
 package struct FormerMembers: Sendable {
     package static let name = "former-members"
 
@@ -18,8 +18,9 @@ package struct FormerMembers: Sendable {
         members = try StoredMembership.load(from: dataDir, named: Self.name)
     }
 
-    /// The list that stands in for an outdated `zoo.cfg` of the same ensemble; nil if it is current, or another
-    /// ensemble's. It has no version, as if an operator had written it, so any list of a running ensemble overrules it.
+    /// The member list to use instead of an outdated `zoo.cfg` of the same ensemble; nil if
+    /// `zoo.cfg` is current, or belongs to another ensemble. The list has no version, as if an
+    /// operator had written it, so any running ensemble's list overrides it.
     package func replacing(_ listed: StoredMembership, discarding discarded: String?)
         -> StoredMembership?
     {

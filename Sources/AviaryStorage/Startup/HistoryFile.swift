@@ -6,7 +6,8 @@ package enum HistoryFile {
     package static let name = "history"
     private static let maximumByteCount = 128
 
-    /// Nil if the file is missing or corrupt: a missing id matches any.
+    /// Loads the history id; nil if the file is missing or corrupt. A missing id matches any
+    /// history.
     package static func load<Files: FileSystem & ~Copyable>(
         in files: borrowing Files
     ) throws(StorageError) -> HistoryID? {

@@ -11,15 +11,16 @@ package import AviaryWire
 /// ```
 ///
 /// An epoch's line has its number, its nonce, and the last transaction before it. The first line is
-/// written over in place now and then, and not synced: it is there twice, and if the two differ, only an epoch
-/// that they share holds. The checksum covers the epochs; earlier releases wrote none.
+/// periodically overwritten in place without an fsync, so it holds the commit point twice. If the
+/// two copies differ, only their epoch is trusted, and only if they agree on it. The checksum
+/// covers the epochs; earlier releases wrote no checksum.
 package enum LineageFile {
     package static let name = "lineage"
     /// Far more than `Lineage.maximumCount` lines need.
     private static let maximumByteCount = 16_384
 
-    /// Nil if the file is missing or malformed. Nothing is known then, as with a directory written
-    /// by Apache.
+    /// Loads the stored summary; nil if the file is missing or malformed. The history is then
+    /// unknown, as in a directory written by Apache.
     package static func load<Files: FileSystem & ~Copyable>(
         last: Zxid, named name: String = name, in files: borrowing Files
     ) throws(StorageError) -> LogSummary? {
@@ -68,7 +69,7 @@ package enum LineageFile {
         _ summary: LogSummary, named name: String = name, in files: inout Files
     ) throws(StorageError) {
         let epochs = text(of: summary.lineage)
-        // `note` holds the old one open.
+        // `note` keeps the old file open.
         try files.close(name)
         try files.replace(
             name, with: line(summary.committed) + "checksum \(checksum(of: epochs))\n" + epochs)

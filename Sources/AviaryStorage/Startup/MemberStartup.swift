@@ -15,7 +15,7 @@ package struct MemberStartup: Sendable {
         package var recovery: Recovery.Settings
         /// The members in the configuration files.
         package var listed: StoredMembership
-        /// What `data set-aside` or `restore` left beside `myid`; nil if they did not.
+        /// The member list that `data set-aside` or `restore` left beside `myid`, if any.
         package var former: FormerMembers?
         /// `reconfigEnabled`.
         package var mayReconfigure = false
@@ -26,7 +26,7 @@ package struct MemberStartup: Sendable {
         /// Whether the logs are compared with the lineage. Only a simulation turns this off.
         package var checksLineage = true
 
-        /// The seed of `recovery` is also that of a new history id.
+        /// The hash seed in `recovery` also seeds any new history id.
         package init(server: ServerID, listed: StoredMembership, recovery: Recovery.Settings) {
             self.server = server
             self.listed = listed
@@ -40,7 +40,7 @@ package struct MemberStartup: Sendable {
     package private(set) var recovered = QuorumPeer.Recovered(lastZxid: .zero)
     /// The members to start with.
     package private(set) var membership: StoredMembership
-    /// Nil unless the files are damaged.
+    /// The pending repair; nil unless the files are damaged.
     package private(set) var repair: Repair?
     /// Messages for the operator, in addition to `recovery.notes`.
     package private(set) var notes: [String] = []
@@ -85,7 +85,7 @@ package struct MemberStartup: Sendable {
         return try recover(snapshots: &files, logs: &logFiles)
     }
 
-    /// Decides as `recover` does, and changes no file.
+    /// Makes the same decisions as `recover`, without changing any file.
     package mutating func dryRun<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> DataTree {
@@ -233,8 +233,8 @@ package struct MemberStartup: Sendable {
             discarding: settings.discardedMembership, notes: &notes)
     }
 
-    /// The former members stand in for `zoo.cfg` until an ensemble has named others. They never let a member
-    /// without data serve alone.
+    /// The former members, which replace `zoo.cfg` until an ensemble supplies another list. They
+    /// are not used if they would let a member without data serve alone.
     private func formerMembers(_ stored: StoredMembership?, hasData: Bool) -> StoredMembership? {
         guard settings.mayReconfigure,
             let former = settings.former?.replacing(

@@ -7,7 +7,7 @@ package import Zab
 package struct MemberState: Sendable {
     private var membership: StoredMembership
     private var history: HistoryID?
-    /// Nil unless damaged files are being replaced.
+    /// The repair in progress; nil unless damaged files are being replaced.
     package private(set) var repair: Repair?
     private var recovery: Recovery.Settings
 
@@ -22,9 +22,9 @@ package struct MemberState: Sendable {
         self.recovery.historyLimit = 0
     }
 
-    /// Moves damaged files out of the way, unless that was done.
+    /// Moves damaged files aside, if not already done.
     ///
-    /// - Returns: where they are now.
+    /// - Returns: where the damaged files are now.
     package mutating func quarantine<Files: FileSystem & ~Copyable>(
         in store: inout SnapshotStore<Files>
     ) throws(StorageError) -> ReplacedFiles? {

@@ -3,8 +3,9 @@ package import AviaryWire
 
 /// The replacement of a member's damaged files by a leader's data.
 ///
-/// From the first change until the member has entered an epoch, the file `repairing` holds what it knew to be
-/// committed. A start in between finds that file, and begins the repair again.
+/// From the first change until the member has entered an epoch, the file `repairing` holds what the
+/// member knew to be committed. A restart during that time finds the file, and begins the repair
+/// again.
 package struct Repair: Sendable {
     package let cause: StorageError
     /// What the member knew to be committed.
@@ -14,7 +15,8 @@ package struct Repair: Sendable {
 
     package static let marker = "repairing"
 
-    /// Nil if the directory has never been a member's: then it may be the only copy.
+    /// Returns nil if the directory has never belonged to a member, since it may then hold the only
+    /// copy of the data.
     init?<Files: FileSystem & ~Copyable>(
         after cause: StorageError, recorded: LogSummary?, in files: borrowing Files,
         logs logFiles: borrowing Files
@@ -72,7 +74,7 @@ package struct Repair: Sendable {
 }
 
 extension ReplacedFiles {
-    /// Takes all logs and snapshots out of use, with the marker of an interrupted replacement.
+    /// Sets aside all logs and snapshots, and the marker of any interrupted replacement.
     @discardableResult
     package static func replaceAll<Files: FileSystem & ~Copyable>(
         _ files: inout Files, logs logFiles: inout Files
@@ -100,7 +102,8 @@ extension StorageError {
         return text + (text.count { $0 == "(" } > text.count { $0 == ")" } ? ")" : "")
     }
 
-    /// With advice that is safe for a member, if the files are a member's.
+    /// This error, with its advice replaced by advice that is safe for an ensemble member, if the
+    /// files belong to a member.
     package func advising<Files: FileSystem & ~Copyable>(for files: borrowing Files) -> StorageError
     {
         guard isDamage, (try? LineageFile.load(last: .zero, in: files)) != nil,

@@ -2,7 +2,7 @@ package import AviaryWire
 
 /// A member's data that a standalone server has used. That server keeps numbering transactions in
 /// the member's epoch, so its zxids collide with the ensemble's. The file `standalone` holds the
-/// last zxid before it began.
+/// last zxid before the standalone server started.
 package enum StandaloneInterlude {
     static let name = "standalone"
     private static let maximumByteCount = 32

@@ -31,7 +31,7 @@ package struct StoredMembership: Hashable, Sendable {
 
     package var latest: EnsembleConfiguration { proposed ?? committed }
 
-    /// Nil if the file is missing or damaged.
+    /// Loads the stored membership; nil if the file is missing or damaged.
     package static func load<Files: FileSystem & ~Copyable>(
         from files: borrowing Files, named name: String = name
     ) throws(StorageError) -> StoredMembership? {
@@ -65,10 +65,9 @@ package struct StoredMembership: Hashable, Sendable {
 extension StoredMembership {
     /// The members to start with: the configured ones, unless the data knows of a later reconfiguration.
     ///
-    /// - Parameters:
-    ///   - listed: the members in the configuration files.
-    ///   - logged: those in `/zookeeper/config`, which stand in for a file that is damaged or was never written.
-    ///   - committed: how far the log is known to be committed.
+    /// - Parameters: - listed: the members in the configuration files. - logged: the members in
+    ///   `/zookeeper/config`, used if the `membership` file is damaged or was never written. -
+    ///   committed: how far the log is known to be committed.
     package static func resolve(
         listed: StoredMembership, stored: StoredMembership?, logged: EnsembleConfiguration?,
         committed: Zxid, discarding discarded: String?, notes: inout [String]
