@@ -12,7 +12,7 @@ package struct QuotaText: Hashable, Sendable {
         self.bytes = bytes
     }
 
-    /// Nil if the text is malformed.
+    /// Parses the text; returns nil if it is malformed.
     package init?(_ text: [UInt8]) {
         let separators: Set<UInt8> = [UInt8(ascii: ","), UInt8(ascii: ";")]
         for item in text.split(whereSeparator: separators.contains) {

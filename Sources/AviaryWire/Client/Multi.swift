@@ -70,7 +70,7 @@ package struct MultiRequest: WireRecord, Hashable {
         self.operations = operations
     }
 
-    /// - Throws: also for a list that mixes reads and writes, and for an unterminated one.
+    /// - Throws: if the list is malformed, mixes reads and writes, or is unterminated.
     package init(from reader: inout JuteReader) throws(WireError) {
         operations = []
         while true {

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// exists, getData, getChildren and getChildren2. The path is borrowed from the frame.
+/// The body of exists, getData, getChildren and getChildren2. The path is borrowed from the frame.
 package struct ReadRequest: ~Escapable {
     /// A null path is rejected; an empty one names the root.
     package let path: RawSpan
@@ -16,7 +16,7 @@ package struct ReadRequest: ~Escapable {
     }
 }
 
-/// getACL, sync, getAllChildrenNumber, getEphemerals: a path, which may be null.
+/// The body of getACL, sync, getAllChildrenNumber and getEphemerals: a path, which may be null.
 package struct PathRequest: WireRecord, Hashable {
     package var path: ByteString?
 
@@ -33,7 +33,7 @@ package struct PathRequest: WireRecord, Hashable {
     }
 }
 
-/// create, create2, createContainer and, with a time to live, createTTL.
+/// The body of create, create2, createContainer and createTTL. Only createTTL has a time to live.
 package struct CreateRequest: WireRecord, Hashable {
     package var path: Path
     package var data: [UInt8]?
@@ -74,7 +74,7 @@ package struct CreateRequest: WireRecord, Hashable {
     }
 }
 
-/// delete and check.
+/// The body of delete and check.
 package struct VersionRequest: WireRecord, Hashable {
     package var path: Path
     /// -1 matches any version.

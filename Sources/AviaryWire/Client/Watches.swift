@@ -57,7 +57,7 @@ package struct SetWatchesRequest: WireRecord, Hashable {
     }
 }
 
-/// addWatch (`type` is the mode), checkWatches and removeWatches.
+/// The body of addWatch (where `type` is the mode), checkWatches and removeWatches.
 package struct WatchRequest: WireRecord, Hashable {
     package var path: Path
     package var type: Int32

@@ -5,7 +5,7 @@ package struct CreateBody: ~Escapable {
     package let data: RawSpan?
     package let acl: [ACL]?
     package let flags: Int32
-    /// Set only for createTTL.
+    /// The time to live, which only createTTL has.
     package let ttlMilliseconds: Int64?
 
     @_lifetime(copy reader)

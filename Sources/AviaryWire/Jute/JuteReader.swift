@@ -100,7 +100,7 @@
         bytes.extracting(range)
     }
 
-    /// Returns nil for a nil range.
+    /// The bytes of an optional range; nil if the range is nil.
     @_lifetime(copy self)
     @inlinable package func span(_ range: Range<Int>?) -> RawSpan? {
         if let range { span(range) } else { nil }
@@ -132,7 +132,7 @@ extension [UInt8] {
         self = unsafe bytes.withUnsafeBytes { unsafe [UInt8]($0) }
     }
 
-    /// Returns nil for nil, which represents null.
+    /// Copies nullable bytes; returns nil if `bytes` is nil.
     package init?(copying bytes: RawSpan?) {
         guard let bytes else { return nil }
         self.init(copying: bytes)

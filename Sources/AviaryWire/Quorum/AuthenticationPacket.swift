@@ -39,7 +39,7 @@ package struct AuthenticationPacket: Hashable, Sendable {
         let code = try reader.readInt()
         guard let status = Status(rawValue: code) else { throw .unknownType(code) }
         let length = try reader.readInt()
-        // A server that has nothing to prove sends no token.
+        // A server that does not authenticate sends no token.
         guard length >= -1, length <= longestToken else { throw .lengthOutOfBounds(length) }
         guard length > 0 else { return (AuthenticationPacket(status), headLength) }
         guard reader.remaining >= Int(length) else { return nil }

@@ -17,7 +17,7 @@ package struct InitialMessage: Hashable, Sendable {
 
     package var form: Form
     package var server: ServerID
-    /// Each as `host:port`, the host of an IPv6 address in brackets.
+    /// The sender's election addresses, each as `host:port`, with IPv6 hosts in brackets.
     package var addresses: [ByteString]
 
     package init(server: ServerID, addresses: [ByteString], sendsAll: Bool) {
@@ -71,7 +71,8 @@ package struct InitialMessage: Hashable, Sendable {
         self.addresses = addresses
     }
 
-    /// To be sent in one piece: older receivers read the address with a single call.
+    /// Encodes the message, which must be sent in one write: older receivers read the address with
+    /// a single call.
     package func write(to buffer: inout ByteBuffer) {
         switch form {
         case .bare:

@@ -33,7 +33,7 @@ package enum LeaderMessage: Hashable, Sendable {
     case confirm(round: Int64)
     /// The learner's tree differs from the quorum's, and has to be replaced.
     case digestMismatch
-    /// Returns a learner's `echo`, after everything that was sent to it before.
+    /// Returns a learner's `echo`, queued behind all earlier messages to that learner.
     case echo(Int64)
     /// A packet type that a learner does not handle.
     case unknown(type: Int32)
@@ -96,7 +96,7 @@ package enum LeaderMessage: Hashable, Sendable {
         }
     }
 
-    /// Nil for messages that are written directly, and for `unknown`.
+    /// The message as a packet; nil for messages that are written directly, and for `unknown`.
     private var packet: QuorumPacket? {
         switch self {
         case .leaderInfo(let epoch, let version, let summary):

@@ -7,11 +7,11 @@ package struct LearnerInfo: WireRecord, Hashable {
     package static let currentProtocol: Int32 = 0x1_0000
 
     package var server: ServerID
-    /// Nil in the oldest form.
+    /// The learner's protocol version; nil in the oldest format.
     package var protocolVersion: Int32?
-    /// Of the configuration the learner has committed. Nil in forms before 3.5.
+    /// The version of the learner's committed configuration; nil in formats before 3.5.
     package var configurationVersion: Zxid?
-    /// Nil from a server that sends none.
+    /// The learner's log summary; nil if the learner sent none.
     package var summary: LogSummary?
 
     package init(server: ServerID, configurationVersion: Zxid, summary: LogSummary? = nil) {
@@ -65,7 +65,7 @@ package struct SessionTouch: Hashable, Sendable {
 package struct ForwardedRequest: Hashable, Sendable {
     package var session: SessionID
     package var cxid: Int32
-    /// As received; it need not be a known `OpCode`.
+    /// The raw op code, which need not be a known `OpCode`.
     package var type: Int32
     /// The connection's identities. Nil for a request that the server itself originates.
     package var identities: [Identity]?

@@ -7,8 +7,8 @@ package enum LearnerMessage: Hashable, Sendable {
     /// The first packet of a follower; the zxid is its accepted epoch with a counter of zero.
     indirect case followerInfo(LearnerInfo?, accepted: Zxid)
     indirect case observerInfo(LearnerInfo?, accepted: Zxid)
-    /// The last zxid of the learner's log. A current epoch of -1 means that the epoch had been
-    /// accepted before, and is not accepted once more.
+    /// The learner's reply to LEADERINFO, with the last zxid of its log. A current epoch of -1
+    /// means that the learner had already accepted the new epoch, so this is not a fresh promise.
     case ackEpoch(lastZxid: Zxid, currentEpoch: Int32)
     /// Acknowledges `count` consecutive proposals, starting at this zxid. Each is a separate
     /// packet.
@@ -20,9 +20,11 @@ package enum LearnerMessage: Hashable, Sendable {
     case catchingUp(progress: Int64)
     /// The learner's tree does not match the digest of a transaction.
     case digestMismatch
-    /// The learner's time, which the leader returns: it shows how old the data on the link is.
+    /// The learner's clock reading, which the leader echoes back. The round trip shows how stale
+    /// the data on the link is.
     case echo(Int64)
-    /// The learner keeps an audit log, and has written the lines of its clients up to this transaction.
+    /// The learner keeps an audit log, and has written its clients' audit records up to this
+    /// transaction.
     case audited(Zxid, writer: Int64)
     /// A packet type that a leader does not handle.
     case unknown(type: Int32)
@@ -94,7 +96,7 @@ package enum LearnerMessage: Hashable, Sendable {
         }
     }
 
-    /// Nil for messages that are written directly, and for `unknown`.
+    /// The message as a packet; nil for messages that are written directly, and for `unknown`.
     private var packet: QuorumPacket? {
         switch self {
         case .followerInfo(let info, let accepted):
@@ -143,7 +145,7 @@ package enum LearnerMessage: Hashable, Sendable {
 }
 
 extension QuorumPacket {
-    /// Reads the data, which must be there; bytes that follow what is read are ignored.
+    /// Decodes the packet's data, which must not be null. Trailing bytes are ignored.
     func payload<Value>(
         _ read: (inout JuteReader) throws(WireError) -> Value
     ) throws(WireError) -> Value {

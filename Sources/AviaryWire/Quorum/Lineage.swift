@@ -1,12 +1,12 @@
 /// The epochs that a server's transactions come from.
 ///
 /// An epoch's number alone does not identify its leader: unrelated ensembles use the same numbers,
-/// and so may one whose disks were rolled back. So each of Aviary's leaders generates a random
-/// nonce for its epoch.
+/// and an ensemble whose disks were rolled back may reuse a number. So each of Aviary's leaders
+/// generates a random nonce for its epoch.
 package struct Lineage: Hashable, Sendable {
     package struct Epoch: Hashable, Sendable {
         package let number: Int64
-        /// 0 if its leader generates none, like Apache's.
+        /// The epoch's nonce; 0 if its leader generated none, as Apache leaders do not.
         package let nonce: UInt64
         /// The last transaction of earlier epochs.
         package let base: Zxid
@@ -17,17 +17,18 @@ package struct Lineage: Hashable, Sendable {
             self.base = base
         }
 
-        /// Makes a nonce of a random number. It avoids 0, and a prefix by which earlier releases flag an epoch.
+        /// Turns a random number into a nonce, avoiding 0 and a prefix that earlier releases use to
+        /// flag an epoch.
         package static func nonce(_ number: UInt64) -> UInt64 {
             number >> 48 == 0xd0b7 ? ~number : max(1, number)
         }
     }
 
-    /// In ascending order. Earlier epochs are unknown, unless the first has no transactions before
-    /// it.
+    /// The epochs, in ascending order. Epochs before the first are unknown, unless no transaction
+    /// precedes the first.
     package private(set) var epochs: [Epoch] = []
 
-    /// The first epoch and the latest ones are kept.
+    /// The maximum number of epochs kept: the first epoch and the most recent ones.
     package static let maximumCount = 64
 
     package init() {}

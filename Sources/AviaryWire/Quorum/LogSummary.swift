@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Identifies the history of one ensemble, from its founding or restoration on.
+/// Identifies the history of one ensemble, from the time it was bootstrapped or restored.
 package struct HistoryID: Hashable, Sendable {
     package let value: UInt64
     /// The epoch whose leader generated the id, which may never have been established; 0 if a tool
@@ -20,7 +20,8 @@ package struct LogSummary: Hashable, Sendable {
     /// Whether the sender's data is known to be complete; see docs/protocol.md.
     package enum Standing: Int32, Sendable {
         case complete, recovering
-        /// Recovering, with files that may hold the only copy of something.
+        /// The sender is recovering, and its damaged files may hold the only copy of some
+        /// transactions.
         case damaged
     }
 
@@ -41,14 +42,16 @@ package struct LogSummary: Hashable, Sendable {
     package var lineage: Lineage
     /// The end of the log.
     package var last: Zxid
-    /// Everything up to here is known to be committed.
+    /// All transactions up to this zxid are known to be committed.
     package var committed: Zxid
-    /// The sender's `leaderTimeout` in milliseconds. By announcing it, a server promises to stop leading that
-    /// soon after it loses its quorum, and that it understands Aviary's own packets. Nil from earlier releases.
+    /// The sender's `leaderTimeout` in milliseconds; nil from earlier releases. A server that
+    /// announces it promises to stop leading within that time after losing its quorum, and
+    /// understands Aviary's own packets.
     package var leaderTimeout: Int64?
-    /// Nil from releases that know no history ids. Sent only with a `leaderTimeout`.
+    /// The sender's status; nil from releases that predate history ids. Sent only with a
+    /// `leaderTimeout`.
     package var status: Status?
-    /// Sent only with a `status`.
+    /// The sender's history id. Sent only with a `status`.
     package var history: HistoryID?
 
     package init(lineage: Lineage = Lineage(), last: Zxid, committed: Zxid) {
@@ -61,10 +64,11 @@ package struct LogSummary: Hashable, Sendable {
 // MARK: - On the wire
 
 extension LogSummary {
-    /// Distinguishes it from what a later version of ZooKeeper may put in this place.
+    /// Distinguishes a summary from fields that a later ZooKeeper version may append here.
     private static let magic: Int64 = 0x4156_5041_5354_3031
 
-    /// Nil if the record ends here, or continues with something else.
+    /// Reads the summary after a record's standard fields; nil if the record ends there, or
+    /// continues with other data.
     init?(following reader: inout JuteReader) throws(WireError) {
         guard reader.remaining >= 8, try reader.readLong() == Self.magic else { return nil }
         self.init(last: Zxid(try reader.readLong()), committed: Zxid(try reader.readLong()))

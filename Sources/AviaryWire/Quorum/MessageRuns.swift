@@ -1,6 +1,6 @@
 /// Coalesces the commits in one socket read, so that they take one step.
 ///
-/// They are delivered after the proposals that arrived between and after them. That is safe,
+/// The commits are delivered after the proposals that arrived between and after them. That is safe,
 /// because a commit refers only to earlier proposals.
 package struct CommitRun: Sendable {
     private var first = Zxid.none
@@ -26,7 +26,7 @@ package struct CommitRun: Sendable {
         }
     }
 
-    /// To be called when there is no more to read for now.
+    /// Delivers the commits that were held back. Call this at the end of each socket read.
     package mutating func end(_ deliver: (LeaderMessage) -> Void) {
         guard count > 0 else { return }
         deliver(.commit(first, count: count))

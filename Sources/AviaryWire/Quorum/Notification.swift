@@ -24,7 +24,7 @@ package struct Notification: WireRecord, Hashable {
     package var electionEpoch: Int64
     /// The epoch of the proposed leader.
     package var peerEpoch: Int64
-    /// 0 in the two forms that have no version.
+    /// The message format's version; 0 in the two formats that have no version field.
     package var version: Int32
     /// The last committed configuration; from version 2 on.
     package var configuration: ByteString?

@@ -27,7 +27,8 @@ package struct PacketBuffer: Sendable {
     /// Parses a leader's messages and coalesces commits. It stops at a `snap`, which a snapshot
     /// stream follows.
     ///
-    /// - Throws: at the first packet that cannot be read; those before it are taken.
+    /// - Throws: at the first packet that cannot be read; earlier packets are still consumed and
+    ///   delivered.
     package mutating func takeMessages(
         _ decoder: QuorumPacketDecoder, into messages: inout [LeaderMessage]
     ) throws(WireError) {
@@ -46,7 +47,8 @@ package struct PacketBuffer: Sendable {
     /// In each list the ACKs come first. A leader commits within the step but processes requests
     /// only after it, so an ACK that follows a sync would otherwise be reordered with that sync.
     ///
-    /// - Throws: at the first packet that cannot be read; those before it are taken.
+    /// - Throws: at the first packet that cannot be read; earlier packets are still consumed and
+    ///   delivered.
     package mutating func takeMessages(
         _ decoder: QuorumPacketDecoder, atMost limit: Int = .max,
         into lists: inout [[LearnerMessage]]
@@ -69,7 +71,7 @@ package struct PacketBuffer: Sendable {
         }
     }
 
-    /// Parses packets until no complete one is left, or `take` returns false.
+    /// Parses packets until no complete packet is left, or `take` returns false.
     @inline(__always)
     private mutating func takePackets(
         _ decoder: QuorumPacketDecoder, atMost limit: Int = .max,

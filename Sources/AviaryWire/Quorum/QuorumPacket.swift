@@ -5,10 +5,10 @@ package import NIOCore
 ///
 /// Source: `QuorumPacket` of zookeeper.jute, 3.9.5.
 package struct QuorumPacket: Hashable, Sendable {
-    /// As received; it need not be a known `Kind`.
+    /// The raw packet type, which need not be a known `Kind`.
     package var type: Int32
     package var zxid: Zxid
-    /// Null and empty are not the same: a learner's answer to a ping has an empty one.
+    /// The payload. Null and empty differ: a learner's reply to a ping has an empty payload.
     package var data: ByteBuffer?
     /// The client's identities; in requests only.
     package var identities: [Identity]?
@@ -43,7 +43,7 @@ package struct QuorumPacket: Hashable, Sendable {
         case leaderInfo = 17
         case ackEpoch = 18
         case informAndActivate = 19
-        // Aviary's own, sent only to servers that announce `LogSummary.leaderTimeout`.
+        // Aviary's own packet types, sent only to servers that announce `LogSummary.leaderTimeout`.
         case catchingUp = 0x4156_0001
         case digestMismatch = 0x4156_0002
         case echo = 0x4156_0003
@@ -52,7 +52,7 @@ package struct QuorumPacket: Hashable, Sendable {
 
     package var kind: Kind? { Kind(rawValue: type) }
 
-    /// Its data is a slice that retains the whole buffer.
+    /// Creates a packet whose data is a slice of `buffer`, and so retains the whole buffer.
     package init(
         _ layout: PacketLayout, in buffer: ByteBuffer, _ memo: inout IdentityMemo
     ) throws(WireError) {
@@ -93,7 +93,7 @@ package struct QuorumPacket: Hashable, Sendable {
 
     private static let packetsAtOnce = 256
 
-    /// A packet without identities.
+    /// Writes a packet without identities.
     static func write(_ kind: Kind, _ zxid: Zxid, data: RawSpan, to buffer: inout ByteBuffer) {
         buffer.writeFields(byteCount: emptyByteCount + data.byteCount) {
             write(kind, zxid, data: data, to: &$0)
@@ -131,7 +131,7 @@ package struct QuorumPacket: Hashable, Sendable {
         }
     }
 
-    /// Type, zxid, and the two lengths.
+    /// The size of an empty packet: type, zxid, and the two length fields.
     private static let emptyByteCount = 20
 }
 

@@ -5,17 +5,17 @@ package struct PacketLayout: Sendable {
     /// See `QuorumPacket`.
     package let type: Int32
     package let zxid: Zxid
-    /// Nil for null.
+    /// The range of the payload; nil if the payload is null.
     let data: Range<Int>?
-    /// Includes their count.
+    /// The range of the identities, including their count.
     let identities: Range<Int>
     /// The offset just past the packet.
     package let end: Int
 
-    /// Type and zxid.
+    /// The size of the type and zxid fields.
     fileprivate static let headByteCount = 12
 
-    /// - Precondition: the packet is all there.
+    /// - Precondition: `bytes` contains the whole packet.
     fileprivate init(in bytes: RawSpan, start: Int, data: Int, identities: Int, end: Int) {
         let rawType = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: start, as: Int32.self)
         type = Int32(bigEndian: rawType)
@@ -50,7 +50,8 @@ package struct QuorumPacketDecoder: Sendable {
     /// Source: `BinaryInputArchive.maxBuffer` and `extraMaxBuffer`, ZooKeeper 3.9.5.
     package static let defaultMaximumLength = 2_097_150
 
-    /// More than any client has. Together, the identities are also limited to `maximumLength`.
+    /// A limit above any real client's number of identities. Their total size is also limited to
+    /// `maximumLength`.
     private static let maximumIdentities = 1024
 
     package init(maximumLength: Int = defaultMaximumLength) {
@@ -59,8 +60,7 @@ package struct QuorumPacketDecoder: Sendable {
 
     /// Where the next packet is, or nil if it has not all arrived.
     ///
-    /// - Throws: as soon as a length that cannot be accepted is seen, before the bytes that it
-    ///   counts are there.
+    /// - Throws: as soon as an invalid length is seen, without waiting for the payload.
     package func nextPacket(
         in bytes: RawSpan, from start: Int
     ) throws(WireError) -> PacketLayout? {
@@ -82,7 +82,7 @@ package struct QuorumPacketDecoder: Sendable {
             in: bytes, start: start, data: data, identities: identities, end: position)
     }
 
-    /// Moves past a length and its bytes. False if they are not all there.
+    /// Skips a length-prefixed buffer. Returns false if it has not fully arrived.
     private func skipBuffer(in bytes: RawSpan, _ position: inout Int) throws(WireError) -> Bool {
         guard let length = int(in: bytes, at: position) else { return false }
         guard length >= -1, Int(length) <= maximumLength else { throw .lengthOutOfBounds(length) }

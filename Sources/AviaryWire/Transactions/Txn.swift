@@ -1,7 +1,8 @@
 /// The body of a transaction, fully resolved when it was prepared.
 package enum Txn: Hashable, Sendable {
     case createSession(timeoutMilliseconds: Int32)
-    /// Nil if the server did not log the list, which means all of the session's ephemerals.
+    /// `ephemerals` is nil if the server did not log the list; all of the session's ephemerals are
+    /// then deleted.
     case closeSession(ephemerals: [Path]?)
     case create(CreateTxn)
     /// delete and deleteContainer.

@@ -70,7 +70,7 @@ public struct ACL: WireRecord, Hashable, Sendable {
         Self.minimumByteCount + identity.scheme.bytes.count + identity.id.bytes.count
     }
 
-    /// Nil for a null list.
+    /// Reads an ACL list; nil if the list is null.
     package static func readList(from reader: inout JuteReader) throws(WireError) -> [ACL]? {
         // Fast path: nearly every node has this ACL, so share one array.
         if startsWithOpenToAll(reader) {

@@ -1,4 +1,4 @@
-/// RFC 4648, section 4, with padding.
+/// Base64 as in RFC 4648, section 4, with padding.
 package enum Base64 {
     private static let alphabet = [UInt8](
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
@@ -17,7 +17,7 @@ package enum Base64 {
         return ByteString(text)
     }
 
-    /// Nil if it is not base64 with its padding.
+    /// Decodes the text; nil if it is not valid, padded base64.
     package static func decode(_ text: String) -> [UInt8]? {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(text.utf8.count / 4 * 3)

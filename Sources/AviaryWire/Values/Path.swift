@@ -16,7 +16,7 @@ public struct Path: Hashable, Comparable, Sendable, ExpressibleByStringInterpola
         self.bytes = [UInt8](string.utf8)
     }
 
-    /// From the wire, each malformed part replaced by U+FFFD.
+    /// Creates a path from wire bytes, replacing each malformed UTF-8 sequence with U+FFFD.
     package init(repairing bytes: RawSpan) {
         self.bytes = ByteString(repairing: [UInt8](copying: bytes)).bytes
     }
@@ -33,7 +33,7 @@ public struct Path: Hashable, Comparable, Sendable, ExpressibleByStringInterpola
     /// is no slash.
     package var parentLength: Int? { bytes.raw.parentLength }
 
-    /// Nil if there is no slash; the root is its own parent.
+    /// The parent's path; nil if this path has no slash. The root is its own parent.
     public var parent: Path? {
         guard let length = parentLength else { return nil }
         return length == 0 ? .root : Path([UInt8](bytes[..<length]))

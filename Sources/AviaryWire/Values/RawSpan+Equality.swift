@@ -22,7 +22,7 @@ extension RawSpan {
         return agrees(with: other, at: count - 8, as: UInt64.self)
     }
 
-    /// - Precondition: both have a whole word at the offset.
+    /// - Precondition: both spans have a whole word at the offset.
     @inlinable @inline(__always)
     func agrees<Word: BitwiseCopyable & Equatable>(
         with other: RawSpan, at offset: Int, as type: Word.Type

@@ -70,7 +70,7 @@ extension RawSpan {
         }
     }
 
-    /// May give false negatives.
+    /// Whether every byte is printable ASCII. May give false negatives.
     private var hasOnlyPrintableASCII: Bool {
         if byteCount < 8 {
             for offset in 0..<byteCount where !(0x20..<0x7f).contains(byte(at: offset)) {

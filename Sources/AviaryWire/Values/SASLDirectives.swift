@@ -2,7 +2,8 @@
 ///
 /// Source: RFC 2831, section 7.1.
 package enum SASLDirectives {
-    /// Nil if the token is malformed or repeats a directive. Names are lowercased.
+    /// Parses a token into its directives, with lowercased names; nil if the token is malformed or
+    /// repeats a directive.
     package static func read(_ token: [UInt8]) -> [String: [UInt8]]? {
         var values: [String: [UInt8]] = [:]
         var rest = token[...]

@@ -12,8 +12,8 @@ public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var counter: UInt32 { UInt32(truncatingIfNeeded: rawValue) }
     public var next: Zxid { Zxid(rawValue &+ 1) }
 
-    /// A clock-derived epoch for a new history, whose clients may have seen an unknown amount of an
-    /// older one. It increases every ten minutes from 2026, which outpaces elections and keeps
+    /// A clock-derived epoch for a new history, whose clients may have seen an unknown part of an
+    /// older history. It increases every ten minutes from 2026, which outpaces elections and keeps
     /// zxids below 2^53 (exact as doubles) until 2065. A history that is already beyond that range
     /// keeps the formula that put it there: minutes since 2020.
     ///
@@ -34,7 +34,7 @@ public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
 
     public var description: String { "0x" + hexadecimal }
 
-    /// As in file names: no prefix, no leading zeros.
+    /// The zxid in hexadecimal, as in file names: no prefix, no leading zeros.
     public var hexadecimal: String { String(UInt64(bitPattern: rawValue), radix: 16) }
 
     // MARK: Order within and across epochs
@@ -69,13 +69,13 @@ public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
 
     /// Marks a packet that has no zxid.
     package static let none = Zxid(-1)
-    /// Reported as a learner's last zxid, it makes any leader send a snapshot. Unlike `none`, the
-    /// learner still counts towards the quorum.
+    /// A last zxid that a learner reports to make any leader send a snapshot. Unlike with `none`,
+    /// the learner still counts towards the quorum.
     package static let beforeAll = Zxid(-2)
 
     /// The zxid of the ping for `LeaderMessage.confirm`, and of its answer.
     package init(round: Int64) { self.init(.min + round) }
 
-    /// Nil unless this zxid encodes a confirmation round.
+    /// The confirmation round that this zxid encodes; nil for any other zxid.
     package var round: Int64? { self < .beforeAll ? rawValue - .min : nil }
 }
