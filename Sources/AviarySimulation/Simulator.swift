@@ -97,7 +97,7 @@ package final class Simulator {
         clients = (0..<knobs.clients).map { SimulatedClient($0, knobs, seed: self.random.next()) }
     }
 
-    /// Runs with faults and then without, and checks all the way.
+    /// Runs with faults and then without, checking the invariants throughout.
     package func run() -> SimulationOutcome {
         if knobs.grows { beginGrown() }
         for index in members.indices {

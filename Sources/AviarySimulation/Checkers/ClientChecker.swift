@@ -5,7 +5,7 @@ struct ClientChecker {
     private(set) var violation: Violation?
     /// The highest zxid of a write that was answered.
     private(set) var lastWritten = Zxid.zero
-    /// Sessions whose end was proposed.
+    /// Sessions for which a closeSession was proposed.
     private var ended: Set<SessionID> = []
 
     mutating func wrote(_ zxid: Zxid) { lastWritten = max(lastWritten, zxid) }

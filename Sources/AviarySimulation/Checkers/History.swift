@@ -27,7 +27,7 @@ struct History {
         return count > 0 ? entries[count - 1].place : .start
     }
 
-    /// - Returns: the invariant that committing it violates, if any, and why.
+    /// - Returns: the invariant that committing the transaction violates, if any, and why.
     mutating func commit(_ transaction: LogEntry, at place: Ledger.Place) -> TreeModel.Objection? {
         entries.append(Entry(place: place, transaction: transaction))
         return model.apply(transaction)

@@ -17,7 +17,7 @@ struct Ledger {
         let zxid: Zxid
         /// The hash of the transaction's bytes.
         let hash: UInt64
-        /// Nil if no leader has proposed it at this place.
+        /// The transaction's bytes; nil if no leader has proposed it at this place.
         let proposal: ByteBuffer?
         let previous: Place
         /// How many transactions there are up to this one.
@@ -50,7 +50,7 @@ struct Ledger {
 
     /// Imports a history from another ledger.
     ///
-    /// - Returns: where it ends here.
+    /// - Returns: the end of that history in this ledger.
     mutating func adopt(_ end: Place, of other: Ledger) -> Place {
         var entries: [Entry] = []
         var place = end
@@ -60,7 +60,7 @@ struct Ledger {
         }
         for entry in entries.reversed() {
             guard let proposal = entry.proposal else { break }
-            // It may have been imported before.
+            // The entry may have been imported before.
             if proposed[entry.hash].map({ self[$0].previous == place }) != true {
                 propose(entry.zxid, proposal, after: place)
             }

@@ -3,8 +3,8 @@ import NIOCore
 import Zab
 
 /// Replaced disks and their permitted consequences. A leader may lack a committed transaction only
-/// for one of the reasons in `Loss`. Then there are two histories, and no server may go from one to
-/// the other by itself.
+/// for one of the reasons in `Loss`. The history has then forked, and no server may switch forks
+/// without an operator.
 extension ProtocolChecker {
     /// Why a committed transaction may be missing; see "Assumptions" in docs/protocol.md.
     enum Loss {
@@ -18,7 +18,8 @@ extension ProtocolChecker {
         case rollback
     }
 
-    /// Whether something has happened after which two leaders may have the same epoch, or different logs.
+    /// Whether a fault has occurred that allows two leaders to share an epoch, or to have diverged
+    /// logs.
     var mayHaveForked: Bool { hadRollback || hadLostQuorum }
 
     /// - Parameter replica: the contents of the new disk.
@@ -28,7 +29,7 @@ extension ProtocolChecker {
         mayLoseData(member)
     }
 
-    /// A member's files were changed, and it has not served since.
+    /// Records that a member's files were changed. It counts as recovering until it serves again.
     mutating func mayLoseData(_ member: Int) {
         replicas[member].isRecovering = true
         if isQuorum(voters.filter { replicas[$0].isRecovering }) { hadLostQuorum = true }
@@ -57,7 +58,8 @@ extension ProtocolChecker {
             && ledger.first(of: replicas[one].log) == ledger.first(of: replicas[other].log)
     }
 
-    /// Whether one of two members has what the other knows to be committed.
+    /// Whether two members' histories are compatible: one member's log has everything that the
+    /// other knows to be committed.
     func goTogether(_ one: Int, _ other: Int) -> Bool {
         if replicas[one].log == .start || replicas[other].log == .start { return true }
         return shareOrigin(one, other)
@@ -71,8 +73,8 @@ extension ProtocolChecker {
         return mayHaveForked && !ledger.holds(history.end, tree) && !ledger.holds(tree, history.end)
     }
 
-    /// Whether a history is part of an abandoned one, and not of the surviving one. A member that
-    /// does not know this yet may still deliver it.
+    /// Whether a history is a prefix of an abandoned history, and not of the surviving history. A
+    /// member that is unaware of the fork may still deliver it.
     func isGivenUp(_ end: Ledger.Place) -> Bool {
         !ledger.holds(history.end, end) && abandoned.contains { ledger.holds($0, end) }
     }
@@ -134,10 +136,10 @@ extension ProtocolChecker {
     // MARK: One disk
 
     /// Checks a member whose history is about to be replaced. Only an operator may discard
-    /// committed transactions; on a voter, that includes those that it does not know to be
-    /// committed.
+    /// committed transactions; on a voter, that includes transactions that the voter does not know
+    /// to be committed.
     ///
-    /// - Parameter log: its history before the replacement.
+    /// - Parameter log: the member's history before the replacement.
     mutating func checkSurvival(of log: Ledger.Place, in end: Ledger.Place, of member: Int) {
         let id = Knobs.id(of: member)
         let known = replicas[member].known

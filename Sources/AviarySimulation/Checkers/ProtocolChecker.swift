@@ -26,7 +26,8 @@ struct ProtocolChecker {
     var losses: [Loss] = []
     /// The ends of the abandoned histories.
     var abandoned: [Ledger.Place] = []
-    /// How often a rollback has let an epoch have a second leader, with whom those of the first conflict.
+    /// How often a rollback has given an epoch a second leader, whose history conflicts with the
+    /// first leader's.
     private var reusedEpochs = 0
     /// How often the history has forked.
     var forkCount: Int { losses.count + reusedEpochs }
@@ -48,7 +49,7 @@ struct ProtocolChecker {
         self.knobs = knobs
         mayLead = knobs.mayLead
         knowsLocalSessions = knobs.localSessions
-        // Its clock may be fast.
+        // Allow for a member's clock running fast.
         foundingWait =
             knobs.foundsWithAllVoters ? nil : min(knobs.initLimit * knobs.tick, 10_000_000) * 9 / 10
         history = History(TreeModel(knowsLocalSessions: knobs.localSessions))
@@ -65,7 +66,8 @@ struct ProtocolChecker {
 
     // MARK: Leaders
 
-    /// A quorum has accepted a leader's epoch, and is being synchronized: SYNCHRONIZATION.
+    /// Records that a quorum has accepted a leader's epoch and is being synchronized
+    /// (SYNCHRONIZATION).
     mutating func leads(_ epoch: UInt32, by member: Int) {
         if replicas[member].epoch == epoch { return }
         let id = Knobs.id(of: member)
@@ -86,10 +88,10 @@ struct ProtocolChecker {
 
     mutating func resigned(_ member: Int) { replicas[member].epoch = nil }
 
-    /// A quorum has a leader's history, which commits it: BROADCAST.
+    /// Records that a quorum has a leader's history, which is thereby committed (BROADCAST).
     mutating func established(_ epoch: UInt32, by member: Int) {
         leads(epoch, by: member)
-        // The event may be late, and a later epoch already established.
+        // The event may be late, so a later epoch may already be established.
         let log = replicas[member].log
         let isLate = epoch < history.last.epoch && ledger.holds(history.end, log)
         let earlier = mayHaveForked ? history.end : history.end(before: epoch)
@@ -139,7 +141,8 @@ struct ProtocolChecker {
         (replicas[member].damagedLog, replicas[member].emptySince) = (nil, nil)
     }
 
-    /// A member has begun to serve, in the latest history unless it has diverged.
+    /// Records that a member has begun to serve. Unless it has diverged, it is now on the latest
+    /// fork.
     mutating func joined(_ member: Int) {
         if !isAstray(member) { replicas[member].forksSeen = forkCount }
     }
@@ -174,7 +177,7 @@ struct ProtocolChecker {
             || count <= history.entries.count && history.entries[count - 1].place == place
     }
 
-    /// A transaction that nobody has delivered before, at least not at this place.
+    /// Commits a transaction that no member has delivered before at this place.
     private mutating func commit(_ place: Ledger.Place, by member: Int) {
         let entry = ledger[place]
         let id = Knobs.id(of: member)

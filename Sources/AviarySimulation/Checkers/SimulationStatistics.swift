@@ -40,11 +40,12 @@ package struct SimulationStatistics: Hashable, Sendable {
         case progressChecks
         /// Members whose data an operator sets aside, so that they can follow.
         case dataSetAside
-        /// Times that an operator had to do so.
+        /// How often an operator had to set data aside.
         case interventions
         /// Disks that were rolled back without a trace. The checkers excuse a loss after one.
         case rollbacks
-        /// Leaders that lacked a committed transaction, in all and for each `ProtocolChecker.Loss`.
+        /// Leaders that lacked a committed transaction, in total and for each
+        /// `ProtocolChecker.Loss`.
         case historiesGivenUp
         case lossesOfEveryCopy
         case lossesToOtherHistories
@@ -79,7 +80,7 @@ package struct SimulationStatistics: Hashable, Sendable {
 
         package var name: String { "\(self)" }
 
-        /// `sessions made` for `sessionsMade`.
+        /// The name as lowercase words, such as `sessions made` for `sessionsMade`.
         package var words: String {
             var words = ""
             for character in name {

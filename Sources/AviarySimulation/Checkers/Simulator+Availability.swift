@@ -67,8 +67,9 @@ extension Simulator {
             && !network.isCut(from: other, to: one, at: now)
     }
 
-    /// A leader that cannot reach a quorum has stopped serving, and so has a learner that hears nobody. A slow
-    /// link still delivers for a while after its sender has stopped.
+    /// Checks that a leader that cannot reach a quorum has stopped serving, as has a learner that
+    /// is cut off from all servers. A slow link still delivers for a while after its sender has
+    /// stopped.
     private func checkMinority() {
         for member in members where isServing(member) {
             let heard = members.filter {
@@ -93,7 +94,8 @@ extension Simulator {
         if availability.faults.contains(true) { statistics[.progressChecks] += 1 }
         let leading = members.first { $0.role == .leading && $0.pausedUntil == nil }
         let end = leading.map { checker.zxid(checker.replicas[$0.index].log) }
-        // Without a leader nothing is proposed, and a leader is what the majority waits for.
+        // Without a leader nothing is proposed, so the awaited progress is the election of a
+        // leader.
         if let awaited = availability.awaited,
             end.map({ checker.history.last < min($0, awaited.zxid) }) ?? true
         {
@@ -115,7 +117,8 @@ extension Simulator {
         }
     }
 
-    /// Voters of the current history, without faults and connected to each other, that are a quorum.
+    /// A quorum of voters that are on the current history, have no faults, and are connected to
+    /// each other; nil if there is none.
     private var healthyMajority: [Int]? {
         let healthy = checker.voters.filter { !faults(of: members[$0]).contains(true) }
         return healthy.lazy.map { center in healthy.filter { self.areConnected(center, $0) } }.first

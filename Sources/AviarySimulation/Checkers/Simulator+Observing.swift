@@ -32,7 +32,8 @@ extension Simulator {
     func observe(_ server: LiveServer, _ before: QuorumPeer.Role) {
         let role = server.core.role
         if role == .leading && before != .leading { establish(server) }
-        // What it applied before it stopped, in the same step, was committed.
+        // Transactions that the server applied in this step, before it stopped serving, were
+        // committed.
         checker.applied(upTo: server.last, by: server.member)
         if role == .looking && before == .looking { return }
         checker.serves(server.member, role != .looking)

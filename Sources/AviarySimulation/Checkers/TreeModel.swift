@@ -7,7 +7,7 @@ struct TreeModel {
     /// A node's state from one transaction on.
     struct Version {
         let zxid: Zxid
-        /// Nil: there is no node.
+        /// The node's state; nil if the node does not exist.
         var node: Node?
     }
 
@@ -84,7 +84,7 @@ struct TreeModel {
 
     typealias Objection = (Violation.Invariant, String)
 
-    /// - Returns: the invariant that committing it violates, if any, and why.
+    /// - Returns: the invariant that committing the transaction violates, if any, and why.
     mutating func apply(_ entry: LogEntry) -> Objection? {
         let header = entry.header
         if case .error = entry.txn { return nil }
@@ -124,7 +124,7 @@ struct TreeModel {
         } else {
             sessions[header.session] = header.cxid
         }
-        // The node is in no digest, and each server sets it for itself too.
+        // `/zookeeper/config` is excluded from digests, and each server also sets it locally.
         if header.type == .reconfig { return nil }
         return apply(entry.txn, header)
     }

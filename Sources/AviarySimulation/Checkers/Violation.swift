@@ -9,9 +9,9 @@ package struct Violation: Hashable, Sendable {
         case leadership2 = "Leadership2"
         /// Of any two servers' delivered sequences, one is a prefix of the other.
         case prefixConsistency = "PrefixConsistency"
-        /// Only what was proposed is delivered, and one thing under each zxid.
+        /// Only proposed transactions are delivered, and each zxid identifies only one transaction.
         case integrity = "Integrity"
-        /// Of two servers, one has delivered what the other has.
+        /// Of any two servers, one has delivered everything that the other has delivered.
         case agreement = "Agreement"
         /// A server that delivers a transaction has delivered all that others delivered before it.
         case totalOrder = "TotalOrder"
@@ -19,14 +19,15 @@ package struct Violation: Hashable, Sendable {
         case localPrimaryOrder = "LocalPrimaryOrder"
         /// Transactions of an earlier epoch are delivered before those of a later one.
         case globalPrimaryOrder = "GlobalPrimaryOrder"
-        /// A leader has delivered all of earlier epochs before it proposes.
+        /// A leader has delivered all transactions of earlier epochs before it proposes.
         case primaryIntegrity = "PrimaryIntegrity"
         /// No Aviary server receives an unexpected message.
         case shouldNotBeTriggered = "ShouldNotBeTriggered"
 
-        /// What a server knows to be committed stays on its disk as long as it has that disk.
+        /// Transactions that a server knows to be committed stay on its disk until the disk is
+        /// replaced.
         case committedSurvives = "CommittedSurvives"
-        /// No server yields to one of another history.
+        /// No leader steps down because of a server with a different history.
         case historiesStayApart = "HistoriesStayApart"
 
         // Disks and trees.
@@ -62,6 +63,6 @@ package struct Violation: Hashable, Sendable {
 
     package let invariant: Invariant
     package let detail: String
-    /// When, in simulated microseconds.
+    /// When the violation occurred, in simulated microseconds.
     package let time: Int64
 }

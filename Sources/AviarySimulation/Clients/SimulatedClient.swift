@@ -11,7 +11,7 @@ final class SimulatedClient {
         /// The connect request has been sent.
         case greeting
         case established
-        /// It has closed its session, and waits for the answer.
+        /// The client has sent closeSession, and is waiting for the reply.
         case closing
     }
 
@@ -21,7 +21,8 @@ final class SimulatedClient {
     var phase = Phase.disconnected
     var wire: Wire?
     var session = SessionID.none
-    /// Whether it accepts a read-only server, and whether it is connected to one now.
+    /// Whether the client accepts a read-only server, and whether it is connected to such a server
+    /// now.
     let takesReadOnly: Bool
     var isReadOnly = false
     /// The session was local when the client tried to resume it, so it may be refused even if it is
@@ -161,7 +162,7 @@ struct WatchList {
 
     subscript(path: Path) -> Watch? { all.first { $0.path == path } }
 
-    /// An existing watch is kept, with the earlier `since`.
+    /// Adds a watch. If the path is already watched, the earlier `since` is kept.
     mutating func add(_ path: Path, since: Zxid, isForCreation: Bool) {
         if let index = all.firstIndex(where: { $0.path == path }) {
             all[index].since = min(all[index].since, since)

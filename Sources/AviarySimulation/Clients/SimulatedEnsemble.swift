@@ -13,9 +13,9 @@ package final class SimulatedEnsemble {
         /// The server loses power, and restarts within a few seconds.
         case crash(server: Int)
         case pause(server: Int)
-        /// The server reaches no other server, but still its clients.
+        /// The server is cut off from the other servers, but not from its clients.
         case partition(server: Int)
-        /// The server reaches nobody.
+        /// The server is cut off from all servers and clients.
         case unplug(server: Int)
         case delayRequests(client: Int)
         case delayReplies(client: Int)
@@ -103,7 +103,8 @@ package final class SimulatedEnsemble {
         }
     }
 
-    /// Runs `body` at the timeline's time, and schedules the simulator's next event there.
+    /// Runs `body` at the timeline's time, and schedules the simulator's next event on the
+    /// timeline.
     fileprivate func enter(_ body: () -> Void) {
         simulator.now = timeline.now
         body()
@@ -125,7 +126,7 @@ package final class SimulatedEnsemble {
         }
 
         package let server: Int
-        /// Must not call back into the ensemble.
+        /// Receives the connection's events. It must not call back into the ensemble.
         package var handler: ((Event) -> Void)?
         fileprivate var wire: Wire?
         private weak let ensemble: SimulatedEnsemble?

@@ -95,7 +95,7 @@ package final class StandaloneServer {
 
     // MARK: Faults
 
-    /// Breaks all connections to an address, and lets nobody connect to it until then.
+    /// Breaks all connections to an address, and rejects new connections until `end`.
     package func takeDown(_ address: Int, until end: Int64) {
         downUntil[address] = max(downUntil[address], end)
         for link in links.values.sorted(by: { $0.id.slot < $1.id.slot })
@@ -206,7 +206,7 @@ package final class ClientLink {
     package var lost: () -> Void = {}
     package var up = Way()
     package var down = Way()
-    /// Neither side has closed it.
+    /// Whether neither side has closed the connection.
     package fileprivate(set) var isOpen = true
     fileprivate var isCut = false
     fileprivate let id: ConnectionID

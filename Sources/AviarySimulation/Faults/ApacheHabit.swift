@@ -1,5 +1,5 @@
-/// Behaviours of Apache's servers that Aviary's do not have. Ensembles may be mixed, so some seeds
-/// make all members imitate them; see `Simulator+Apache.swift`.
+/// Behaviours of Apache servers that Aviary servers do not share. Ensembles may be mixed, so some
+/// seeds make all members imitate these behaviours; see `Simulator+Apache.swift`.
 enum ApacheHabit: String, CaseIterable {
     /// A leader's port is closed until the election has ended, and a while longer.
     case listensLate
@@ -11,7 +11,7 @@ enum ApacheHabit: String, CaseIterable {
     /// A snapshot is newer than its announced zxid, and transactions that it contains are sent
     /// again.
     case sendsLateSnapshots
-    /// A leader disconnects a follower that leaves an acknowledgement out.
+    /// A leader disconnects a follower that skips an ACK.
     case countsAcknowledgements
 
     /// The habits that Aviary tolerates, from which seeds choose.

@@ -11,8 +11,8 @@ extension Simulator {
     /// Whether a server refuses quorum connections until it leads.
     var hasClosedPorts: Bool { has(.listensLate) }
 
-    /// Source: FastLeaderElection.lookForLeader, which waits for better votes, and only then the
-    /// constructor of Leader, ZooKeeper 3.9.5.
+    /// Opens the quorum port after a delay. Source: FastLeaderElection.lookForLeader, which waits
+    /// for better votes before Leader's constructor opens the port, ZooKeeper 3.9.5.
     func listenLate(_ server: LiveServer) {
         let time = now + knobs.tick / 4 + upTo(knobs.tick)
         server.listensAt = time
@@ -21,8 +21,8 @@ extension Simulator {
 
     /// The transactions that are sent again after a fuzzy snapshot.
     ///
-    /// Source: LearnerHandler.syncFollower, which begins to forward, and run, which reads the last
-    /// zxid and then the tree, one after the other while transactions go on, ZooKeeper 3.9.5.
+    /// Source: LearnerHandler.syncFollower and run, ZooKeeper 3.9.5. They start forwarding, read
+    /// the last zxid, and then read the tree, while transactions keep being committed.
     ///
     /// - Parameter zxid: the tree's zxid on input; the snapshot's announced zxid on return.
     func repeated(
@@ -38,7 +38,8 @@ extension Simulator {
             guard entry.zxid.epoch == zxid.epoch, let bytes = entry.proposal else { break }
             messages = [.proposal(entry.zxid, bytes), .commit(entry.zxid)] + messages
             place = entry.previous
-            // Such a tree is only right once the rest has been replayed, so some disk must keep the rest.
+            // A fuzzy snapshot is correct only after the later transactions are replayed, so some
+            // disk must keep those transactions.
             if oneIn(2), entry.zxid > least, !knobs.losesDisks {
                 zxid = Zxid(entry.zxid.rawValue - 1)
             }
@@ -46,8 +47,9 @@ extension Simulator {
         return messages
     }
 
-    /// Source: LearnerHandler.SyncLimitCheck, ZooKeeper 3.9.5: without an acknowledgement that is owed,
-    /// a follower is disconnected after `syncLimit`.
+    /// Records a proposal that the follower must acknowledge. Source:
+    /// LearnerHandler.SyncLimitCheck, ZooKeeper 3.9.5, which disconnects a follower whose ACK is
+    /// missing after `syncLimit`.
     func noteOwed(_ message: LeaderMessage, on wire: Wire) {
         guard has(.countsAcknowledgements), wire.isSynchronized else { return }
         if case .proposal(let zxid, _) = message { wire.owed.append(zxid) }
@@ -81,10 +83,10 @@ extension Simulator {
         }
     }
 
-    /// The ACKs that an Apache follower sends in place of this one.
+    /// The ACKs that an Apache follower sends in place of `message`.
     ///
-    /// Source: Learner.syncWithLeader, ZooKeeper 3.8.0 to 3.8.4, 3.9.0 and 3.9.1, where the log
-    /// acknowledges what it is given; 3.8.5, 3.8.6 and 3.9.2, which do it last.
+    /// Source: Learner.syncWithLeader, ZooKeeper 3.8.0 to 3.8.4, 3.9.0 and 3.9.1, which acknowledge
+    /// each transaction as it is logged; 3.8.5, 3.8.6 and 3.9.2, which send those ACKs last.
     func acknowledging(_ message: LearnerMessage, on wire: Wire) -> [LearnerMessage] {
         guard case .ack(let zxid, _) = message, zxid.counter == 0, !wire.history.isEmpty else {
             return [message]

@@ -5,7 +5,7 @@ import Zab
 
 /// Files that are damaged while their server is down.
 extension Simulator {
-    /// Damages one file, or loses all logs, whatever the other members do.
+    /// Damages one file, or deletes all logs, regardless of the other members' state.
     func damageFiles(of index: Int) {
         let member = members[index]
         guard !member.wasDamaged, !member.hasOtherHistory, mayLoseData(of: index),
@@ -49,7 +49,8 @@ extension Simulator {
         damageFiles(of: exposed?.index ?? random.below(members.count))
     }
 
-    /// The loss that is hardest to notice: no zxid in the next log shows it. Few disks have such a log.
+    /// The last log of an epoch, whose loss is the hardest to detect: the next log's zxids show no
+    /// gap. Few disks have such a log.
     private func lastLogOfAnEpoch(in image: SimulatedDisk.Image) -> String? {
         let logs = image.files.map(\.name).filter { LogFile.isLog($0) }.sorted()
         return zip(logs, logs.dropFirst()).reversed().first { $1.hasSuffix("00000001") }?.0
@@ -78,7 +79,7 @@ extension Simulator {
     }
 
     /// Checks a member that has started: it must detect all damage that its files reveal, and
-    /// report no other.
+    /// report no false damage.
     func judgeDamage(of server: LiveServer) {
         let member = members[server.member]
         let replica = checker.replicas[server.member]
@@ -108,7 +109,8 @@ extension Simulator {
                 checker.replacesDisk(of: server.member, by: Replica(at: end))
                 checker.replicas[server.member].restoredAt = replica.restoredAt
             }
-            // What was lost since the last note left no trace, as in an old copy of the disk.
+            // Data lost after the last recorded commit point leaves no trace, so it counts as a
+            // rollback.
             if !condition.isRecovering, hasLostTail || member.hasOtherEpochs { rollBack() }
         }
     }

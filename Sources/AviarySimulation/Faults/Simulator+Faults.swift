@@ -94,7 +94,8 @@ extension Simulator {
         }
     }
 
-    /// A firewall rejects packets to the leader: its learners know at once, and it hears nothing.
+    /// Simulates a firewall that rejects packets to the leader: its learners see their connections
+    /// close at once, while the leader receives nothing.
     func depose(_ index: Int, until end: Int64) {
         for other in members where other.index != index {
             cut(index, other.index, until: end, isOneWay: false, breaks: false)
@@ -184,7 +185,7 @@ extension Simulator {
             ("a blocked quorum port", \.portBlockedUntil),
         ]
         let (name, until) = faults[random.below(faults.count)]
-        // A slow link is a learner's, and its backlog takes a while to build up.
+        // Slow links are applied to learners, and their backlog takes a while to build up.
         let isLink = until == \.linkSlowUntil
         let member = members[(!isLink && oneIn(2) ? leader : nil) ?? random.below(members.count)]
         member[keyPath: until] = max(member[keyPath: until], isLink ? faultsEnd : faultEnd)

@@ -9,9 +9,9 @@ extension Simulator {
         case empty
         /// What `aviary data set-aside` leaves.
         case setAside
-        /// As it was when it was last copied.
+        /// The disk as of its last backup.
         case backup
-        /// That of a member of another ensemble.
+        /// The disk of a member of another ensemble.
         case foreign
         /// What `aviary restore` makes of the last copy.
         case restoration
@@ -77,7 +77,8 @@ extension Simulator {
                 !knobs.reconfigures || !couldServe(image, at: index)
             else { return }
             statistics[.foreignDisks] += 1
-            // If that history is the surviving one by now, this is an old copy.
+            // If that history has since become the surviving history, this disk is an old copy of
+            // it.
             if checker.ledger.common(checker.history.end, end) != .start { rollBack() }
             exchangeDisk(of: index, for: image, Replica(at: end))
             (member.hasOtherHistory, hadOtherHistory) = (true, true)
@@ -100,7 +101,8 @@ extension Simulator {
         checker.replacesDisk(of: index, by: replica)
     }
 
-    /// - Returns: the restored files, their last transaction and their new epoch; nil if the copy has none.
+    /// - Returns: the restored files, their last transaction and their new epoch; nil if the copy
+    ///   has no transaction or cannot be restored.
     private func restore(_ image: SimulatedDisk.Image) -> (SimulatedDisk.Image, Zxid, epoch: Int64)?
     {
         let source = SimulatedFiles(disk: SimulatedDisk(directory: "backup", seed: 1))
@@ -155,9 +157,10 @@ extension Simulator {
         checker.begins(with: end, at: 0)
     }
 
-    /// Whether a member's data may be taken from it. While members change, the checkers can follow
-    /// only one history, so losses stay within the assumptions of docs/protocol.md: they never make
-    /// up a quorum of a list that a member uses, or would after losing its disk.
+    /// Whether a member may lose its data. During reconfigurations the checkers can follow only one
+    /// history, so losses stay within the assumptions of docs/protocol.md: the members that lost
+    /// data never form a quorum of any configuration that a member uses, or would use after losing
+    /// its disk.
     func mayLoseData(of index: Int) -> Bool {
         guard knobs.reconfigures else { return true }
         if members.contains(where: \.hasOtherHistory) { return false }

@@ -35,8 +35,9 @@ extension Simulator {
 
     private var mayHaveTwoHistories: Bool { checker.mayHaveForked || hadOtherHistory }
 
-    /// The faults are over, and some members do not serve. If the protocol says that they must wait, an operator
-    /// keeps one history, and sets the data of the others aside.
+    /// Acts as the operator when the faults are over and some members still do not serve. If the
+    /// protocol requires them to wait, the operator keeps one history, and sets the other members'
+    /// data aside.
     ///
     /// - Returns: whether there was something to do.
     func keepsOneHistory() -> Bool {
@@ -73,19 +74,19 @@ extension Simulator {
         return true
     }
 
-    /// One to get a leader, one for members that are then excluded, and one spare.
+    /// One intervention to get a leader, one for members that are then excluded, and one spare.
     private static let maximumInterventions = 3
 
     private func isForeign(_ index: Int, to kept: Int) -> Bool {
         members[index].hasOtherHistory || !checker.shareOrigin(index, kept)
     }
 
-    /// Whether a member keeps the voters from electing another one with all of them.
+    /// Whether member `index` prevents the election of member `kept`, even with all voters present.
     private func blocks(_ index: Int, _ kept: Int) -> Bool {
         guard let server = members[index].server, let other = members[kept].server else {
             return false
         }
-        // A voter without weight cannot lead, whatever it has.
+        // A voter without weight cannot lead, whatever its log holds.
         let cannotLead = !knobs.mayLead(index) && checker.replicas[index].log != .start
         return server.state.repair != nil || cannotLead
             || server.core.logSummary.conflicts(with: other.core.logSummary)
@@ -111,7 +112,8 @@ extension Simulator {
         return isQuorumOfEachList(group) ? group.map { Knobs.id(of: $0) } : nil
     }
 
-    /// Uses the checker's knowledge, not the server's own claim.
+    /// Whether a voter has complete data, according to the checker rather than the server's own
+    /// claim.
     func isCompleteVoter(_ index: Int) -> Bool {
         let replica = checker.replicas[index]
         return !replica.isRecovering && replica.forksSeen == checker.forkCount

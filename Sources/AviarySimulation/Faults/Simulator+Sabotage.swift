@@ -62,7 +62,7 @@ extension Simulator {
         if recovered.condition == .suspect, sabotage == .ignoresGaps {
             recovered.condition = .complete
         }
-        // Without its id and nonce, a restored history looks like one that has nothing to lose.
+        // Without its id and nonce, a restored history looks as if it had nothing to lose.
         if sabotage == .backsAnyCandidate, recovered.history?.epoch == 0,
             recovered.lastZxid.beginsEpoch
         {
@@ -161,9 +161,10 @@ extension Simulator {
         }
     }
 
-    /// A client asks a leader for a session that it has let expire.
+    /// Injects `refusesEarly` when a client tries to resume a session that the leader has proposed
+    /// to expire.
     ///
-    /// - Returns: whether the leader has refused it before the expiry was committed.
+    /// - Returns: whether the leader has refused the session before the expiry was committed.
     func refusesEarly(_ wire: Wire, _ server: LiveServer) -> Bool {
         guard sabotage == .refusesEarly, let client = wire.client as? SimulatedClient,
             server.core.role == .leading, client.wire === wire,

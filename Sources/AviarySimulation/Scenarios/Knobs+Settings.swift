@@ -74,7 +74,7 @@ extension Knobs {
             (0..<voters).filter { $0 % count == group }.map { voter in
                 switch grouping {
                 case .majority, .groups: (voter, 1)
-                // The last one may not lead, and its vote does not count.
+                // The last voter may not lead, and its vote does not count.
                 case .weights: (voter, voter == 0 ? 2 : voter == voters - 1 ? 0 : 1)
                 }
             }

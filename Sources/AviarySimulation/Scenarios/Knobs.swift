@@ -72,10 +72,11 @@ package struct Knobs: Sendable {
     var separateLogDisk = false
     /// Whether files get flipped bits, lose their ends, or vanish.
     var damagesFiles = false
-    /// Whether every second client mostly syncs: behind a write, a sync would never reach a deposed leader.
+    /// Whether every second client mostly syncs: a sync queued behind a write would never reach a
+    /// deposed leader.
     var syncsOften = false
     var foundsWithAllVoters = false
-    /// Whether members have `joinOnly` as far as the ensemble can still be founded.
+    /// Whether `joinOnly` is set on those members that are not needed to bootstrap the ensemble.
     var joinsOnly = false
     var transfersLeader = false
     /// Whether real clients connect, in place of `SimulatedClient`s.
@@ -153,7 +154,7 @@ package struct Knobs: Sendable {
             random.below(3) == 0 && observers > 0 && !reconfigures && habits.isEmpty
     }
 
-    /// How ensembles are deployed. Scenarios have none of this unless they say so.
+    /// Draws the deployment settings. Scenarios use none of them unless they set them explicitly.
     mutating func drawDeployment(_ random: inout SeededRandom) {
         separateLogDisk = random.below(2) == 0
         damagesFiles = random.below(3) == 0 && !grows && habits.isEmpty

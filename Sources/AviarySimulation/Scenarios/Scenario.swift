@@ -42,7 +42,7 @@ package struct Scenario: Sendable {
         case member(Int)
     }
 
-    /// Nothing but settings.
+    /// Creates a scenario that has only settings.
     init(settings: [(name: String, value: Int)]) {
         self.settings = settings
     }

@@ -83,7 +83,7 @@ extension Knobs {
         return (settable[name] != nil || isOther) && isLarge && value >= 0 && value < 1 << 31
     }
 
-    /// The names are those that a run prints.
+    /// Sets a knob, by the name that a run prints for it.
     mutating func set(_ name: String, to value: Int) {
         if let path = Self.settable[name] { self[keyPath: path] = value }
         if let path = Self.switches[name] { self[keyPath: path] = value == 1 }

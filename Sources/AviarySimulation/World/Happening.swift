@@ -32,7 +32,7 @@ enum Happening {
     case inspect
     case probe
 
-    /// The number of its kind, for the trace.
+    /// A number that identifies the event's kind in the trace.
     var code: Int64 {
         switch self {
         case .start: 1
@@ -59,7 +59,7 @@ enum Happening {
         }
     }
 
-    /// The node that it happens to; nil if it is none.
+    /// The node that the event is delivered to, if any.
     var node: Int? {
         switch self {
         case .start(let member), .timer(let member, _), .disk(let member, _),

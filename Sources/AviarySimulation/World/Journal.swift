@@ -5,7 +5,7 @@ struct Journal {
     private(set) var trace: UInt64 = 14_695_981_039_346_656_037
     /// How many lines are kept; 0 keeps none, which is faster.
     let limit: Int
-    /// Gets each line at once.
+    /// Receives each line as soon as it is logged.
     let sink: ((String) -> Void)?
     private var kept: [String] = []
     private var next = 0
@@ -15,7 +15,7 @@ struct Journal {
         self.sink = sink
     }
 
-    /// In order.
+    /// The kept lines, oldest first.
     var lines: [String] { Array(kept[next...] + kept[..<next]) }
 
     mutating func mix(_ number: Int64) {

@@ -9,7 +9,7 @@ struct Network {
     /// The paths between the members' election ports.
     private var elections: [[ElectionPath]]
 
-    /// From one member to another.
+    /// The election path in one direction between two members.
     struct ElectionPath {
         var isUp = false
         var isDialing = false
@@ -19,7 +19,7 @@ struct Network {
         var lastArrival: Int64 = 0
         /// The number of scheduled arrivals that belong to a closed connection.
         var lost = 0
-        /// Since when a vote waits for a cut to end.
+        /// When a vote was first held up by a partition.
         var stuckSince: Int64?
     }
 

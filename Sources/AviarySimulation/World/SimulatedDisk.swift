@@ -14,7 +14,7 @@ final class SimulatedDisk {
         var bytes: [UInt8] = []
         var durable: [UInt8] = []
         var changes: [Change] = []
-        /// A sync failed, so that `durable` may never become what `bytes` is.
+        /// An fsync failed, so `bytes` may never be fully persisted to `durable`.
         var hasLost = false
     }
 
@@ -29,12 +29,12 @@ final class SimulatedDisk {
     /// Sorted, so that a listing is the same in each run.
     private var names: [Name] = []
     private var durableNames: [Name] = []
-    /// What the names were after each change since the last sync.
+    /// The directory's entries after each change since the last sync.
     private var nameChanges: [[Name]] = []
     private var random: SeededRandom
     /// How many operations succeed before the power fails; nil for no limit.
     var operationsLeft: Int?
-    /// One in this many operations fails; nil if none does.
+    /// One in this many operations fails; nil disables such faults.
     var operationsPerFault: Int?
     /// For sabotage: a sync does nothing.
     var ignoresSyncs = false
@@ -58,7 +58,7 @@ final class SimulatedDisk {
         Image(files: durableNames.map { ($0.text, inodes[$0.inode].durable) })
     }
 
-    /// The files with what is not synced yet.
+    /// The files including unsynced changes, as in the page cache.
     var cachedImage: Image { Image(files: names.map { ($0.text, inodes[$0.inode].bytes) }) }
 
     /// Replaces the disk's contents.
@@ -139,7 +139,7 @@ final class SimulatedDisk {
         var change = change
         let isFaulty = hasFault()
         if isFaulty {
-            // Some of it may have been written.
+            // Part of a failed write may still reach the file.
             guard case .write(let data, let offset) = change else { throw Self.fault }
             change = .write(Array(data.prefix(random.below(data.count + 1))), at: offset)
         }

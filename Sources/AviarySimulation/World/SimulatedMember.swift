@@ -5,24 +5,24 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// A machine of the ensemble: its disk and its clocks outlive a crash, the server on it does not.
+/// A machine of the ensemble. Its disk and clocks survive a crash, but its server process does not.
 final class SimulatedMember {
     let index: Int
     let settings: ServerSettings
     let quorum: QuorumSettings
     let disk: SimulatedDisk
-    /// The same as `disk`, unless the log has one of its own.
+    /// The disk that holds the log: `disk` itself, unless the log has a separate disk.
     let logDisk: SimulatedDisk
-    /// The membership on its disk; nil for the initial one.
+    /// The membership stored on disk; nil means the initial membership.
     var membership: Membership?
-    /// Nil while it is down.
+    /// The running server; nil while the member is down.
     var server: LiveServer?
     /// Incremented at each start, so that events for an earlier process can be ignored.
     var life = 0
     var clock: SimulatedClock
-    /// It does not run until then.
+    /// When the member's pause ends; nil if it is not paused.
     var pausedUntil: Int64?
-    /// The events that are queued while it is paused, in order.
+    /// The events that are queued while the member is paused, in order.
     var backlog: [Happening] = []
     var diskStalledUntil: Int64 = 0
     var diskFaultsUntil: Int64 = 0
@@ -32,13 +32,14 @@ final class SimulatedMember {
     var linkSlowUntil: Int64 = 0
     var heardLeaderAt: Int64 = 0
     var portBlockedUntil: Int64 = 0
-    /// Set from damage to its files until the next start: the commit point that its lineage file
-    /// still has.
+    /// The commit point left in the lineage file after the member's files were damaged. Cleared at
+    /// the next start.
     var damage: Zxid?
     var wasDamaged = false
-    /// Whether the damage was to its epochs, or to what marks it as recovering.
+    /// Whether the damage changed the epoch files or the `recovering` marker.
     var hasOtherEpochs = false
-    /// Whether its disk is another ensemble's, or a restored one, and it has not served with it.
+    /// Whether the member has a restored disk or another ensemble's disk, and has not served since
+    /// getting it.
     var hasOtherHistory = false
     /// A copy of the disk, and what was on it.
     var backup: (image: SimulatedDisk.Image, replica: Replica)?
@@ -73,7 +74,8 @@ final class SimulatedMember {
 
     func losePower() { for disk in disks { disk.crash() } }
 
-    /// - Parameter operations: after how many the power fails; nil: never.
+    /// - Parameter operations: how many disk operations succeed before the power fails; nil means
+    ///   it never fails.
     func failPower(after operations: Int?) {
         for disk in disks { disk.operationsLeft = operations }
     }
@@ -99,7 +101,7 @@ struct SimulatedClock {
 
     func monotonic(at time: Int64) -> Int64 { offset + time + time * drift / 1_000_000 }
 
-    /// The first time, or one soon after it, at which the clock shows so many milliseconds.
+    /// The simulated time at which this clock reaches the given milliseconds, or slightly later.
     func time(of monotonicMilliseconds: Int64) -> Int64 {
         let wanted = monotonicMilliseconds &* 1000 - offset
         return wanted * 1_000_000 / (1_000_000 + drift) + 2
@@ -128,7 +130,8 @@ final class LiveServer {
     /// A failure has left the in-memory state untrustworthy.
     var mustStop = false
     var state: MemberState
-    /// Whether it found the file `recovering`, which a crash may have kept it from removing.
+    /// Whether the server found the `recovering` file at startup. A crash may have prevented the
+    /// file's removal.
     var hadRecoveringFile = false
     // The snapshot thread.
     var snapshots: Deque<TreeSnapshot> = []
@@ -142,7 +145,7 @@ final class LiveServer {
 
     // Links.
     var welcome = Welcome.parking
-    /// When its port opens, if that is late.
+    /// When the quorum port opens, if its opening is delayed.
     var listensAt: Int64?
     /// Learners that wait for this server to lead.
     var parked: [Wire] = []
@@ -153,23 +156,23 @@ final class LiveServer {
     var isMaster: Bool { leader != nil }
     var clients: [Wire] = []
 
-    /// It has said that it will not follow the leader.
+    /// Whether the server has reported that it will not follow the leader.
     var isExcluded = false
 
     // What the checkers know.
-    /// Where the tree was when it was last compared.
+    /// The tree's zxid when its digest was last compared.
     var seen = Zxid.none
-    /// When sessions were last heard, at a leader.
+    /// On a leader: the time of each session's last activity.
     var heard: [SessionID: Int64] = [:]
     var leadsSince: Int64 = 0
     /// Sessions from earlier epochs whose clients have not connected to this leader or its
     /// learners.
     var inherited: Set<SessionID> = []
-    /// Sessions that it has proposed to close because they timed out.
+    /// Sessions that this server has proposed to close because they timed out.
     var expired: Set<SessionID> = []
-    /// For sabotage: the bytes that it sends in place of each proposal.
+    /// For sabotage: the bytes that this server sends in place of each proposal.
     var mistakes: [Zxid: ByteBuffer] = [:]
-    /// The sessions that were heard since the last ping, at a learner.
+    /// On a learner: the sessions that were active since the last ping.
     var touched: [SessionID] = []
 
     enum Welcome {

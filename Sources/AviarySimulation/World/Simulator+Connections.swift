@@ -63,7 +63,7 @@ extension Simulator {
 
     // MARK: Session activity
 
-    /// A session's client was heard by the server that it is connected to.
+    /// Records session activity when a server receives a request from a client.
     private func heardClient(of wire: Wire, at server: LiveServer) {
         guard let client = wire.client as? SimulatedClient, client.wire === wire,
             let session = client.establishedSession
@@ -71,7 +71,8 @@ extension Simulator {
         server.hear(session, at: now)
     }
 
-    /// A leader hears of sessions from its learners, and a follower from observers.
+    /// Records the session activity that a learner reports to its leader, or an observer to its
+    /// observer master.
     func heard(_ message: LearnerMessage, on wire: Wire, at server: LiveServer) {
         switch message {
         case .ping:
@@ -96,7 +97,7 @@ extension Simulator {
     /// Checks a session expiry that a leader proposes.
     func checkExpiry(of session: SessionID, by server: LiveServer) {
         statistics[.sessionsExpired] += 1
-        // Their timeouts are unknown here.
+        // The session timeouts of external clients are unknown here.
         if knobs.hasExternalClients { return }
         let member = members[server.member]
         let timeout = Int64(knobs.sessionTimeoutMilliseconds) * 1000
@@ -109,7 +110,8 @@ extension Simulator {
                 "\(member.id) ends session \(session), which was heard \(silence / 1000) ms ago and"
                     + " has \(timeout / 1000) ms")
         }
-        // The previous leader and then its learners may serve on, and their clients notice later still.
+        // The previous leader, and then its learners, may keep serving for a while, and their
+        // clients notice later still.
         let grace = 2 * member.quorum.silenceLimit * 1000 + timeout * 2 / 3
         let led = member.clock.monotonic(at: now) - member.clock.monotonic(at: server.leadsSince)
         if server.inherited.contains(session), led + 2000 < grace {

@@ -264,7 +264,7 @@ extension Simulator {
             wire.logPosition = batch?.end
             proposals = batch?.entries.map { Proposal(zxid: $0.zxid, bytes: $0.payload) }
         } catch {
-            // A start does not read the logs before its snapshot, so damage there shows only now.
+            // Startup does not read logs older than its snapshot, so damage to them shows only now.
             if !members[server.member].wasDamaged {
                 fail(.recovery, "the log of \(members[server.member].id): \(error.message)")
             }

@@ -102,7 +102,8 @@ extension Simulator {
         }
     }
 
-    /// As the server's sockets do: a connection whose data stays unacknowledged for `leaderTimeout` is closed.
+    /// Retransmits a vote. Like the real server's sockets, closes a connection whose data stays
+    /// unacknowledged for `leaderTimeout`.
     private func retransmitVote(_ from: Int, _ to: Int) {
         let since = network[from, to].stuckSince ?? now
         let limit = since + members[from].quorum.silenceLimit * 1000

@@ -202,8 +202,8 @@ extension Simulator {
         }
     }
 
-    /// Some learners forward requests that no client may send: Apache's do with `check`, and an
-    /// ensemble of theirs never recovers from it (H.9 in docs/conformance/pitfalls.md).
+    /// Some learners forward requests that no client may send: Apache learners forward `check`,
+    /// from which an Apache ensemble never recovers (H.9 in docs/conformance/pitfalls.md).
     private func addForeign(_ message: LearnerMessage, to bytes: inout ByteBuffer) {
         guard knobs.hasForeignRequests, case .request(var request) = message, oneIn(10) else {
             return
@@ -275,7 +275,7 @@ extension Simulator {
         }
     }
 
-    /// - Returns: false if there is more to come.
+    /// - Returns: false if the snapshot has not fully arrived.
     private func takeTree(
         _ snapshot: (zxid: Zxid, reader: TreeReader), _ wire: Wire, _ link: LinkID,
         _ server: LiveServer

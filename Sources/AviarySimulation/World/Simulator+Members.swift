@@ -88,7 +88,7 @@ extension Simulator {
 
     // MARK: Stopping
 
-    /// The power fails: what was not synced may be gone, and a write be half done.
+    /// Simulates a power failure: unsynced data may be lost, and a write may be torn.
     func crash(_ index: Int) {
         let member = members[index]
         guard let server = member.server else { return }
@@ -96,7 +96,7 @@ extension Simulator {
         stop(index, losesPower: !(knobs.killsProcesses && oneIn(2)))
     }
 
-    /// A process dies in the middle of what its disk was doing, while the machine stays up.
+    /// Kills the process in the middle of its disk operations, while the machine stays up.
     func kill(_ index: Int) {
         guard let server = members[index].server else { return }
         writeSome(server)
@@ -127,7 +127,7 @@ extension Simulator {
         }
         checker.crashed(index)
         dropLinks(of: server)
-        // Its queued events now find it down.
+        // Deliver the member's queued events, which now find it down.
         for happening in backlog { perform(happening) }
         schedule(.start(index), in: knobs.tick / 10 + upTo(Int64(knobs.faultLength)))
     }
@@ -153,7 +153,7 @@ extension Simulator {
 
     // MARK: Steps
 
-    /// The only way into a core.
+    /// Runs one step of a server's core. This is the only entry point to the core.
     func step(
         _ server: LiveServer,
         _ body: (inout ServerCore, Now, inout StepEffects) -> Void

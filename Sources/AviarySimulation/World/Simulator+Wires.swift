@@ -4,7 +4,7 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// Connections: what is sent on one keeps its order.
+/// Simulated connections, which deliver data in order.
 extension Simulator {
     // MARK: Opening
 
@@ -17,7 +17,7 @@ extension Simulator {
         return wire
     }
 
-    /// The connection reaches its other end, or is refused there.
+    /// Handles a connection attempt that reaches the server, which accepts or refuses it.
     func open(_ wire: Wire) {
         guard wire.state == .opening, !wire[.initiator].isGone else { return }
         let (from, to) = (wire[.initiator].node, wire[.acceptor].node)
@@ -66,7 +66,7 @@ extension Simulator {
         journal.mix(bytes)
         if side == .initiator { wire.sentToAcceptor += bytes.readableBytes }
         var rest = bytes
-        // Now and then in two pieces, so that messages come in parts.
+        // Occasionally split the write in two, so that messages arrive fragmented.
         if rest.readableBytes > 1, oneIn(6) {
             let count = 1 + random.below(rest.readableBytes - 1)
             if let piece = rest.readSlice(length: count) { put(.bytes(piece), from: side, wire) }
@@ -229,11 +229,11 @@ extension Simulator {
         }
     }
 
-    /// One side has crashed.
+    /// Ends the connection because one side has crashed.
     func abandon(_ wire: Wire, by side: Wire.Side) {
         wire[side].isGone = true
         guard wire.state == .open, !wire[side.other].isGone else { return }
-        // Now and then nothing tells the other that this machine is gone.
+        // Sometimes no reset arrives, so the peer notices the crash only much later.
         let limit = oneIn(4) ? 20 * knobs.tick : knobs.tick
         cutShort(wire, toward: side.other, within: limit)
     }

@@ -16,7 +16,7 @@ package final class Sleeper {
         timeline.schedule(at: end) { self.wake() }
     }
 
-    /// Runs `body` now, or when it is awake.
+    /// Runs `body` now, or when the pause ends.
     package func whenAwake(_ body: @escaping () -> Void) {
         if isAsleep || !backlog.isEmpty { backlog.append(body) } else { body() }
     }

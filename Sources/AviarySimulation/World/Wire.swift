@@ -39,9 +39,9 @@ final class Wire {
     /// The data in flight to one side.
     struct Pipe {
         var segments: Deque<(at: Int64, segment: Segment)> = []
-        /// When the last one arrives, if nothing holds it up.
+        /// When the last segment arrives, unless it is delayed.
         var lastArrival: Int64 = 0
-        /// The arrival of the first is on the agenda.
+        /// Whether the first segment's arrival is scheduled.
         var isScheduled = false
         /// The reader is busy, and its next read will include whatever arrives meanwhile.
         var isReaderBusy = false
@@ -51,7 +51,7 @@ final class Wire {
     struct End {
         let node: Int
         var life: Int
-        /// It has closed, or has been told of the end: nothing more is delivered to it.
+        /// This endpoint has closed or seen EOF, and receives nothing more.
         var isGone = false
         var input = ByteBuffer()
     }
@@ -67,7 +67,7 @@ final class Wire {
     var session = SessionID.none
 
     // At a leader's end.
-    /// The core knows of it.
+    /// Whether the core has been notified of this connection.
     var isAnnounced = false
     /// The sessions that each ping in flight reports, and the stream offset at which the ping ends.
     var touches: Deque<(behind: Int, sessions: [SessionID])> = []
@@ -92,7 +92,7 @@ final class Wire {
     var hasAcknowledgedHistory = false
     /// Reads the tree that follows a `snap`.
     var snapshot: (zxid: Zxid, reader: TreeReader)?
-    /// For sabotage: what is delivered with the next message.
+    /// For sabotage: a message that is held back, and delivered with the next.
     var held: LeaderMessage?
 
     weak var client: (any WireClient)?
@@ -134,7 +134,7 @@ final class TreeReader {
         reader = SnapshotStreamReader(hashSeed: hashSeed, extendedTypes: extendedTypes)
     }
 
-    /// The tree, once it is whole.
+    /// Consumes snapshot bytes, and returns the tree once it is complete.
     func take(_ bytes: inout ByteBuffer, zxid: Zxid) throws(StorageError) -> TreeBox? {
         guard var taken = reader.take() else { return nil }
         let isWhole = try taken.take(&bytes)
