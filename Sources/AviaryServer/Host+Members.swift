@@ -92,7 +92,7 @@ extension Host {
     }
 
     private static let patienceMilliseconds: Int64 = 5000
-    /// A member that joins a running ensemble has found it by then.
+    /// A member that joins a running ensemble finds its leader within this time.
     private static let waitingMilliseconds: Int64 = 900
 
     func tell(_ role: QuorumPeer.Role) {

@@ -20,10 +20,10 @@ final class Host: Sendable {
         var core: ServerCore
         var effects = StepEffects()
         /// Whether loop 0 is already scheduled to collect the disk effects, and the peer effects.
-        /// They accumulate in `effects` until then.
+        /// The effects accumulate in `effects` until then.
         var isDiskDue = false
         var arePeersDue = false
-        /// For each loop, the connections whose outboxes it is to empty.
+        /// For each loop, the connections whose outboxes that loop must drain.
         var listed: [[ConnectionID]]
         /// The loop of each connection, by slot.
         var loops: [UInt8] = []
@@ -89,7 +89,7 @@ final class Host: Sendable {
             State(core: core, listed: [[ConnectionID]](repeating: [], count: loops.count)))
     }
 
-    /// Stops timers and the log thread's work; what is on disk stays as it is.
+    /// Stops timers and the log thread's work; the files on disk are left unchanged.
     func stop() {
         state.withLock { $0.isStopped = true }
         diskQueue.withLock { $0.isStopped = true }
@@ -113,7 +113,7 @@ final class Host: Sendable {
 
     /// Passes the bytes of a socket read to the core.
     ///
-    /// - Returns: what is to be sent at once, and the work that it took.
+    /// - Returns: the outbox to send immediately, and the work spent on the input.
     func receive(_ input: inout ByteBuffer, on id: ConnectionID) -> (
         outbox: ServerCore.Outbox, work: Int
     ) {
@@ -134,7 +134,7 @@ final class Host: Sendable {
         state.withLock { $0.core.takeOutbox(of: id, at: Clock.now) }
     }
 
-    /// Nil if a connection limit is reached.
+    /// Registers a client connection. Returns nil if a connection limit is reached.
     func connect(
         _ client: ClientConnectionHandler, from remote: RemoteAddress, on loop: any EventLoop
     ) -> ConnectionID? {
@@ -146,7 +146,7 @@ final class Host: Sendable {
         return id
     }
 
-    /// An in-process client receives its replies on loop 0.
+    /// Registers an in-process client, which receives its replies on loop 0.
     func connect(
         _ client: InProcessClient, from remote: RemoteAddress, as identities: [Identity]
     ) -> ConnectionID? {
@@ -172,7 +172,7 @@ final class Host: Sendable {
         return id
     }
 
-    /// The connection is encrypted, and its client has presented this certificate, if any.
+    /// Records that the connection is encrypted, and the name in its client's certificate, if any.
     func secured(_ id: ConnectionID, certificate name: ByteString?) {
         state.withLock { $0.core.secured(id, certificate: name) }
     }
@@ -328,7 +328,8 @@ final class Host: Sendable {
         if !state.effects.notices.isEmpty { swap(&wakeUps.notices, &state.effects.notices) }
         let deadline = state.core.deadline
         if deadline < state.timerDue ?? .max, !state.isStopped, !state.hasWaited {
-            // A pause shows as a late timer, so a member's is never far away.
+            // A process pause is detected by a late timer, so a member always schedules its timer
+            // soon.
             let soon = Clock.now.monotonicMilliseconds + Self.memberTimerMilliseconds
             state.timerDue = state.core.isMember ? min(deadline, soon) : deadline
             wakeUps.timer = state.timerDue
@@ -400,8 +401,8 @@ final class Host: Sendable {
 
     /// Passes the accumulated disk effects to the log thread, and wakes it if it is idle.
     ///
-    /// This runs when the loop has read every socket that was ready: the writes of all of them go
-    /// into one sync.
+    /// This runs when the loop has read every socket that was ready: all their writes share one
+    /// fsync.
     private func showDiskOrders() {
         var orders: [StepEffects.Disk] = []
         state.withLock { state in
@@ -454,7 +455,7 @@ final class Host: Sendable {
     private func timerFired(_ due: Int64) {
         let now = Clock.now.monotonicMilliseconds
         let (isIgnored, isLate) = state.withLock { state in
-            // An earlier deadline or a grace period has superseded it.
+            // An earlier deadline or a grace period has superseded this timer.
             guard due == state.timerDue else { return (true, false) }
             let late = now - due
             let isLate = late > Self.lateMilliseconds && !state.hasWaited
@@ -469,7 +470,8 @@ final class Host: Sendable {
             // expire while their pings are still unread.
             logger.warning("the server was paused; delaying session expiry")
             scheduleTimer(now + Self.graceMilliseconds)
-            // If the whole ensemble was paused, this is what the followers' grace period waits for.
+            // If the whole ensemble was paused, the followers spend their grace period waiting for
+            // this leadership confirmation.
             return enter { core, effects, now in
                 guard core.isMember, core.role == .leading else { return }
                 core.step(.quorum(.confirmLeadership), at: now, into: &effects)

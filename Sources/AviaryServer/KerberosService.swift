@@ -7,8 +7,8 @@ import AviarySystem
 import NIOCore
 import Zab
 
-/// A server's Kerberos login, from one section of its JAAS file. Everything here blocks, and is for
-/// startup. Nothing needs the KDC.
+/// A server's Kerberos login, from one section of its JAAS file. All methods block and are meant
+/// for startup. None contacts the KDC.
 struct KerberosService {
     let login: KerberosLogin
     let defaultRealm: String?
@@ -25,7 +25,7 @@ struct KerberosService {
         self.configuration = configuration
         let keys = configuration.security.kerberos
         if let path = keys.configurationFile, Environment["KRB5_CONFIG"] != path {
-            // The library would silently go on without it.
+            // Check that the file is readable: the library would silently ignore it otherwise.
             _ = try SASLPolicy.read(path, mayBeLatin1: true)
             KerberosLibrary.useConfiguration(file: path)
         }
@@ -102,12 +102,13 @@ struct KerberosService {
         return principals
     }
 
-    /// As Java's `getCanonicalHostName`; nil if a lookup fails.
+    /// Resolves a host like Java's `getCanonicalHostName`. Returns nil if a lookup fails.
     static func canonicalName(of host: String) -> String? {
         (try? SocketAddress.all(ofHost: host, port: 0))?.first?.reverseName
     }
 
-    /// The library's default is in `/var/tmp`, which may be read-only. Its own variables still apply.
+    /// The replay cache to use. The library's default is in `/var/tmp`, which may be read-only. The
+    /// library's environment variables still apply.
     private var replayCache: String? {
         let variables = ["KRB5RCACHENAME", "KRB5RCACHETYPE", "KRB5RCACHEDIR"]
         return variables.contains { Environment[$0] != nil }

@@ -21,7 +21,7 @@ extension Server {
 
     /// Closes the connection that a session has here; the session lives on.
     ///
-    /// - Returns: whether there was one.
+    /// - Returns: whether the session had a connection here.
     package func cutOff(_ session: SessionID) -> Bool {
         host.enter { core, effects, _ in core.cutOff(session, into: &effects) }
     }
@@ -31,7 +31,7 @@ extension Server {
         host.enter { core, _, _ in core.barred = sessions }
     }
 
-    /// Whether the server knows of the session. A learner knows those of its own clients.
+    /// Whether the server knows of the session. A learner knows only its own clients' sessions.
     package func hasSession(_ session: SessionID) -> Bool {
         host.enter { core, _, _ in core.hasSession(session) }
     }

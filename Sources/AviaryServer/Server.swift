@@ -24,8 +24,8 @@ package struct Server: Sendable {
     /// Recovers the data and begins to listen.
     ///
     /// - Parameters:
-    ///   - adminService: serves the admin port; nil: the port stays closed.
-    ///   - failed: called when nothing more can be written; the server is of no use then.
+    ///   - adminService: serves the admin port; if nil, the port stays closed.
+    ///   - failed: called when nothing more can be written, which makes the server unusable.
     package static func start(
         _ configuration: ServerConfiguration, admin adminService: (any AdminService.Type)? = nil,
         logger: Logger,
@@ -159,7 +159,7 @@ package struct Server: Sendable {
     /// The plaintext client port; nil if there is none.
     package var plainPort: Int? { clients.plain?.number }
 
-    /// The port for clients with TLS; nil: there is none.
+    /// The TLS client port; nil if there is none.
     package var securePort: Int? { clients.secure?.number }
 
     package var monitor: Monitor { words.monitor }
@@ -199,7 +199,8 @@ package struct Server: Sendable {
         }
     }
 
-    /// One core is left to the log thread: with as many loops as cores they fight over the lock.
+    /// One core is left to the log thread: with as many loops as cores the threads contend for the
+    /// lock.
     private static var loopCount: Int { max(1, System.coreCount - 1) }
 }
 

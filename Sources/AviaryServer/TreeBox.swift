@@ -9,7 +9,7 @@ package final class TreeBox: Sendable {
         self.tree = Mutex(tree)
     }
 
-    /// Nil if it was taken before.
+    /// Takes the tree. Returns nil if it was already taken.
     func take() -> DataTree? {
         tree.withLock { $0.take() }
     }

@@ -9,7 +9,7 @@ import Synchronization
 /// Records who changed what. A dedicated thread formats and writes the lines, so clients never wait
 /// for them.
 final class AuditLog: Sendable {
-    /// Marks its lines in the server's log.
+    /// The source label of audit lines in the server's log.
     static let source = "audit"
     /// The limit on queued lines; further ones are dropped and counted.
     private static let maximumQueueBytes = 64 << 20
@@ -28,7 +28,7 @@ final class AuditLog: Sendable {
     private let logger: Logger
     private let owner: String
 
-    /// Nil if auditing is disabled.
+    /// Opens the audit log. Returns nil if auditing is disabled.
     ///
     /// - Throws: if `audit.file` cannot be written.
     init?(_ configuration: ServerConfiguration, _ logger: Logger) throws(LaunchError) {

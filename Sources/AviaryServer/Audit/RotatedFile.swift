@@ -22,7 +22,7 @@ struct RotatedFile: Sendable {
     mutating func append(_ text: String) throws(Errno) {
         let status = try? Files.status(of: path)
         if status?.inode != inode {
-            // Another program, such as logrotate, has moved or deleted it.
+            // Another program, such as logrotate, has moved or deleted the file.
             try reopen()
         } else if let size = status?.size, size > 0, size + text.utf8.count > Self.longest {
             try rotate()

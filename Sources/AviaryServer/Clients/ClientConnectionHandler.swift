@@ -31,11 +31,12 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var context: ChannelHandlerContext?
     /// Received bytes that the core has not consumed yet.
     private var pending = ByteBuffer()
-    /// Some of them have come while the connection was unwritable, and the core has not seen them.
+    /// Whether some pending bytes arrived while the connection was unwritable, and have not been
+    /// passed to the core.
     private var hasUnseenInput = false
     private var readAheadShare = 0
     private var isPollingBudget = false
-    /// The client has closed its side behind requests that are still pending.
+    /// The client has half-closed the connection while its earlier requests are still pending.
     private var isInputClosed = false
     private var state = State.new
     /// NIO requested a read while reading was paused.
@@ -80,7 +81,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if id == nil { close() }
     }
 
-    /// Handles the result of the TLS handshake. Nothing is read before it.
+    /// Handles the result of the TLS handshake. Nothing is read until the handshake completes.
     func secured(_ result: Result<TLSPeer?, TLSFailure>) {
         guard let id, let context else { return }
         switch result {
@@ -129,7 +130,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
     }
 
-    /// Requests wait while the client has replies to read, but they show that it is alive.
+    /// Buffers requests until the client has read its replies. The requests still renew its
+    /// session.
     private func keepForLater() {
         buffers.giveBack(&pending)
         host.readAhead.charge(pending.readableBytes, to: &readAheadShare)
@@ -138,7 +140,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if let id { host.enter { core, _, now in core.hasHeard(id, at: now) } }
     }
 
-    /// Passes pending bytes to the core. Frames that it leaves wait for another turn, and for the
+    /// Passes pending bytes to the core. Unconsumed frames wait for another turn, and for the
     /// client to read the replies.
     private func takeTurn() {
         guard let id else { return }
@@ -167,7 +169,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         readIfHeld(context)
     }
 
-    /// Clients send closeSession and hang up without waiting for the reply.
+    /// Processes any remaining input before the close. Clients send closeSession and hang up
+    /// without waiting for the reply.
     private func takeLastTurn() {
         if isQueued || hasUnseenInput, !isClosing { takeTurn() }
     }
@@ -187,7 +190,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
     }
 
-    /// Other connections, also on other loops, may give back some of the read-ahead budget at any time.
+    /// Rechecks the read-ahead budget on a timer, because connections on any loop may release part
+    /// of it at any time.
     private func pollBudget() {
         guard hasHeldRead, !isPollingBudget, !isWritable, !isClosing, let context else { return }
         isPollingBudget = true

@@ -23,7 +23,7 @@ struct ClientKerberos: KerberosExchange {
         } catch {
             throw service.login.error("cannot be used: security.auth_to_local \(error.reason)")
         }
-        // Starts the threads, which must not happen under the server's lock.
+        // This access starts the Kerberos threads, which must not happen under the server's lock.
         let threads = KerberosThreads.clients
         return { ClientKerberos(exchange: acceptor.begin(on: threads), names: names) }
     }

@@ -10,7 +10,7 @@ struct ClientListener: Sendable {
     enum Encryption: Sendable {
         case none
         case required(ClientPortTLS)
-        /// Detected from the first byte (port unification).
+        /// TLS or plaintext is detected from the first byte (port unification).
         case optional(ClientPortTLS)
     }
 

@@ -22,7 +22,7 @@ final class ClientPort: Sendable {
     private let listen: Listening
     private let logger: Logger
 
-    /// - Parameter endpoint: where to listen, unless it is moved before the port is open.
+    /// - Parameter endpoint: where to listen, unless `move` is called before the port opens.
     init(_ endpoint: PeerAddress.Endpoint, logger: Logger, listen: @escaping Listening) {
         state = Mutex(State(endpoint: endpoint))
         self.listen = listen

@@ -13,7 +13,7 @@ struct ClientReports {
     }
 
     private var kinds: [String: Kind] = [:]
-    /// Nil: there is none.
+    /// The TLS client port; nil if there is none.
     private let secureClientPort: Int?
     private static let expiry = "session expired"
 

@@ -11,7 +11,7 @@ final class HandshakeQueue: Sendable {
         var isPaused = false
     }
 
-    /// A slow or silent client stops counting against the limit after this time.
+    /// A slow or idle client stops counting against the limit after this time.
     private static let longestStay = TimeAmount.seconds(1)
 
     private let limit: Int

@@ -7,7 +7,7 @@ import Zab
 
 /// Restricts the root ACL of a new ensemble, and creates its applications' subtrees. These are
 /// ordinary writes of the superuser, so they reach every member, Apache's too. Several members may
-/// make them at once.
+/// issue these writes at once.
 ///
 /// The ACL of `/` is written last, and its version says that the work is done: a later change is never undone.
 struct InitialTreeWriter: Sendable {
@@ -21,7 +21,7 @@ struct InitialTreeWriter: Sendable {
     private static let retryInterval = TimeAmount.milliseconds(50)
     private static let closedPaths: [Path] = ["/zookeeper/quota", "/zookeeper", "/"]
 
-    /// Nil unless the configuration asks for it and the recovered tree is new.
+    /// Returns nil unless an initial tree is configured and the recovered tree is new.
     init?(_ monitor: Monitor, on loop: any EventLoop, _ logger: Logger) {
         let security = monitor.settings.security
         if security.initialTree.closesRoot, let name = security.x509SuperUser {
@@ -39,7 +39,8 @@ struct InitialTreeWriter: Sendable {
         guard monitor.read({ isNew($0.tree) }) else { return nil }
     }
 
-    /// A standalone server is done on return. A member continues when its ensemble has a leader.
+    /// On a standalone server the writes are complete on return. A member continues once its
+    /// ensemble has a leader.
     func start() async {
         if (try? await attempt().get()) == true { return }
         let interval = Self.retryInterval

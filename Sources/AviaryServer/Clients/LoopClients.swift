@@ -3,7 +3,8 @@ import AviaryCore
 /// The reply handlers of one event loop's connections. Accessed only on that loop.
 final class LoopClients {
     private var handlers: [ConnectionID: ClientConnectionHandler] = [:]
-    /// Rare, so they are looked up after `handlers`, which are on the hot path.
+    /// In-process clients are rare, so they are looked up after `handlers`, which is on the hot
+    /// path.
     private var innerClients: [ConnectionID: InProcessClient] = [:]
     private let scheduler = TurnScheduler()
 

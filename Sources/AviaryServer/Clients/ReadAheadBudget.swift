@@ -3,16 +3,16 @@ import Synchronization
 /// Bounds the requests that are buffered for clients with unread replies. Such a client may be blocked in a send, and
 /// its pings come behind its requests, so the server keeps reading.
 final class ReadAheadBudget: Sendable {
-    /// What each connection may buffer in any case.
+    /// The number of bytes that each connection may always buffer.
     private static let ownByteCount = 64 << 10
-    /// What all connections together may buffer beyond that.
+    /// The number of additional bytes that all connections together may buffer.
     private static let sharedByteCount = 64 << 20
 
     private let used = Atomic(0)
 
     /// Records how much a connection has buffered now.
     ///
-    /// - Parameter share: what it has been charged so far.
+    /// - Parameter share: the bytes that the connection has been charged so far.
     func charge(_ byteCount: Int, to share: inout Int) {
         let excess = max(0, byteCount - Self.ownByteCount)
         if excess == share { return }

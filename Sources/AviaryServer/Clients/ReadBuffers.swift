@@ -25,7 +25,7 @@ final class ReadBuffers: Sendable {
         var returned = buffer
         buffer = ByteBuffer()
         if returned.readableBytes > 0 { buffer.writeImmutableBuffer(returned) }
-        // Not `clear`, which would allocate while NIO still references this storage.
+        // Avoid `clear`, which would allocate while NIO still references this storage.
         returned.moveReaderIndex(to: 0)
         returned.moveWriterIndex(to: 0)
         free.withLock { [returned] in if $0.count < Self.kept { $0.append(returned) } }
@@ -35,7 +35,7 @@ final class ReadBuffers: Sendable {
 /// Supplies NIO with buffers from the pool.
 struct ReadBufferAllocator: RecvByteBufferAllocator {
     /// NIO keeps each connection's first buffer, and stops using it because it might be too small.
-    /// So it is only large enough for the first message, a ConnectRequest.
+    /// That buffer is therefore only large enough for the first message, a ConnectRequest.
     private static let firstCapacity = 64
 
     let buffers: ReadBuffers

@@ -32,7 +32,7 @@ package enum SASLUsers {
     }
 
     /// Reads the users of one section of a JAAS file: the `user_NAME="PASSWORD"` options of its
-    /// password modules. Later ones win. A section that has only Kerberos has none.
+    /// password modules. Later options override earlier ones. A Kerberos-only section has no users.
     ///
     /// Source: SaslServerCallbackHandler and SaslQuorumServerCallbackHandler, ZooKeeper 3.9.5.
     ///
@@ -53,7 +53,8 @@ package enum SASLUsers {
                     try LoginModule.expand(value, properties, section: section, file: file))
             }
             if hasKerberos, !modules.contains(where: { $0.name == digestModule }) { return [:] }
-            // An unknown module is the likelier mistake.
+            // With no passwords, report an unknown login module first: that is the likelier
+            // mistake.
             if passwords.isEmpty { _ = try digestLogin(of: modules, section, file) }
             return try nonEmpty(passwords, file)
         }

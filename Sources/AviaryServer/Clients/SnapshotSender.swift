@@ -8,12 +8,12 @@ import Synchronization
 /// Answers the word `snap` on a TLS client port, for `aviary backup`: the line `snapshot ZXID`, and then a
 /// snapshot file of the tree at that transaction. Any other first line is the reason for a refusal.
 ///
-/// Only the superuser's certificate gets one, since that identity can read every node anyway. The sender
-/// lives on the connection's loop.
+/// Only the superuser's certificate is sent a snapshot, since that identity can read every node
+/// anyway. The sender lives on the connection's loop.
 final class SnapshotSender {
     static let word = "snap"
 
-    /// Each transfer keeps an old version of the tree in memory.
+    /// The limit on concurrent transfers. Each transfer keeps an old version of the tree in memory.
     private static let maximumTransfers = 2
     private static let pieceByteCount = 64 << 10
     private static let stallLimit = TimeAmount.seconds(60)

@@ -8,11 +8,13 @@ import NIOCore
 final class TurnScheduler {
     typealias Account = FairQueue<ClientConnectionHandler>.Account
 
-    /// In the units of `ServerSettings.maximumTurnWork`: about half a millisecond.
+    /// The work per time slice, in the units of `ServerSettings.maximumTurnWork`: about half a
+    /// millisecond.
     private static let sliceWork = 5000
     /// The fixed cost of a turn's system calls.
     private static let workPerTurn = 60
-    /// NIO runs all tasks that are due before it polls.
+    /// The delay between slices. Without one, NIO would run the next slice before polling the
+    /// sockets.
     private static let pause = TimeAmount.microseconds(10)
 
     private var queue = FairQueue<ClientConnectionHandler>(maximumCharge: 20 * sliceWork)

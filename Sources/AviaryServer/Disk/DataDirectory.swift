@@ -9,7 +9,7 @@ import Zab
 struct DataDirectory: ~Copyable {
     struct Locks: ~Copyable {
         let data: DirectoryLock
-        /// Nil if the log is in the data directory.
+        /// The lock on the log directory; nil if the log is in the data directory.
         let log: DirectoryLock?
     }
 
@@ -22,7 +22,7 @@ struct DataDirectory: ~Copyable {
     let statistics: DiskStatistics
     /// Unusual findings, for the log.
     let notes: [String]
-    /// What a member of an ensemble needs besides; nil in a standalone server.
+    /// The additional files of an ensemble member; nil in a standalone server.
     let member: MemberFiles?
     let recovered: QuorumPeer.Recovered
     /// The members to start with; nil in a standalone server.

@@ -20,12 +20,12 @@ package struct DiskStatistics: Sendable {
         var count = 0
         /// The queue's length each time that the thread drained it.
         var sizes = Distribution()
-        /// How long the first of them had waited.
+        /// How long the oldest queued transaction had waited at each drain.
         var waits = Distribution()
         /// The time of each sync; `waitsAndFlushes` includes the wait.
         var flushes = Distribution()
         var waitsAndFlushes = Distribution()
-        /// The time from dequeuing until they are durable.
+        /// The time from dequeuing until the transactions are durable.
         var work = Distribution()
     }
 }

@@ -23,7 +23,7 @@ extension DiskThreads {
         return isReady
     }
 
-    /// After an error here it is not known what the disk holds, so there is no second attempt.
+    /// Executes one disk operation. An error leaves the disk's state unknown, so it is not retried.
     func carryOut(_ order: StepEffects.Disk, _ host: Host) -> Bool {
         do throws(StorageError) {
             switch order {
@@ -71,8 +71,8 @@ extension DiskThreads {
         }
     }
 
-    /// Records the commit point. It helps after a disk is lost but is not required, so a failure
-    /// does not stop the server.
+    /// Records the commit point. The record helps recovery after a disk is lost, but is not
+    /// required, so a failure does not stop the server.
     func note(committed zxid: Zxid) {
         guard pendingNote.withLock({ exchange(&$0, with: zxid) }) == nil else { return }
         noteThread.submit { _ in
@@ -161,7 +161,7 @@ extension DiskThreads {
         logger.log(level: zxid < last ? .warning : .notice, message, metadata: metadata)
     }
 
-    /// Reads the next batch of what a learner lacks.
+    /// Reads the next batch of the transactions that a learner is missing.
     func readHistory(
         _ range: ClosedRange<Zxid>, at cursor: LogCursor, snapshotPart: Double,
         _ answer: @escaping @Sendable (LogHistory.Batch?) -> Void

@@ -9,7 +9,7 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// The thread that writes the log and the one that writes snapshots, each the sole owner of its
+/// The thread that writes the log and the thread that writes snapshots, each the sole owner of its
 /// files.
 final class DiskThreads: Sendable {
     private let logThread = NIOThreadPool(numberOfThreads: 1)
@@ -21,11 +21,11 @@ final class DiskThreads: Sendable {
     let pendingNote = Mutex<Zxid?>(nil)
     /// Commit points are the only regular writes to `dataDir`, so they show the state of its disk.
     let dataDirHealth = Mutex(Health())
-    /// Nil once the threads have ended.
+    /// The directory locks; nil once the threads have ended.
     private let locks: Mutex<DataDirectory.Locks?>
     let log: Mutex<TransactionLog<PosixFiles>>
     let snapshots: Mutex<SnapshotStore<PosixFiles>>
-    /// Nil in a standalone server.
+    /// An ensemble member's additional files; nil in a standalone server.
     let member: Mutex<MemberFiles?>
     private let health = Mutex(Health())
     /// How many snapshots a purge leaves; nil keeps everything.
@@ -83,8 +83,9 @@ final class DiskThreads: Sendable {
         }
     }
 
-    /// Abandons the snapshots that were ordered so far, the running one within a chunk. Nothing urgent waits for a
-    /// snapshot, and after a truncation or a replacement it would be of a history that is gone.
+    /// Cancels all snapshots requested so far; a running snapshot stops within one chunk. Urgent
+    /// work must not wait for a snapshot, and after a truncation or a replacement the snapshot
+    /// would hold a discarded history.
     func cancelSnapshots() { cancellations.add(1, ordering: .sequentiallyConsistent) }
 
     /// Waits for the log, and unlocks the directories.
@@ -158,9 +159,9 @@ final class DiskThreads: Sendable {
         }
     }
 
-    /// What was appended and is not synced.
+    /// The entries that have been appended but not yet fsynced.
     struct Batch {
-        /// In monotonic milliseconds.
+        /// When the batch was queued, in monotonic milliseconds.
         let waitingSince: Int64
         let takenAt: Int64
         var last: Zxid?

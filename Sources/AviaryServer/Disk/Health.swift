@@ -1,8 +1,8 @@
 /// Tracks a disk's stalls and write failures.
 struct Health: Sendable {
-    /// Since when the log thread waits for the disk, in monotonic milliseconds.
+    /// When the log thread began its current wait for the disk, in monotonic milliseconds.
     var busySince: Int64?
-    /// Writes do not become durable for now.
+    /// Whether writes are currently failing to become durable.
     private(set) var isStalled = false
     private var toldAt: Int64?
     /// Whether the last failure should be logged.

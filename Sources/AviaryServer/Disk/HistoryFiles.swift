@@ -5,7 +5,8 @@ import Zab
 
 /// How far the log has been read for one learner.
 struct LogCursor: Sendable {
-    /// Whether it has been sent a snapshot or a batch, so that the rest is worth reading however long it is.
+    /// Whether the learner has already been sent a snapshot or a batch. If so, the rest is read
+    /// from the log regardless of its size.
     var isStreaming = false
     var position: LogHistory.Position?
 }
@@ -15,8 +16,8 @@ struct HistoryFiles: Sendable {
     let directory: String
     let logDirectory: String
 
-    /// The next batch. The first is nil if the whole range exceeds `snapshotSizeFactor` times the
-    /// size of the newest snapshot; a snapshot is then sent instead.
+    /// Reads the next batch. The first read returns nil if the whole range exceeds
+    /// `snapshotSizeFactor` times the size of the newest snapshot; a snapshot is then sent instead.
     func read(
         _ range: ClosedRange<Zxid>, at cursor: LogCursor, snapshotPart: Double
     ) throws(StorageError) -> LogHistory.Batch? {

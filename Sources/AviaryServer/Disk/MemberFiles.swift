@@ -8,7 +8,8 @@ import Zab
 /// Files that only an ensemble's member needs.
 struct MemberFiles: ~Copyable, Sendable {
     private var epochFiles: PosixFiles
-    /// Nil if the members cannot change, or there is no `zoo.cfg`.
+    /// The copy of the membership beside the `zoo.cfg`; nil if the members cannot change, or there
+    /// is no `zoo.cfg`.
     private var membershipFiles: MembershipFiles?
     private var state: MemberState
     let history: HistoryFiles
@@ -49,7 +50,8 @@ struct MemberFiles: ~Copyable, Sendable {
         try state.save(membership, in: &epochFiles)
     }
 
-    /// For Apache's server and for earlier releases, which look beside the `zoo.cfg`.
+    /// Copies the membership for Apache's server and for earlier releases, which look beside the
+    /// `zoo.cfg`.
     mutating func mirror(_ membership: Membership) throws(StorageError) {
         try membershipFiles?.save(membership)
     }

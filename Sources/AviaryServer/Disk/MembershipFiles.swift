@@ -11,7 +11,7 @@ import Zab
 /// - `zoo.cfg.bak`: the `zoo.cfg` as it was when it still listed the members.
 ///
 /// Source: QuorumPeerConfig.writeDynamicConfig and editStaticConfig, ZooKeeper 3.9.5. Deviation:
-/// the comments and the order of a `zoo.cfg` stay.
+/// the comments and the order of a `zoo.cfg` are preserved.
 struct MembershipFiles: ~Copyable, Sendable {
     private var files: PosixFiles
     /// The file name of the `zoo.cfg`.
@@ -27,7 +27,7 @@ struct MembershipFiles: ~Copyable, Sendable {
             directory: directory.isEmpty ? (parts.count > 1 ? "/" : ".") : directory)
     }
 
-    /// Keeps the members as an operator wrote them.
+    /// Backs up the `zoo.cfg`, to preserve the member list as the operator wrote it.
     mutating func backUp() throws(StorageError) {
         try PosixFiles.replace("\(path).bak", with: try text, like: path)
     }
@@ -35,7 +35,8 @@ struct MembershipFiles: ~Copyable, Sendable {
     /// Returns when the committed and the proposed configuration are durable.
     mutating func save(_ membership: Membership) throws(StorageError) {
         let committed = membership.committed
-        // A start needs this server's own line, and the real address of a member that is listed as a wildcard.
+        // Startup needs this server's own line, and the real address of a member that is listed as
+        // a wildcard.
         let isComplete =
             committed.member(membership.server) != nil
             && !membership.peerAddresses().contains { $0.id != membership.server && $0.isWildcard }

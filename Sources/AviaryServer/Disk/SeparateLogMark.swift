@@ -2,9 +2,9 @@ import AviaryConfiguration
 import AviaryStorage
 import AviarySystem
 
-/// Records beside a standalone server's snapshots where its log is, if that is elsewhere. Snapshots alone look
-/// complete, so the server could otherwise start without its log disk and lose acknowledged writes. A member needs no
-/// mark: it knows what was committed.
+/// Records beside a standalone server's snapshots where its log is, if that is elsewhere. Snapshots
+/// alone look complete, so the server could otherwise start without its log disk and lose
+/// acknowledged writes. A member needs no mark: it records its commit point.
 struct SeparateLogMark {
     private static let name = "separate-log"
 
@@ -15,7 +15,8 @@ struct SeparateLogMark {
 
     /// To be called before the log directory is created.
     ///
-    /// - Throws: `missing` if the log is not where it was, and not where `zoo.cfg` has it now.
+    /// - Throws: `missing` if the log is neither in the recorded directory nor in the one that
+    ///   `zoo.cfg` now names.
     init?(_ configuration: ServerConfiguration) throws(StorageError) {
         guard configuration.ensemble == nil else { return nil }
         self.configuration = configuration

@@ -52,7 +52,7 @@ extension ConfigurationText {
         }
     }
 
-    /// The same for Prometheus.
+    /// The values of `disks`, as Prometheus metric families.
     var diskFamilies: [PrometheusText.Family] {
         let disks = disks
         return [

@@ -46,7 +46,7 @@ package struct ConfigurationText: Sendable {
     ///
     /// - Parameters:
     ///   - port: the bound client port.
-    ///   - ensemble: the members; nil: the server is standalone.
+    ///   - ensemble: the members; nil if the server is standalone.
     func text(port: Int, _ ensemble: EnsembleConfiguration?) -> String {
         let data = configuration.snapshotDirectory
         let log = configuration.logDirectory
@@ -86,7 +86,7 @@ package struct ConfigurationText: Sendable {
             """
     }
 
-    /// Each port once.
+    /// Joins the distinct ports in ascending order.
     private static func text(of ports: [Int]) -> String {
         Set(ports).sorted().map(String.init).joined(separator: "|")
     }
@@ -97,7 +97,7 @@ package struct ConfigurationText: Sendable {
         return "datadir_size: \(data)\nlogdir_size: \(log)\n"
     }
 
-    /// In bytes.
+    /// The sizes of the data and log directories, in bytes.
     package var directorySizes: (data: Int, log: Int) {
         (
             Files.size(ofDirectory: configuration.snapshotDirectory),

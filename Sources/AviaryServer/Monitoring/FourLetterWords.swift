@@ -80,7 +80,7 @@ final class FourLetterWords: Sendable {
         }
     }
 
-    /// Nil for words that need no quorum.
+    /// The reply of a server without a quorum; nil for words that need no quorum.
     private static func answerWithoutQuorum(to word: String) -> String? {
         switch word {
         case "ruok", "envi", "gtmk", "stmk", waitingWord: nil

@@ -5,7 +5,8 @@ import Synchronization
 
 /// Warns early: a snapshot, or a tree received from the leader, can double the memory in use.
 struct MemoryWarning: Sendable {
-    /// Also in the doctor's check `memory`, and in docs/alerts.yml.
+    /// The first warning threshold. The doctor's `memory` check and docs/alerts.yml use the same
+    /// value.
     private static let firstPercent = 60
     private static let stepPercent = 10
 
@@ -26,7 +27,8 @@ struct MemoryWarning: Sendable {
         }
     }
 
-    /// True once for each step upwards, and again after the use has fallen a step below the first.
+    /// Returns true once for each step that memory use rises. The warnings reset when use falls one
+    /// step below the first threshold.
     mutating func isDue(percent: Int) -> Bool {
         if percent < Self.firstPercent - Self.stepPercent { nextPercent = Self.firstPercent }
         guard percent >= nextPercent else { return false }

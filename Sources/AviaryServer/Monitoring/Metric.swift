@@ -10,7 +10,7 @@ package struct Metric: Sendable {
         case counter(Int)
         case gauge(Int)
         case fraction(Double)
-        /// `mntr` reports no percentiles for it.
+        /// A distribution for which `mntr` reports no percentiles.
         case summary(Distribution)
         case distribution(Distribution)
     }
@@ -21,8 +21,8 @@ package struct Metric: Sendable {
     let value: Value
 }
 
-/// The metrics of a server, in the order in which `mntr` has them: those that most people want come
-/// first, as some scripts read no more than 2,048 bytes.
+/// The metrics of a server, in `mntr` order. The most used metrics come first, because some scripts
+/// read no more than 2,048 bytes.
 package struct Metrics: Sendable {
     private(set) var list: [Metric] = []
 

@@ -10,14 +10,15 @@ enum MetricHelp {
         "tenant_ephemerals",
     ]
 
-    /// Only in `mntr`, for collectors that expect them; Prometheus has them under other names.
+    /// Metrics that appear only in `mntr`, for collectors that expect them; Prometheus has them
+    /// under other names.
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
         "memory_resident_bytes", "tls_crl_bytes", "tls_crl_missing_entries", "leader_id",
         "possible_data_loss_after_zxid",
     ]
 
-    /// Gauges that stay while a member is not serving, since they may be the reason.
+    /// Gauges that are still reported while a member is not serving, since they may be the reason.
     static let withoutQuorum: Set<String> = ["log_writable", "data_dir_writable"]
 
     /// Keyed metrics, which have no samples until a key exists.

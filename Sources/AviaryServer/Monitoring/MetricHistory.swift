@@ -32,7 +32,7 @@ struct MetricHistory: Sendable {
         for metric in metrics.list { carried[Name(metric)] = total(metric) }
     }
 
-    /// The value since the start.
+    /// The metric's total since startup, across resets.
     private func total(_ metric: Metric) -> Metric.Value {
         switch (metric.value, carried[Name(metric)]) {
         case (.counter(let value), .counter(let before)): .counter(value + before)

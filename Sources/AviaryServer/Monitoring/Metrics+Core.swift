@@ -94,7 +94,8 @@ extension Metrics {
         gauge("max_proposal_size", sizes.maximum)
     }
 
-    /// Metrics of elections and replication. On a standalone server all but one are 0.
+    /// Metrics of elections and replication. On a standalone server all but one of these metrics
+    /// are 0.
     mutating func addQuorumTimes(_ core: borrowing ServerCore) {
         let elections = core.quorumStatistics
         let times = core.statistics.quorum

@@ -19,7 +19,7 @@ extension Metrics {
         gauge("uptime", now.monotonicMilliseconds - startedAt)
         add(host.diskStatistics)
         add(host.portStatistics)
-        // Aviary's own.
+        // These metrics are specific to Aviary.
         gauge("log_writable", host.isLogWritable ? 1 : 0)
         gauge("data_dir_writable", host.isDataDirWritable ? 1 : 0)
         let loss = host.possibleLoss
@@ -54,7 +54,7 @@ extension Metrics {
         addIdle()
     }
 
-    /// The log and the snapshots.
+    /// Adds the metrics of the log and the snapshots.
     private mutating func add(_ disk: DiskStatistics) {
         summary("fsynctime", disk.syncTimes)
         summary("snapshottime", disk.snapshotTimes)

@@ -46,7 +46,7 @@ extension Monitor {
                 host: caller.remote.host, isSuccess: isSuccess), for: host)
     }
 
-    /// Counts a login against the throttle. False: it is throttled.
+    /// Counts a login against the throttle. Returns false if the login is throttled.
     package func admit(_ attempt: LoginAttempt, isCorrect: Bool) -> Bool {
         host.admit(attempt, isCorrect: isCorrect)
     }
@@ -64,7 +64,7 @@ extension Monitor {
         host.enter { core, effects, _ in core.orderSnapshot(into: &effects) }
     }
 
-    /// Replaces a standalone server's tree. False: another restore is in progress.
+    /// Replaces a standalone server's tree. Returns false if another restore is in progress.
     package func restore(_ tree: TreeBox) -> Bool {
         host.enter { core, effects, now in
             guard let tree = tree.take() else { return false }
@@ -78,7 +78,7 @@ extension Monitor {
         host.enter { core, _, _ in core.observedChanges = observer.map { _ in ObservedChanges() } }
     }
 
-    /// Renews the observer's budget of changes, and returns how many exceeded the last one.
+    /// Renews the observer's budget of changes, and returns how many exceeded the previous budget.
     package func renewObservedChanges() -> Int {
         host.enter { core, _, _ in core.observedChanges?.renew() ?? 0 }
     }

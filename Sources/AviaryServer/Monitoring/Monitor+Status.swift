@@ -6,7 +6,8 @@ import Synchronization
 
 /// The status of this or another member, for diagnosis.
 extension Monitor {
-    /// `conf` and `dirs` list directories, which takes forever on a hung disk.
+    /// The timeout for collecting the status. `conf` and `dirs` list directories, which takes
+    /// forever on a hung disk.
     private static let diskTimeout = TimeAmount.seconds(1)
 
     /// Asks another member about itself, which takes three seconds at most.
@@ -21,7 +22,7 @@ extension Monitor {
     }
 
     /// This server's responses by four letter word, ignoring the whitelist; on a hung disk only
-    /// `srvr`. Concurrent calls share one result, so they occupy one thread at most.
+    /// `srvr` is included. Concurrent calls share one result, so they occupy one thread at most.
     package func ownStatus(on loop: any EventLoop) -> EventLoopFuture<[String: String]> {
         let collected = pendingStatus.withLock { pending in
             let collected = pending ?? collectStatus(on: loop)

@@ -7,7 +7,7 @@ package struct MonitorText {
     package enum Value {
         case text(String)
         case integer(Int64)
-        /// With four decimals at most.
+        /// A number printed with at most four decimals.
         case fraction(Double)
     }
 
@@ -84,7 +84,7 @@ package struct MonitorText {
 }
 
 extension Double {
-    /// Four decimals at most, one at least, as Java prints them.
+    /// The number as Java prints it, with one to four decimals.
     var javaText: String { "\(toFourDecimals)" }
 
     package var toFourDecimals: Double { (self * 10_000).rounded() / 10_000 }

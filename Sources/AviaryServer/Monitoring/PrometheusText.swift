@@ -117,7 +117,7 @@ struct PrometheusText {
 }
 
 extension Metric.Value {
-    /// Nil for a non-numeric value.
+    /// The Prometheus metric type; nil for a non-numeric value.
     fileprivate var kind: PrometheusText.Kind? {
         switch self {
         case .text: nil

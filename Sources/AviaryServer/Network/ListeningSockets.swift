@@ -4,7 +4,7 @@ import AviarySystem
 package import NIOCore
 package import NIOPosix
 
-/// The sockets of a port: one for each address that its host names have.
+/// The sockets of a port: one for each address that its host names resolve to.
 ///
 /// Deviation: Java listens on one address of a name, IPv4's if there is one, and connects to that
 /// one too. A client that tried another address first would find no listener.
@@ -135,6 +135,6 @@ extension ListeningSockets.Failure.Reason {
 }
 
 extension SocketAddress {
-    /// Whether it stands for all addresses of the machine.
+    /// Whether this is the wildcard address.
     fileprivate var isWildcard: Bool { ipAddress == "::" || ipAddress == "0.0.0.0" }
 }

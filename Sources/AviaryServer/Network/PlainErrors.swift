@@ -49,8 +49,8 @@ extension ListeningSockets.Failure {
     /// Advice for a port that cannot be bound.
     ///
     /// - Parameters:
-    ///   - port: how to choose another one, as an imperative.
-    ///   - address: the same for the address.
+    ///   - port: how to choose another port, as an imperative.
+    ///   - address: how to choose another address, as an imperative.
     func advice(port: String, address: String) -> String {
         switch reason {
         case .unknownName, .absentAddress: address

@@ -12,7 +12,7 @@ final class AddressBook {
 
     private struct Entry {
         var known: [SocketAddress]?
-        /// Nil unless a lookup is running.
+        /// The lookup in progress, if any.
         var running: EventLoopPromise<Answer>?
         var isSlow = false
     }
@@ -60,7 +60,8 @@ final class AddressBook {
         entries = [:]
     }
 
-    /// Answers once: with a fresh look-up, or with the last known addresses if that is slow or gets no answer.
+    /// Calls `answer` once, with the result of a fresh lookup, or with the cached addresses if the
+    /// lookup is slow or gets no response.
     func addresses(of host: String, _ answer: @escaping (Answer) -> Void) {
         if let literal = Self.literal(host) { return answer(.success([literal])) }
         var answer = Optional(answer)
@@ -76,14 +77,15 @@ final class AddressBook {
         try? SocketAddress(ipAddress: host, port: 0)
     }
 
-    /// At most one runs for each host.
+    /// Starts a lookup, or joins the one in progress for this host.
     @discardableResult
     private func lookUp(_ host: String) -> EventLoopFuture<Answer> {
         if let running = entries[host]?.running { return running.futureResult }
         let promise = loop.makePromise(of: Answer.self)
         entries[host, default: Entry()].running = promise
         let (book, start) = (NIOLoopBound(self, eventLoop: loop), NIODeadline.now())
-        // A queue of its own gets a thread at once; the global ones have only as many as there are cores.
+        // A dedicated queue gets a thread immediately; the global queues have only one thread per
+        // core.
         DispatchQueue(label: "look-up").async { [resolve, mailbox] in
             let answer = resolve(host)
             mailbox.post { book.value.finish(host, answer, after: .now() - start) }
@@ -120,7 +122,7 @@ private final class Mailbox: Sendable {
     func close() { loop.withLock { $0 = nil } }
 }
 
-/// Gives NIO addresses that are known already, and leaves the choice among them to it.
+/// A resolver that returns already resolved addresses, and lets NIO choose among them.
 struct KnownAddresses: Resolver, Sendable {
     let addresses: [SocketAddress]
     let loop: any EventLoop

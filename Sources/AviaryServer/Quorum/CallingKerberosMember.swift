@@ -8,11 +8,11 @@ import NIOCore
 /// identity too.
 final class CallingKerberosMember: MemberExchange {
     private enum State {
-        /// Until the first token is made.
+        /// The first token has not been produced yet.
         case new
-        /// Until the other member has proven its identity.
+        /// Waiting for the other member to prove its identity.
         case negotiating
-        /// Until it has confirmed the login.
+        /// Waiting for the other member to confirm the login.
         case awaitingVerdict
     }
 

@@ -6,7 +6,7 @@ struct ElectionBuffer {
     /// A frame with a valid length, whose content may still be malformed.
     enum Frame {
         case vote(Notification)
-        /// This version cannot parse it; the next frame may be fine.
+        /// This version cannot parse the frame; the next frame may still be valid.
         case unreadable(WireError)
     }
 
@@ -24,10 +24,10 @@ struct ElectionBuffer {
 
     var beginsStatusRequest: Bool { StatusRequest.begins(bytes) }
 
-    /// Nil if it has not all arrived.
+    /// Consumes a status request. Returns nil if it is incomplete.
     mutating func takeStatusRequest() -> StatusRequest? { StatusRequest.take(from: &bytes) }
 
-    /// Nil if it has not all arrived.
+    /// Consumes the initial message. Returns nil if it is incomplete.
     mutating func takeInitialMessage() throws(WireError) -> InitialMessage? {
         guard let (message, end) = try InitialMessage.first(in: bytes.readableBytesSpan) else {
             return nil
@@ -36,7 +36,7 @@ struct ElectionBuffer {
         return message
     }
 
-    /// Nil if the next frame has not all arrived.
+    /// Consumes the next frame. Returns nil if it is incomplete.
     mutating func takeFrame() throws(WireError) -> Frame? {
         guard let range = try decoder.nextFrame(in: bytes.readableBytesSpan, from: 0) else {
             return nil

@@ -9,14 +9,14 @@ final class ElectionLink: ChannelInboundHandler {
 
     private let links: ElectionLinks
     private let channel: any Channel
-    /// The other side, for the log.
+    /// The peer's description, for log messages.
     private(set) var remote: String
-    /// Nil until the peer has sent its id and been accepted.
+    /// The peer's server id; nil until the peer has sent it and been accepted.
     var server: ServerID?
     let admits: MemberSecurity.Admission
     private var received = ElectionBuffer()
     private(set) var isOver = false
-    /// The socket has not taken the last message yet.
+    /// Whether the write of the last message is still in progress.
     private(set) var isWriting = false
     /// The other side has sent a status request, and gets only the reply.
     private var isReplying = false

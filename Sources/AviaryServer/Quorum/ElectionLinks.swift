@@ -16,18 +16,19 @@ final class ElectionLinks {
         var link: ElectionLink?
         /// The one message waiting to be sent; a newer one replaces it.
         var newest: Notification?
-        /// What was sent last. It may have been lost with its connection.
+        /// The last vote sent, which may have been lost with its connection.
         var last: Notification?
         var attempt: MemberDial?
-        /// Where to connect if the attempt under way fails: the peer has asked for it since.
+        /// Where to connect if the current attempt fails. Set if the peer requested a connection
+        /// after that attempt began.
         var askedBack: [PeerAddress.Endpoint]?
-        /// Runs while waiting for a server with a larger id to connect back. It may have connected
-        /// on its own before it got the request: that link is about to be replaced, so its loss is
-        /// not reported.
+        /// The timeout for a server with a larger id to connect back. That server may have
+        /// connected on its own before it got the request. Such a link is about to be replaced, so
+        /// its loss is not reported.
         var connectBackLimit: Scheduled<Void>?
         /// Whether the link was reported to the state machine.
         var isFound = false
-        /// Why the server could not be reached, as it was logged last.
+        /// The last logged reason why the server could not be reached.
         var lastFailure: String?
 
         var isBusy: Bool { attempt != nil || connectBackLimit != nil }
@@ -77,7 +78,7 @@ final class ElectionLinks {
 
     // MARK: Sending
 
-    /// To be sent by the next `flush`.
+    /// Queues a vote for the next `flush`.
     func queue(_ vote: Notification, to server: ServerID) {
         if server == own { return events.report(.quorum(.vote(vote, from: own))) }
         guard members[server] != nil || peers[server] != nil else {
@@ -101,7 +102,7 @@ final class ElectionLinks {
         touched.removeAll(keepingCapacity: true)
     }
 
-    /// The socket has taken what was sent.
+    /// Called when a write on the link has completed.
     func hasSent(_ link: ElectionLink) {
         guard let server = link.server, peers[server]?.link === link else { return }
         sendNext(to: server)
@@ -168,7 +169,8 @@ final class ElectionLinks {
         channel.setOption(.autoRead, value: true).whenComplete { _ in channel.close(promise: nil) }
     }
 
-    /// The larger id keeps its connection; this side has only asked it to connect.
+    /// Waits for a server with a larger id to connect back. Only its connection is kept; ours was
+    /// just the request.
     private func awaitConnection(from server: ServerID) {
         let isolated = loop.assumeIsolated()
         peers[server]?.connectBackLimit = isolated.scheduleTask(in: settings.connectBackTime) {
@@ -249,9 +251,10 @@ final class ElectionLinks {
         }
     }
 
-    /// An observer that was given no id.
+    /// The id sent by an observer that has no id of its own.
     private static let anonymous = ServerID(.max)
-    /// More than any real server has. Each address causes a connection attempt.
+    /// The limit on a peer's addresses, which exceeds what any real server has. Each address causes
+    /// a connection attempt.
     private static let maximumAddresses = 8
 
     private func isWelcome(_ server: ServerID) -> Bool {
@@ -336,7 +339,7 @@ final class ElectionLinks {
 }
 
 extension Channel {
-    /// The other side, for the log.
+    /// The peer's address, for log messages.
     var remote: String { remoteAddress.map { "\($0)" } ?? "unknown" }
 }
 

@@ -18,8 +18,9 @@ package struct HandshakeTrial: Sendable {
     /// In TLS 1.3 a server refuses a certificate after the client's handshake is complete.
     private static let alertTime = TimeAmount.seconds(1)
 
-    /// Blocks. A member that is down, or cannot be reached with the old files either, is no obstacle. Nor is one whose
-    /// certificate the new files revoke.
+    /// Tries the new files on the other members, blocking the caller. A member does not prevent the
+    /// reload if it is down, is unreachable with the old files too, or has a certificate that the
+    /// new files revoke.
     func checkReload(from old: TLSContext, to new: TLSContext) throws(TLSFileError) {
         let members = host.state.withLock { $0.core.ensemble?.members } ?? []
         let trials = members.filter { $0.id != own }.compactMap { member in

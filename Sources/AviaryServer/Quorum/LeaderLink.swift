@@ -7,7 +7,7 @@ import Logging
 import NIOCore
 import Zab
 
-/// This server's connection to the quorum port of the one it follows.
+/// This server's connection to the quorum port of the server that it follows.
 final class LeaderLink: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
@@ -50,7 +50,7 @@ final class LeaderLink: ChannelInboundHandler {
 
     // MARK: Sending
 
-    /// To be sent by the next `flush`.
+    /// Queues a message for the next `flush`.
     func queue(_ write: (inout ByteBuffer) -> Void) {
         writer.append(write)
         if writer.queuedByteCount > settings.maximumQueuedBytes {
@@ -101,7 +101,7 @@ final class LeaderLink: ChannelInboundHandler {
         context.close(promise: nil)
     }
 
-    /// - Returns: why nothing more can be read; nil if it can.
+    /// - Returns: the reason to stop reading, or nil to continue.
     private func take(
         _ packets: inout PacketBuffer, into events: inout [PeerLinks.Event]
     ) -> (any Error)? {

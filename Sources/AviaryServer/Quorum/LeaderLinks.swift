@@ -21,7 +21,7 @@ final class LeaderLinks {
     private let loop: any EventLoop
     private var state = State.none
     private var isTouched = false
-    /// Why a server could not be reached, as it was logged last.
+    /// The last logged reason why a server could not be reached.
     private var lastFailure: String?
 
     init(
@@ -55,7 +55,7 @@ final class LeaderLinks {
         dial.start(on: loop, within: limits)
     }
 
-    /// To be sent by the next `flush`.
+    /// Queues a message for the next `flush`.
     func send(_ message: LearnerMessage, on id: LinkID) {
         guard case .connected(let link) = state, link.id == id else { return }
         isTouched = true
@@ -126,7 +126,7 @@ final class LeaderLinks {
         do {
             try link.start()
         } catch {
-            // It was closed before it could be used.
+            // The channel was closed before it could be used.
             lost(link, plainText(of: error))
             channel.close(promise: nil)
         }
@@ -143,7 +143,7 @@ final class LeaderLinks {
 }
 
 extension PeerLinks.Event {
-    /// Whether it is about this link to a leader.
+    /// Whether the event concerns this leader link.
     fileprivate func isOfLeader(_ link: LinkID) -> Bool {
         switch self {
         case .tree(_, _, let id): return id == link

@@ -10,9 +10,9 @@ import Zab
 package struct LearnerTraffic: Sendable {
     package let learner: ServerID
     package let remote: String
-    /// In milliseconds since 1970.
+    /// When the learner connected, in milliseconds since 1970.
     package let since: Int64
-    /// This and the next three count messages.
+    /// This field and the next three are message counts.
     package let received: Int
     package let requests: Int
     package let sent: Int
@@ -27,25 +27,25 @@ final class LearnerLink: ChannelInboundHandler {
     let id: LinkID
     private let links: LearnerLinks
     private let channel: any Channel
-    /// The other side, for the log.
+    /// The peer's address, for log messages.
     private var remote = "unknown"
     private let writer: LinkWriter
     private let maximumQueuedBytes: Int
     private let admits: MemberSecurity.Admission
     private var packets = PacketBuffer()
     private let decoder: QuorumPacketDecoder
-    /// The server id that it claims.
+    /// The server id that the learner claims.
     private var server: ServerID?
-    /// Whether it has sent a packet.
+    /// Whether the learner has sent a packet.
     private var isIntroduced = false
     private var isOver = false
     private var deadline: Scheduled<Void>?
-    /// Whether it is on the list of links to flush.
+    /// Whether this link is on the list of links to flush.
     var isTouched = false
     var logCursor = LogCursor()
     /// All received messages, and those that count as requests, such as pings and forwarded writes.
     private var received = (all: 0, requests: 0)
-    /// When it connected, in milliseconds since 1970.
+    /// When the learner connected, in milliseconds since 1970.
     private let since = Clock.wallMilliseconds
 
     /// Decodes the first packet. Its limit bounds the memory that an unidentified connection can
@@ -69,7 +69,7 @@ final class LearnerLink: ChannelInboundHandler {
         decoder = QuorumPacketDecoder(maximumLength: settings.maximumPacketLength)
     }
 
-    /// Nil until the learner has sent its id.
+    /// The link's traffic statistics; nil until the learner has sent its id.
     var traffic: LearnerTraffic? {
         guard let server, isIntroduced else { return nil }
         return LearnerTraffic(
@@ -97,7 +97,7 @@ final class LearnerLink: ChannelInboundHandler {
 
     // MARK: Sending
 
-    /// To be sent by the next `flush`.
+    /// Queues a message for the next `flush`.
     func queue(_ write: (inout ByteBuffer) -> Void) {
         writer.append(write)
         checkQueue()
@@ -105,7 +105,7 @@ final class LearnerLink: ChannelInboundHandler {
 
     /// Queues encoded messages, whose bytes may be shared with other links.
     ///
-    /// - Parameter count: how many messages they are.
+    /// - Parameter count: the number of messages in `bytes`.
     func queue(_ bytes: ByteBuffer, of count: Int) {
         writer.append(bytes, of: count)
         checkQueue()

@@ -10,12 +10,12 @@ import Zab
 /// Deviation: ZooKeeper opens the port when a server begins to lead, and learners that connect too
 /// early retry. Here it is always open, and early connections are parked briefly.
 final class LearnerLinks {
-    /// What becomes of a learner that connects.
+    /// How a new learner connection is handled.
     private enum Welcome {
-        /// It waits a while for this server to lead.
+        /// The connection is held briefly, in case this server becomes the leader.
         case parking
         case listening
-        /// This server follows another.
+        /// The connection is refused, because this server follows another.
         case refusing
     }
 

@@ -8,7 +8,7 @@ final class LearnerQueues: Sendable {
         let learner: ServerID
         /// Messages per flush.
         var sizes = Distribution()
-        /// Time until the socket accepted them, in milliseconds.
+        /// Time until the socket accepted the messages, in milliseconds.
         var waits = Distribution()
     }
 

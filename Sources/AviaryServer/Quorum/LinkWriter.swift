@@ -59,7 +59,7 @@ final class LinkWriter {
     /// Appends encoded messages. If the buffer is empty, their bytes are shared with other links
     /// instead of copied.
     ///
-    /// - Parameter count: how many messages they are.
+    /// - Parameter count: the number of messages in `bytes`.
     func append(_ bytes: ByteBuffer, of count: Int) {
         queuedByteCount += bytes.readableBytes
         self.count(count)

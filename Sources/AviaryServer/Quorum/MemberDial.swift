@@ -8,8 +8,8 @@ import NIOPosix
 import Zab
 
 /// One attempt to connect to a member at any of its addresses: all are tried at once, and the first
-/// that answers wins. With TLS the handshake begins at once, as an election port of Apache waits for it and
-/// serves nobody else meanwhile.
+/// that answers wins. With TLS the handshake begins at once, because Apache's election port blocks
+/// on the handshake and accepts no other connection meanwhile.
 ///
 /// Source: Learner.connectToLeader with multiple addresses, ZooKeeper 3.9.5.
 final class MemberDial {
@@ -38,7 +38,7 @@ final class MemberDial {
     private var channel: (any Channel)?
     private var finished: ((Result<any Channel, Failure>) -> Void)?
 
-    /// Nothing is read from the channel before the caller sets it to read.
+    /// Nothing is read from the channel before the caller enables reading.
     ///
     /// - Parameters:
     ///   - greeting: is sent before anything else.

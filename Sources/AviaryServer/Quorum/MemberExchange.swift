@@ -11,7 +11,7 @@ protocol MemberExchange {
 
     /// Consumes the handshake's part of the received bytes.
     ///
-    /// - Parameter isEnd: nothing more will come.
+    /// - Parameter isEnd: whether the input has reached EOF.
     mutating func take(
         _ bytes: inout ByteBuffer, isEnd: Bool
     ) throws(MemberRefusal) -> MemberExchangeStep
@@ -20,7 +20,7 @@ protocol MemberExchange {
     /// exchange.
     func restore(_ bytes: inout ByteBuffer)
 
-    /// What the exchange waits for, if not the other side.
+    /// A description of what the exchange is waiting for; nil if it is waiting for the peer.
     var delay: String? { get }
 }
 
@@ -31,7 +31,7 @@ extension MemberExchange {
 
 struct MemberExchangeStep: Equatable {
     var answer: AuthenticationPacket?
-    /// Whatever bytes are left are for the link.
+    /// Whether the exchange is complete. Any remaining bytes belong to the link.
     var isOver = false
     /// The pending result, if another thread computes the step. Fails with a `MemberRefusal`.
     var later: EventLoopFuture<MemberExchangeStep>?
@@ -39,9 +39,9 @@ struct MemberExchangeStep: Equatable {
 
 /// Why a connection with a member is rejected or abandoned.
 struct MemberRefusal: Error, Hashable {
-    /// With the remedy; "it" is the other side.
+    /// The reason and its remedy. In this text, "it" refers to the peer.
     let reason: String
-    /// Is sent before the connection is closed.
+    /// A packet to send before closing the connection.
     var answer: AuthenticationPacket?
 
     init(_ reason: String, answer: AuthenticationPacket? = nil) {
@@ -50,17 +50,17 @@ struct MemberRefusal: Error, Hashable {
     }
 }
 
-/// The accepting side. It lets the caller authenticate by SASL, or demands it.
+/// The accepting side of member authentication. SASL is either optional or required for the caller.
 ///
 /// Source: SaslQuorumAuthServer, ZooKeeper 3.9.5. Deviation: a caller that fails is rejected even
 /// if authentication is optional; Apache's callers disconnect in that case anyway.
 struct AcceptedMember: MemberExchange {
     private enum State {
-        /// The caller is to say which server it is.
+        /// Waiting for the caller to send its server id.
         case awaitingInitialMessage
         /// The next byte tells whether the caller authenticates.
         case undecided
-        /// The first token tells the mechanism.
+        /// Waiting for the first token, which identifies the mechanism.
         case awaitingToken
         case digest
         case kerberos
@@ -71,14 +71,14 @@ struct AcceptedMember: MemberExchange {
     var admit: (_ user: ByteString, _ isCorrect: Bool) -> Bool = { _, _ in true }
     /// Checks a Kerberos token; nil if callers cannot use Kerberos.
     var kerberos: (([UInt8]) -> EventLoopFuture<MemberExchangeStep>)?
-    /// Nil if callers cannot use passwords.
+    /// The DIGEST-MD5 exchange; nil if callers cannot use passwords.
     private var exchange: DigestMD5?
     private let isRequired: Bool
     private var state: State
-    /// Saved, and handed to the link when the handshake ends.
+    /// The caller's initial message, which is handed to the link when the handshake ends.
     private var initialMessage = ByteBuffer()
 
-    /// - Parameter isElection: the caller first says which server it is.
+    /// - Parameter isElection: whether the caller sends its server id first.
     init(_ exchange: DigestMD5?, isRequired: Bool, isElection: Bool) {
         self.exchange = exchange
         self.isRequired = isRequired
@@ -186,7 +186,7 @@ struct CallingMember: MemberExchange {
 }
 
 extension ByteBuffer {
-    /// The called member's next packet; nil if it has not all arrived.
+    /// The called member's next packet; nil if it is incomplete.
     mutating func takeAnswer(isEnd: Bool) throws(MemberRefusal) -> AuthenticationPacket? {
         if let packet = try takeAuthenticationPacket() { return packet }
         if !isEnd { return nil }
@@ -195,7 +195,7 @@ extension ByteBuffer {
                 + "before quorum.auth.learnerRequireSasl=true here")
     }
 
-    /// Nil if it has not all arrived.
+    /// The length of the initial message; nil if it is incomplete.
     fileprivate func initialMessageLength() throws(MemberRefusal) -> Int? {
         if StatusRequest.begins(self) { return StatusRequest.byteCount }
         do throws(WireError) {
@@ -205,7 +205,7 @@ extension ByteBuffer {
         }
     }
 
-    /// Nil if the next one has not all arrived.
+    /// Consumes the next authentication packet. Returns nil if it is incomplete.
     fileprivate mutating func takeAuthenticationPacket() throws(MemberRefusal)
         -> AuthenticationPacket?
     {

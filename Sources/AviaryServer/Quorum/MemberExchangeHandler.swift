@@ -14,14 +14,15 @@ final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandle
     private var deadline: Scheduled<Void>?
     /// Whether another thread is computing a step.
     private var isWaiting = false
-    /// Nil once it has been called.
+    /// The completion handler; nil once it has been called.
     private var finished: ((Result<Void, MemberRefusal>) -> Void)?
 
-    /// More than an initial message and a packet.
+    /// The buffer limit, which leaves room for an initial message and an authentication packet.
     private static var maximumBytes: Int { KerberosAcceptor.maximumTokenBytes + (16 << 10) }
 
-    /// - Parameter finished: called once, on the loop. The link's handler is added within it, and
-    ///   gets any bytes that followed the handshake. After a failure the connection is closed.
+    /// - Parameter finished: called once, on the loop. The link's handler is added inside this
+    ///   callback, and gets any bytes that followed the handshake. After a failure the connection
+    ///   is closed.
     init(
         _ exchange: any MemberExchange, within limit: TimeAmount,
         finished: @escaping (Result<Void, MemberRefusal>) -> Void

@@ -13,9 +13,9 @@ import NIOPosix
 final class MemberKerberos {
     /// The part that is read at startup.
     struct Settings: Sendable {
-        /// Nil if callers cannot use Kerberos.
+        /// Verifies callers' tokens; nil if callers cannot use Kerberos.
         let acceptor: KerberosAcceptor?
-        /// Nil if this server does not call with Kerberos.
+        /// The tickets for outgoing connections; nil if those do not use Kerberos.
         let tickets: KerberosTickets?
         fileprivate let service: String?
         fileprivate let realm: String?
@@ -47,10 +47,11 @@ final class MemberKerberos {
     private let loop: any EventLoop
     private let logger: Logger
     private var timer: Scheduled<Void>?
-    /// Keyed by the hosts in the server lines, if `kerberos.canonicalizeHostNames` is set.
+    /// Canonical host names, keyed by the hosts in the server lines, if
+    /// `kerberos.canonicalizeHostNames` is set.
     private var canonicalNames: [String: String] = [:]
     private var resolving: Set<String> = []
-    /// By service; each is logged once.
+    /// Failures to fetch a ticket, by service. Each is logged once.
     private var fetchFailures: [String: KerberosError] = [:]
     private var foreignNotices = NoticePace(perMinute: 1)
 
@@ -72,7 +73,8 @@ final class MemberKerberos {
 
     // MARK: Outgoing connections
 
-    /// Nil if this server does not call with Kerberos.
+    /// Begins the exchange for an outgoing connection. Returns nil if this server does not log in
+    /// with Kerberos.
     ///
     /// - Parameter host: where the server was reached, used if it has no server line.
     func call(_ server: ServerID, at host: String) -> CallingKerberosMember? {
@@ -124,7 +126,7 @@ final class MemberKerberos {
 
     // MARK: Incoming connections
 
-    /// Nil if callers cannot use Kerberos.
+    /// Begins the exchange for an incoming connection. Returns nil if callers cannot use Kerberos.
     ///
     /// - Returns: a function that takes one caller's tokens in turn, and fails with a `MemberRefusal`.
     func acceptance(onRefusal: @escaping () -> Void) -> (
@@ -159,12 +161,12 @@ final class MemberKerberos {
         throw MemberRefusal(reason, answer: AuthenticationPacket(.failed))
     }
 
-    /// Deviation: Apache collects the hosts once, and so refuses one that `reconfig` has added.
+    /// Deviation: Apache collects the hosts once, and so refuses a host that `reconfig` has added.
     private func refusal(of text: String, actingAs wanted: [UInt8]) -> String? {
         guard wanted.isEmpty || text.utf8.elementsEqual(wanted) else {
             return "asks to act as another"
         }
-        // A backslash escapes a slash that separates no components.
+        // An escaped slash does not separate components, so reject principals with a backslash.
         guard !text.utf8.contains(UInt8(ascii: "\\")), let principal = KerberosPrincipal(text),
             let host = principal.host
         else { return "has no host; give its JAAS section QuorumLearner a principal service/host" }

@@ -62,8 +62,8 @@ final class MemberListener {
 
     /// Listens on each of the endpoints' addresses that is local to this machine.
     ///
-    /// Fails with a `LaunchError` if it has none, or one is taken, and with a
-    /// `ListeningSockets.Failure` if no name has an address; none is open then.
+    /// Fails with a `LaunchError` if no address is local or an address is in use, and with a
+    /// `ListeningSockets.Failure` if no name resolves. No socket stays open after a failure.
     func open(
         _ endpoints: [PeerAddress.Endpoint], onAllAddresses: Bool
     ) -> EventLoopFuture<Void> {

@@ -11,7 +11,7 @@ struct MemberSASL: Sendable {
     private let passwords: [ByteString: ByteString]
     /// Whether callers have to authenticate.
     private let isRequired: Bool
-    /// Nil unless a section has Kerberos.
+    /// The Kerberos settings; nil unless a JAAS section uses Kerberos.
     let kerberos: MemberKerberos.Settings?
 
     /// Source: SecurityUtils.QUORUM_HOSTNAME_PATTERN and QuorumAuth, ZooKeeper 3.9.5.
@@ -50,7 +50,8 @@ struct MemberSASL: Sendable {
             passwords.isEmpty ? nil : exchange, isRequired: isRequired, isElection: isElection)
     }
 
-    /// Nil if this server does not call with a password.
+    /// Begins the exchange for an outgoing connection. Returns nil if this server does not log in
+    /// with a password.
     func call() -> CallingMember? {
         login.map {
             CallingMember(

@@ -12,11 +12,11 @@ final class MemberSecurity {
     /// Whether a caller may use a given server id. Logs the reason if not.
     typealias Admission = (ServerID) -> Bool
 
-    /// Nil if members do not use TLS.
+    /// The TLS settings; nil if members do not use TLS.
     let tls: MemberTLS?
-    /// Nil if members do not use SASL.
+    /// The SASL settings; nil if members do not use SASL.
     let sasl: MemberSASL?
-    /// Nil unless members use Kerberos.
+    /// The Kerberos state; nil if members do not use Kerberos.
     let kerberos: MemberKerberos?
     var members: [ServerID: PeerAddress] {
         didSet {
@@ -29,7 +29,7 @@ final class MemberSecurity {
     weak var host: Host?
     private let own: ServerID
     private let logger: Logger
-    /// Members at the addresses where this server has reached them.
+    /// The members that this server has reached, by IP address.
     private var found: [String: Set<ServerID>] = [:]
     private var notices: [String: Notices] = [:]
 
@@ -49,7 +49,7 @@ final class MemberSecurity {
         }
     }
 
-    /// More callers than this are not told apart in the log.
+    /// The maximum number of callers whose log messages are rate-limited separately.
     private static let maximumNotices = 64
 
     init(
@@ -87,7 +87,7 @@ final class MemberSecurity {
         return TLSExpectation(roles: [.server], names: tls.comparesNames ? hosts : nil)
     }
 
-    /// - Parameter peer: nil if the caller has shown no certificate, and need not.
+    /// - Parameter peer: nil if the caller presented no certificate and none is required.
     func admission(of peer: TLSPeer?, on channel: any Channel) -> Admission {
         guard let tls, let peer else { return { _ in true } }
         return { [self] server in
@@ -136,7 +136,7 @@ final class MemberSecurity {
         return "it \(failure)" + (advice.map { "; \($0)" } ?? "")
     }
 
-    /// A member speaks TLS to a server that does not.
+    /// Rejects a member that uses TLS when this server does not.
     func refuseTLS(_ channel: any Channel) {
         refuse(
             nil, channel,
@@ -144,7 +144,7 @@ final class MemberSecurity {
                 + "here before sslQuorum=true there")
     }
 
-    /// A member does not speak TLS to a server that wants it.
+    /// Rejects a plaintext member when this server requires TLS.
     func refusePlain(_ channel: any Channel) {
         refuse(
             nil, channel,
@@ -158,7 +158,7 @@ final class MemberSecurity {
 
     /// Logs why a member is rejected.
     ///
-    /// - Parameter server: nil if it has not said who it is.
+    /// - Parameter server: nil if the member has not sent its id.
     func refuse(_ server: ServerID?, _ channel: any Channel, _ reason: String) {
         let address = channel.remoteAddress?.ipAddress ?? "unknown"
         let key = server.map { "\($0)" } ?? address

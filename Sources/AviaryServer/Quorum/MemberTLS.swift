@@ -6,12 +6,12 @@ import Logging
 import NIOCore
 import Zab
 
-/// How connections between members are encrypted, and whose certificates count.
+/// How connections between members are encrypted, and whose certificates are accepted.
 struct MemberTLS: Sendable {
     let context: TLSContext
-    /// Whether this server calls the others with TLS (`sslQuorum`).
+    /// Whether this server uses TLS for its outgoing connections (`sslQuorum`).
     let isSpoken: Bool
-    /// Whether others may call without it (`portUnification`).
+    /// Whether other members may connect without TLS (`portUnification`).
     let admitsPlain: Bool
     /// Whether a certificate must be for the member's host (`ssl.quorum.hostnameVerification`).
     let comparesNames: Bool
@@ -74,7 +74,7 @@ struct MemberTLS: Sendable {
 }
 
 extension PeerAddress {
-    /// The hosts of its line in the list of members.
+    /// The hosts in this member's `server.N` line.
     var hosts: [String] {
         var hosts: [String] = []
         for endpoint in quorum + election where !hosts.contains(endpoint.host) {

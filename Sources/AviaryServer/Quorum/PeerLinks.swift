@@ -9,7 +9,7 @@ import Zab
 /// This server's sockets to the other members: the election port and the quorum port. It executes
 /// the state machine's effects and reports the resulting events, and makes no protocol decisions.
 ///
-/// It lives on one event loop: made there, and every method called there.
+/// Confined to one event loop: create it and call every method on that loop.
 final class PeerLinks {
     enum Event: Sendable {
         case quorum(QuorumPeer.Event)
@@ -17,7 +17,8 @@ final class PeerLinks {
         case tree(TreeBox, Zxid, LinkID)
     }
 
-    /// Answered once, on any thread; nil if there is no such log.
+    /// Reads the log for a learner. The completion is called once, on any thread, with nil if the
+    /// log is unavailable.
     typealias LogReading = (
         _ range: ClosedRange<Zxid>, _ cursor: LogCursor,
         _ answer: @escaping @Sendable (LogHistory.Batch?) -> Void
@@ -37,7 +38,8 @@ final class PeerLinks {
     /// Where observers connect while this server follows; see `ObserverMaster`.
     private let masterPort: MemberListener
     private let readLog: LogReading
-    /// This server's line. While an address in it stays the same, so does a narrower one in `zoo.cfg`.
+    /// This server's `server.N` line. A narrower address in `zoo.cfg` stays in effect until the
+    /// corresponding address in this line changes.
     var ownLine: EnsembleConfiguration.Member?
     /// Called when a reconfiguration has changed `ownLine`.
     var moveClientPorts:
@@ -62,9 +64,9 @@ final class PeerLinks {
     }
 
     /// - Parameters:
-    ///   - tls: nil if members do not use it; likewise `sasl`.
-    ///   - deliver: called on the loop, never within `carryOut`, with what one read of a socket
-    ///     brought, or with what else happened since the last call.
+    ///   - tls: nil if members do not use TLS; likewise `sasl`.
+    ///   - deliver: called on the loop, never within `carryOut`, with the events of one socket
+    ///     read, or with the other events since the last call.
     init(
         own: ServerID, members: [PeerAddress], _ settings: PeerLinkSettings, tls: MemberTLS? = nil,
         sasl: MemberSASL? = nil, on loop: any EventLoop, logger: Logger,
@@ -150,15 +152,16 @@ final class PeerLinks {
         election.words = words
     }
 
-    /// Nil if there is no such member.
+    /// Requests another member's status. Returns nil if there is no such member.
     func status(of server: ServerID) -> EventLoopFuture<MemberStatus>? {
         security.members[server].map { StatusQuery.ask($0, as: own, security, on: loop) }
     }
 
-    /// The ports that are open, if the system chose them.
+    /// The bound ports; useful if the system chose them.
     var ports: (election: [Int], quorum: [Int]) { (electionPort.ports, quorumPort.ports) }
 
-    /// In order; each connection that has something to send is flushed once, at the end.
+    /// Executes the effects in order. Each connection with data to send is flushed once, at the
+    /// end.
     func carryOut(_ orders: [StepEffects.Peer]) {
         loop.preconditionInEventLoop()
         var broadcast = LearnerLinks.Broadcast()

@@ -4,7 +4,7 @@ import NIOCore
 
 /// The outcome of a `StatusRequest`.
 package enum MemberStatus: Sendable {
-    /// By four letter word.
+    /// The member's answers, keyed by four letter word.
     case answers([String: String])
     /// No connection could be made, for this reason.
     case unreachable(String)
@@ -13,7 +13,7 @@ package enum MemberStatus: Sendable {
     case rejected(String)
 
     package static let words = ["srvr", "mntr", "conf", "cons", "dirs", "hash"]
-    /// With the word that earlier releases lack.
+    /// `words` plus `wait`, which earlier releases lack.
     static let allWords = words + [FourLetterWords.waitingWord]
 }
 
@@ -22,7 +22,7 @@ final class StatusQuery: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private static let timeout = TimeAmount.seconds(3)
-    /// `cons` takes about 200 bytes for each client.
+    /// The limit on a reply's size. `cons` takes about 200 bytes for each client.
     private static let maximumReplyBytes = 16 << 20
 
     private let status: EventLoopPromise<MemberStatus>
@@ -45,7 +45,7 @@ final class StatusQuery: ChannelInboundHandler {
             }
         }
         let deadline = loop.scheduleTask(in: timeout) { status.succeed(.timedOut) }
-        // Also when the loop shuts down.
+        // Also report a timeout if the loop shuts down.
         deadline.futureResult.whenFailure { _ in status.succeed(.timedOut) }
         status.futureResult.assumeIsolated().whenComplete { _ in
             deadline.cancel()

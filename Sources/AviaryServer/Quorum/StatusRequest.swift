@@ -24,7 +24,7 @@ struct StatusRequest {
         bytes.getInteger(at: bytes.readerIndex) == protocolVersion
     }
 
-    /// Nil if it has not all arrived.
+    /// Consumes a request. Returns nil if it is incomplete.
     static func take(from bytes: inout ByteBuffer) -> StatusRequest? {
         bytes.readMultipleIntegers(as: (Int64, Int64).self).map {
             StatusRequest(server: ServerID($0.1))
@@ -40,7 +40,7 @@ struct StatusRequest {
         return buffer
     }
 
-    /// By word; nil if the reply is incomplete.
+    /// Parses a reply into answers keyed by word. Returns nil if the reply is incomplete.
     static func answers(in reply: ByteBuffer) -> [String: String]? {
         var reply = reply
         var answers: [String: String] = [:]

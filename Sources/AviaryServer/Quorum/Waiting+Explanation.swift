@@ -2,7 +2,7 @@ package import AviaryWire
 package import Zab
 
 extension QuorumPeer.Waiting {
-    /// The voters whose start would help.
+    /// The voters that are missing, and would help to form a quorum if started.
     package var absent: [ServerID] {
         switch self {
         case .voters(let absent, _), .founding(let absent, _), .ensembleToJoin(let absent): absent
@@ -46,7 +46,7 @@ extension QuorumPeer.Waiting {
 }
 
 extension [ServerID] {
-    /// As in "servers 1, 3".
+    /// The ids as a phrase, such as "servers 1, 3".
     var named: String {
         (count == 1 ? "server " : "servers ") + map(\.description).joined(separator: ", ")
     }
