@@ -32,7 +32,7 @@ struct Connection: Sendable {
         case consumed
         /// Frames were left unread, because too many requests or reply bytes are pending.
         case pending
-        /// The throttle has held them since this time, in monotonic milliseconds.
+        /// The throttle has held the frames since this time, in monotonic milliseconds.
         case throttled(since: Int64)
     }
 
@@ -69,14 +69,17 @@ struct Connection: Sendable {
     var sasl: (any SASLExchange)?
     var kerberos = KerberosState.unused
     var outbox = ByteBuffer()
-    /// In `StepEffects.clients` and not taken yet.
+    /// Whether the connection is in `StepEffects.clients` and its outbox has not been taken yet.
     var isListed = false
-    /// Since when it is listed without the client taking anything, in monotonic milliseconds.
+    /// The time since which the client has had output waiting and has read none of it, in monotonic
+    /// milliseconds.
     var unreadSince: Int64 = 0
-    /// Its session has expired or moved, or this server has lost its role: unsent replies would hide that.
+    /// Whether to drop unsent replies on close. Set if the session has expired or moved, or this
+    /// server has lost its role, since the replies would hide that from the client.
     var discardsBacklog = false
-    /// Requests that have had their turn behind a write, and are answered as the client reads. No further
-    /// frame is consumed meanwhile. They do not count as outstanding, since only the client holds them up.
+    /// Requests whose preceding write has completed, and which are answered as the client reads its
+    /// replies. No further frame is consumed meanwhile. They do not count as outstanding, since
+    /// only the client holds them up.
     var overdue: Deque<Waiting> = []
     private(set) var waiting: Deque<Waiting> = []
     /// The total cost of `waiting`.
@@ -86,7 +89,7 @@ struct Connection: Sendable {
     var input = Input.consumed
     /// The size of the next frame that was left with the driver; 0 if there is none.
     var leftFrameBytes = 0
-    /// In `RequestThrottle.held`.
+    /// Whether the connection is in `RequestThrottle.held`.
     var isHeld = false
     /// The current frames were throttled for so long that they are rejected.
     var isLate = false
@@ -173,7 +176,7 @@ package struct FormerConnection: Sendable {
     package let session: SessionID
     /// The number of requests received.
     package let received: Int
-    /// Why this server ended it; nil if the client did.
+    /// Why this server closed the connection; nil if the client closed it.
     package let end: ConnectionEnd?
 
     init(_ connection: Connection) {

@@ -12,7 +12,7 @@ package enum ConnectionEnd: Hashable, Sendable {
     /// A test has blocked the session.
     case barred
 
-    // Refused.
+    // Refused connections.
     case tooManyOfAddress(limit: Int)
     case tooMany(limit: Int)
     case tooManyOfTenant(String, limit: Int)
@@ -28,14 +28,14 @@ package enum ConnectionEnd: Hashable, Sendable {
     ///   merely lagging.
     case clientAhead(seen: Zxid, last: Zxid, isLost: Bool)
     case noSessionInTime(milliseconds: Int64)
-    /// The session is unknown, or has expired; its client is told.
+    /// The session is unknown, or has expired; the client is notified.
     case unknownSession(SessionID)
     case wrongPassword(SessionID)
 
     // Protocol errors and exceeded limits.
     case http
     case tls
-    /// The length of a request, in bytes.
+    /// A request's length, in bytes, is out of bounds.
     case lengthOutOfBounds(Int32, limit: Int)
     case malformed(WireError)
     case unknownRequest(Int32)
@@ -50,7 +50,7 @@ package enum ConnectionEnd: Hashable, Sendable {
 /// A client connection that was refused or closed by the server.
 package struct EndedConnection: Hashable, Sendable {
     package let remote: RemoteAddress
-    /// `.none` if there was none yet.
+    /// The connection's session; `.none` if it had no session yet.
     package let session: SessionID
     package let end: ConnectionEnd
 }
@@ -60,13 +60,14 @@ extension ConnectionEnd {
     var isOrdinary: Bool {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred: true
-        // Reported as a failed login.
+        // This close is reported separately, as a failed login.
         case .authenticationFailed: true
         default: false
         }
     }
 
-    /// Whether the client must learn of it at once. While it receives replies, it believes in its session.
+    /// Whether the client must notice the close immediately. As long as it receives replies, it
+    /// assumes that its session is alive.
     var discardsBacklog: Bool {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred, .unreadReplies: true

@@ -33,13 +33,13 @@ package struct StepEffects: ~Copyable, Sendable {
 
     /// Effects on the links to other servers, in order on each link. See `QuorumPeer.Effect`.
     package enum Peer: Sendable {
-        /// On the election port. Only the newest one for a server matters.
+        /// Sends a vote on the election port. Only the newest vote for each server matters.
         indirect case vote(Notification, to: ServerID)
         /// Start accepting learners.
         case listen
         case sendToLearner(LeaderMessage, LinkID)
         case sendToLearners(LeaderMessage, [LinkID])
-        /// `snap` with this zxid, and then the tree.
+        /// Sends `snap` with this zxid, followed by the tree.
         indirect case sendSnapshot(Zxid, TreeSnapshot, LinkID)
         /// Answered by `QuorumPeer.Event.logRead`.
         case readLog(from: Zxid, through: Zxid, LinkID)
@@ -63,12 +63,12 @@ package struct StepEffects: ~Copyable, Sendable {
         /// A parent is running out of sequence numbers, or has none left.
         case sequenceNumbers(below: Path, left: Int32)
         case connectionEnded(EndedConnection)
-        /// Its client sent nothing for longer than the session timeout.
+        /// The session's client sent nothing for longer than the session timeout.
         case sessionExpired(SessionID, timeoutMilliseconds: Int32)
         case roleChanged(QuorumPeer.Role)
         case quorum(QuorumPeer.Report)
         case readOnlyBegun
-        /// Only if there are `ServerCore.observedChanges`.
+        /// A node changed. Emitted only while `ServerCore.observedChanges` is set.
         case treeChanged(WatchEventType, ByteString, Zxid, Audience)
         case loginFailed(LoginAttempt, isThrottled: Bool)
         /// A client's token waits to be checked; see `ServerCore.kerberosCheck`.

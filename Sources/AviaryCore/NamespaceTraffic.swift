@@ -18,7 +18,7 @@ package struct NamespaceTraffic: Sendable {
     private var slots = [UInt8](repeating: 0, count: slotCount)
     /// The most recently used namespace, which is likely to be used next.
     private var last = 0
-    /// A copy of its name, which can be read without a retain.
+    /// A copy of that namespace's name, which can be read without a retain.
     private var lastName: [UInt8] = []
 
     package init() {}
@@ -29,7 +29,7 @@ package struct NamespaceTraffic: Sendable {
         return others.summary.count == 0 ? sorted : sorted + [(name: Self.rest, bytes: others)]
     }
 
-    /// - Parameter bytes: excluding the path.
+    /// - Parameter bytes: the byte count, excluding the path.
     mutating func add(_ path: RawSpan, bytes: Int) {
         let total = Int64(path.byteCount + bytes)
         if isInLast(path) { return namespaces[last].bytes.add(total) }
@@ -51,7 +51,7 @@ package struct NamespaceTraffic: Sendable {
         return path.extracting(1..<end).isEqual(to: lastName.raw)
     }
 
-    /// Nil if the name cannot be tracked separately.
+    /// The index of a namespace; nil if the name cannot be tracked separately.
     private mutating func place(of name: RawSpan) -> Int? {
         guard name.byteCount <= Self.maximumNameBytes else { return nil }
         var slot = Self.hash(name)

@@ -1,8 +1,8 @@
 /// The current time, supplied by the driver.
 package struct Now: Hashable, Sendable {
-    /// Never goes back; for timeouts.
+    /// Monotonic time, for timeouts.
     package var monotonicMilliseconds: Int64
-    /// Since 1970; for `ctime` and `mtime`.
+    /// Milliseconds since 1970, for `ctime` and `mtime`.
     package var wallMilliseconds: Int64
 
     package init(monotonicMilliseconds: Int64, wallMilliseconds: Int64) {

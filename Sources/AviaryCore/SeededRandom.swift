@@ -14,9 +14,9 @@ package struct SeededRandom: RandomNumberGenerator, Sendable {
         return state &* 0x2545_F491_4F6C_DD1D
     }
 
-    /// - Parameter limit: above 0.
+    /// - Parameter limit: must be greater than 0.
     package mutating func below(_ limit: Int) -> Int { Int(next() >> 33) % limit }
 
-    /// From 0 up to 1.
+    /// A random number from 0 up to, but excluding, 1.
     mutating func fraction() -> Double { Double(next() >> 11) * 0x1p-53 }
 }

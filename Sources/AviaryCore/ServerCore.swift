@@ -27,7 +27,7 @@ package struct ServerCore: ~Copyable, Sendable {
     /// The driver's effects between `enter` and `leave`; otherwise empty.
     var effects = StepEffects()
 
-    /// Proposed and not committed, in order.
+    /// The requests that are proposed but not yet committed, in order.
     var inFlight = Backlog<InFlight>()
     var entries = EntryPool()
     var lastProposed: Zxid
@@ -63,9 +63,9 @@ package struct ServerCore: ~Copyable, Sendable {
     var loginThrottle = LoginThrottle()
     var abandonedWatches = AbandonedWatches()
     var tenants: TenantTable
-    /// After one mismatch, every later digest differs too.
+    /// Rate-limits digest mismatch notices. After one mismatch, every later digest differs too.
     var mismatchNotices = NoticePace(perMinute: 5)
-    /// Nil unless the console is observing changes.
+    /// The allowance of changes reported to the console; nil unless the console is observing.
     package var observedChanges: ObservedChanges?
     /// The tree's digest after every 128th transaction, the newest last.
     package var digests: [(zxid: Zxid, digest: UInt64)] { Array(recentDigests) }
@@ -90,7 +90,7 @@ package struct ServerCore: ~Copyable, Sendable {
 
     /// - Parameters:
     ///   - tree: the recovered tree; its sessions restart their timeouts.
-    ///   - randomSeed: for the hash of watched paths and for when snapshots are due.
+    ///   - randomSeed: for the hash of watched paths and the snapshot schedule.
     package init(
         settings: ServerSettings, tree: consuming DataTree, authentication: Authentication,
         standing: Standing = .standalone, randomSeed: UInt64, at now: Now
@@ -213,7 +213,8 @@ package struct ServerCore: ~Copyable, Sendable {
 
     // MARK: Connections
 
-    /// A client has connected. Nil if there are too many connections, and it is to be dropped.
+    /// Registers a new client connection. Returns nil if there are too many connections, and the
+    /// driver must drop it.
     package mutating func connect(
         from remote: RemoteAddress, at now: Now, into output: inout StepEffects
     ) -> ConnectionID? {
@@ -303,7 +304,8 @@ package struct ServerCore: ~Copyable, Sendable {
         connections.contains(id) && connections[id.slot].isListed
     }
 
-    /// Whether a connection is to be reset if it has a backlog, and so taken even while it is unwritable.
+    /// Whether a connection must be reset if it has a backlog. If so, the driver takes its outbox
+    /// even while it is unwritable.
     package func discardsBacklog(_ id: ConnectionID) -> Bool {
         connections.contains(id) && connections[id.slot].discardsBacklog
     }
@@ -325,7 +327,7 @@ package struct ServerCore: ~Copyable, Sendable {
             }
         }
         if end.discardsBacklog, ![.ending, .closing].contains(connections[slot].phase) {
-            // The driver may have passed it over as unwritable.
+            // List the connection again: the driver may have skipped it as unwritable.
             (connections[slot].discardsBacklog, connections[slot].isListed) = (true, false)
         }
         connections[slot].phase = .closing

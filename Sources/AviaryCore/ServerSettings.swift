@@ -38,7 +38,7 @@ package struct ServerSettings: Hashable, Sendable {
     /// Whether changes are reported for the audit log (`audit.enable`).
     package var audits = false
     package var connectionThrottle = ConnectionThrottleSettings()
-    /// By name; at most `Tenant.maximumCount`.
+    /// The tenants, sorted by name; at most `Tenant.maximumCount`.
     package var tenants: [Tenant] = []
     /// Maximum number and total size of one connection's identities.
     package var maximumIdentities = 100
@@ -46,10 +46,11 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum bytes of one connection's pending requests and their estimated replies; above it,
     /// the connection is not read.
     package var maximumWaitingBytes = 8 << 20
-    /// The same for all connections together.
+    /// Maximum bytes of pending requests and their estimated replies over all connections.
     package var maximumOutstandingBytes = 128 << 20
-    /// Bytes of this server's writes in flight beyond which a connection with pending requests is not read; twice
-    /// as many hold back any large request. It bounds the backlog on links between members, and the work of a commit.
+    /// Bytes of this server's writes in flight beyond which a connection with pending requests is
+    /// not read; at twice this amount, every large request is held back. This bounds the backlog on
+    /// links between members, and the work of a commit.
     package var writeWindowBytes = 2 << 20
     /// Maximum reply bytes that one socket read may produce before the next frame waits for them to
     /// be sent: small requests can have large replies.
@@ -60,9 +61,11 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum bytes of replies and events that a client has not read; above it, the connection is
     /// closed. A multiRead with a larger reply is rejected.
     package var maximumOutboxBytes = 32 << 20
-    /// For how long a client with a larger outbox may take nothing before it is disconnected.
+    /// How long a client whose outbox exceeds `maximumOutboxBytes` may read nothing before it is
+    /// disconnected.
     package var stalledReaderMilliseconds: Int64 = 1000
-    /// The outbox at which even a client that reads is disconnected: it cannot keep up with its events.
+    /// The outbox size at which even a reading client is disconnected, because it cannot keep up
+    /// with its events.
     package var maximumBacklogBytes = 256 << 20
     /// Maximum entries in one ACL; a longer one is invalid.
     package var maximumACLEntries = 1024
@@ -71,7 +74,8 @@ package struct ServerSettings: Hashable, Sendable {
     package var maximumTransactionBytes = 2 * 0xf_ffff
     /// How often containers and TTL nodes are scanned (`znode.container.checkIntervalMs`).
     package var containerCheckIntervalMilliseconds: Int64 = 60_000
-    /// How many of them are deleted in a minute (`znode.container.maxPerMinute`).
+    /// The maximum number of container and TTL nodes deleted per minute
+    /// (`znode.container.maxPerMinute`).
     package var maximumContainersPerMinute = 10_000
     /// The age at which a container that never had a child is deleted
     /// (`znode.container.maxNeverUsedIntervalMs`); 0 means never.

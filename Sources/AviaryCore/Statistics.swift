@@ -1,7 +1,7 @@
 package import AviaryWire
 package import Zab
 
-/// Counted since the start or the last `srst`, as `srvr` and `mntr` show it.
+/// The statistics that `srvr` and `mntr` show, counted since startup or the last `srst`.
 package struct Statistics: Sendable {
     package var packetsReceived = 0
     package var packetsSent = 0
@@ -64,7 +64,7 @@ package struct Statistics: Sendable {
     package struct EnsembleNames: Sendable {
         package var right = 0
         package var wrong = 0
-        /// No name was given, which is not an error.
+        /// Attempts that gave no name, which is not an error.
         package var skipped = 0
 
         /// Source: EnsembleAuthenticationProvider, ZooKeeper 3.9.5.
@@ -90,11 +90,11 @@ package struct Statistics: Sendable {
         /// Counted on a learner.
         package var proposalsReceived = 0
         package var commitsReceived = 0
-        /// From the end of one role to the next in which this server serves.
+        /// The time from the end of one serving role to the start of the next.
         package var unavailable = Distribution()
-        /// The same, when the next role is leader.
+        /// The part of `unavailable` after which this server became the leader.
         package var unavailableLeader = Distribution()
-        /// From a leader's proposal to its acknowledgement by a quorum.
+        /// The time from a leader's proposal to its acknowledgement by a quorum.
         package var quorumAcknowledgement = Distribution()
         /// A transaction's age when it reaches a learner, is committed, and becomes readable.
         package var proposal = Distribution()
@@ -102,7 +102,7 @@ package struct Statistics: Sendable {
         package var propagation = Distribution()
     }
 
-    /// In bytes; -1 before the first.
+    /// Size statistics in bytes; -1 until the first value is recorded.
     package struct ByteSizes: Sendable, CustomStringConvertible {
         package var last = -1
         package var minimum = -1

@@ -17,7 +17,7 @@ package struct Authentication: Sendable {
         }
     }
 
-    /// Nil where the scheme is turned off.
+    /// The `digest` scheme; nil if it is disabled.
     let digest: Digest?
     let sasl: SASLPolicy
     let x509: X509Policy

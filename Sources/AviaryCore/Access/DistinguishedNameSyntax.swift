@@ -3,9 +3,9 @@ import AviaryWire
 /// Validates distinguished names in ACLs, accepting those that Java parses. Java parses more forms
 /// than it prints and compares names as text, so a valid entry may never match.
 ///
-/// Source: X500Principal(String) with its keywords and escapes, Java 17. Of 4,000 random names 6
-/// are judged differently, all with a plus after an escaped backslash, or with quotes in two
-/// attributes of one RDN.
+/// Source: X500Principal(String) with its keywords and escapes, Java 17. This parser and Java
+/// disagree on 6 of 4,000 random names, all with a plus after an escaped backslash, or with quotes
+/// in two attributes of one RDN.
 enum DistinguishedNameSyntax {
     static func isValid(_ name: ByteString) -> Bool {
         let bytes = name.bytes
@@ -65,7 +65,7 @@ enum DistinguishedNameSyntax {
         return first == 2 || Int(parts[1]).map { $0 < 40 } ?? false
     }
 
-    /// Hexadecimal digits of one whole DER value.
+    /// Whether the text is one complete DER value in hexadecimal.
     private static func isEncoded(_ text: ArraySlice<UInt8>) -> Bool {
         let nibbles = text.compactMap(hexValue)
         guard nibbles.count == text.count, nibbles.count % 2 == 0, nibbles.count >= 4 else {

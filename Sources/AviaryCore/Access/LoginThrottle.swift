@@ -3,7 +3,7 @@ package import AviaryWire
 /// An attempt to authenticate, on any port.
 package struct LoginAttempt: Hashable, Sendable {
     package let scheme: ByteString
-    /// Empty unless the server knows the user, so that attackers cannot invent names.
+    /// The user name. It is empty for unknown users, so that attackers cannot invent names.
     package let user: ByteString
     package let remote: RemoteAddress
 
@@ -25,7 +25,7 @@ package struct LoginThrottle: Sendable {
     package static let burst: Int64 = 20
     /// One more attempt is allowed this often.
     static let intervalMilliseconds: Int64 = 250
-    /// Further addresses share one allowance for each user.
+    /// The maximum number of tracked keys. Further addresses share one allowance for each user.
     private static let maximumKeys = 10_000
 
     /// The time at which each key regains its full allowance.
@@ -104,8 +104,8 @@ extension ServerCore {
     /// There is nothing to guess about a certificate or a ticket, so it is not throttled.
     package mutating func countRefusedCredential() { statistics.authFailures += 1 }
 
-    /// Checks a digest against those the server knows: the superuser's and those in the ACL of `/`.
-    /// Nil for any other user.
+    /// Checks a digest against the known digests: the superuser's and any in the ACL of `/`. Nil
+    /// for any other user.
     package func isCorrect(digest identity: Identity) -> Bool? {
         let superuser = authentication.digest?.superDigest.map {
             [Identity(scheme: "digest", id: $0)]
@@ -118,7 +118,7 @@ extension ServerCore {
 }
 
 extension Identity {
-    /// The name without the hash; nil in another scheme.
+    /// The user name of a `digest` identity, without the hash; nil for other schemes.
     package var digestUser: ByteString? {
         scheme == "digest" ? ByteString(Array(id.bytes.prefix { $0 != UInt8(ascii: ":") })) : nil
     }

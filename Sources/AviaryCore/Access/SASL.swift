@@ -23,7 +23,7 @@ package enum SASLStep: Hashable, Sendable {
 package struct SASLPolicy: Sendable {
     /// Begins an exchange; nil where clients cannot authenticate by password.
     package var begin: (@Sendable () -> any SASLExchange)?
-    /// The same for Kerberos.
+    /// Begins a Kerberos exchange; nil if clients cannot use Kerberos.
     package var beginKerberos: (@Sendable () -> any KerberosExchange)?
     /// `superUser`: these users bypass all checks.
     package var superUsers: [ByteString] = []
@@ -66,7 +66,7 @@ package struct SASLPolicy: Sendable {
 }
 
 extension ServerCore {
-    /// Answered immediately, ahead of pending requests.
+    /// Handles a SASL request, which is answered immediately, ahead of pending requests.
     mutating func sasl(
         _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
@@ -123,7 +123,7 @@ extension ServerCore {
         close(slot, .authenticationFailed(scheme: SASLPolicy.scheme))
     }
 
-    /// Identities last as long as the connection.
+    /// Adds identities, which last as long as the connection.
     ///
     /// - Returns: false if the limit on the number or size of identities would be exceeded.
     @discardableResult

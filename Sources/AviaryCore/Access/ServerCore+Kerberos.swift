@@ -4,7 +4,7 @@ import NIOCore
 /// One client's login by SASL GSSAPI. Its steps read and write files, so the driver runs them outside
 /// the core.
 package protocol KerberosExchange: Sendable {
-    /// `completion` may run on any thread.
+    /// Processes the client's next token. `completion` may run on any thread.
     func step(_ token: [UInt8], then completion: @escaping @Sendable (KerberosStep) -> Void)
 }
 
@@ -79,7 +79,7 @@ extension ServerCore {
         case .challenge(let token): answerSASL(xid, token, reply: &reply)
         case .authenticated(let user):
             add(authentication.sasl.identities(of: user), to: slot)
-            // Java's client holds its requests back until it has seen null.
+            // Java's client holds its requests back until it receives a null token.
             answerSASL(xid, nil, reply: &reply)
         case .refused:
             countRefusedCredential()

@@ -29,9 +29,11 @@ package struct AuditEntry: Hashable, Sendable {
     /// Empty if no client requested the change.
     package let host: ByteString
     package let isSuccess: Bool
-    /// On the last entry of a transaction: the driver passes it to `ServerCore.auditWritten` once it is written.
+    /// Set on the last entry of a transaction. The driver passes this zxid to
+    /// `ServerCore.auditWritten` after writing the entry.
     package var completes: Zxid?
-    /// The transaction, if this server writes the entry for a member that may have failed to.
+    /// The transaction's zxid, if this server logs the entry on behalf of a member that may not
+    /// have logged it.
     package var takenOver: Zxid?
 
     package init(

@@ -3,18 +3,18 @@ import NIOCore
 
 /// Who requested a change, and the details of the request that its transaction omits.
 struct AuditAuthor: Sendable {
-    /// Without password hashes.
+    /// The requester's identities, without password hashes.
     var identities: [Identity] = []
-    /// Empty for the server's own changes.
+    /// The requester's address; empty for the server's own changes.
     var host: ByteString = ""
-    /// One for each create, in order.
+    /// The flags of each create, in order.
     var createFlags: [UInt8] = []
 }
 
 /// Follows the digest of a transaction, so that every member can write its audit lines. Apache and earlier
 /// releases ignore bytes in that place.
 struct AuditTag: Sendable {
-    /// The process that is to write the lines.
+    /// The process that is responsible for writing the audit lines.
     var writer: Int64
     var isLeaders: Bool
     /// The zxid up to which that process had written its lines.
@@ -40,7 +40,7 @@ struct AuditTag: Sendable {
         }
     }
 
-    /// Nil if the transaction ends here, or continues with something else.
+    /// Reads a tag. Returns nil if the transaction ends here, or the following bytes are not a tag.
     static func read(from reader: inout JuteReader) throws(WireError) -> AuditTag? {
         guard reader.remaining >= 4, try reader.readInt() == magic else { return nil }
         let (writer, written, covered) = try (

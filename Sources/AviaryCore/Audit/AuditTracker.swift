@@ -8,11 +8,11 @@ struct AuditTracker: ~Copyable, Sendable {
         let session: SessionID
         let xid: Int32
         var author: AuditAuthor
-        /// What to log if it is refused.
+        /// What to log if the write is rejected.
         var change: AuditedChange?
     }
 
-    /// Lines that another member is to write, kept until it has.
+    /// Audit lines that another member is responsible for, kept until that member has written them.
     private struct Standby: Sendable {
         let zxid: Zxid
         let writer: Int64
@@ -23,12 +23,12 @@ struct AuditTracker: ~Copyable, Sendable {
 
     /// How long a leader waits for a learner to confirm its lines.
     private static let confirmationMilliseconds: Int64 = 3000
-    /// Beyond this, the oldest lines are written at once.
+    /// The limit on standby entries. Above it, the oldest lines are written immediately.
     private static let maximumStandby = 200_000
 
     /// Identifies this process. Changes if the process skips any transaction.
     private(set) var writer: Int64
-    /// In the order in which they become transactions.
+    /// Pending requests, in the order in which they become transactions.
     var requests = Backlog<Request>()
     var written = Zxid.zero
     private var emitted = Zxid.zero
@@ -40,13 +40,14 @@ struct AuditTracker: ~Copyable, Sendable {
 
     init(seed: UInt64) { writer = Int64(bitPattern: seed) }
 
-    /// A new tree may contain changes from this server's clients that it never applied, so it must
-    /// not confirm them.
+    /// Changes the writer id. A new tree may contain changes from this server's clients that this
+    /// server never applied, and it must not confirm their audit lines.
     mutating func treeReplaced() { writer &+= 1 }
 
     // MARK: Leading
 
-    /// Nil for a request from a learner that keeps no audit log, or is Apache's and keeps its own.
+    /// Builds a transaction's audit tag. Returns nil for a request from a learner that keeps no
+    /// audit log, or from an Apache learner, which keeps its own.
     func tag(_ author: AuditAuthor, from link: LinkID?, applied: Zxid) -> AuditTag? {
         guard let origin = link.map({ learners[$0] }) ?? (writer, written) else { return nil }
         let others = standby.first.map { Zxid($0.zxid.rawValue &- 1) } ?? applied
@@ -83,8 +84,8 @@ struct AuditTracker: ~Copyable, Sendable {
         effects.notices += (entries.dropLast() + [last]).map { .audited($0) }
     }
 
-    /// Forgets lines that are written elsewhere. A leader writes those that are overdue, and a learner relies on
-    /// that once it has kept its leader for long enough.
+    /// Drops standby lines that another member has written. A leader writes overdue lines itself; a
+    /// learner assumes so once it has followed the same leader for long enough.
     mutating func settle(
         as role: QuorumPeer.Role, since: Int64, at now: Int64, into effects: inout StepEffects
     ) {
@@ -101,8 +102,8 @@ struct AuditTracker: ~Copyable, Sendable {
         confirmed.removeAll(keepingCapacity: true)
     }
 
-    /// The former leader's unconfirmed lines are written by its successor. If that is the same server it may have
-    /// restarted, and then its learners are the only ones to have them.
+    /// A new leader writes the former leader's unconfirmed lines. If the same server leads again it
+    /// may have restarted, in which case only its learners still have those lines.
     mutating func beginServing(
         under next: ServerID, isLeading: Bool, epoch: UInt32, into effects: inout StepEffects
     ) {

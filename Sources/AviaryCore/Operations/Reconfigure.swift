@@ -73,7 +73,7 @@ extension EnsembleConfiguration {
     ) throws(ZooKeeperError) -> EnsembleConfiguration {
         do throws(MemberLine.Mistake) {
             let next = try EnsembleConfiguration(lines: lines, version: version)
-            // It has to fit into a vote.
+            // The configuration has to fit into a vote.
             guard next.text.bytes.count <= longestText else { throw .init(reason: "too long") }
             return next
         } catch {

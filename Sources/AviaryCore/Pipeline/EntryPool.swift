@@ -1,10 +1,11 @@
 import AviaryWire
 import NIOCore
 
-/// Reuses the buffers of a leader's small log entries, which saves each two allocations.
+/// Reuses the buffers of a leader's small log entries, which saves two allocations per entry.
 ///
-/// Entries are released in about the order in which they were made, so the oldest buffer is tried first. If
-/// another thread still has it, `ByteBuffer` allocates a new one: the order decides only the cost.
+/// Entries are released in about the order in which they were made, so the oldest buffer is tried
+/// first. If another thread still references that buffer, `ByteBuffer` allocates a new one: the
+/// order affects only performance.
 struct EntryPool: ~Copyable, Sendable {
     static let maximumByteCount = 2 << 20
     private static let maximumBufferByteCount = 4 << 10
@@ -19,7 +20,7 @@ struct EntryPool: ~Copyable, Sendable {
 
     mutating func draft(_ header: TxnHeader, bodyByteCount: Int) -> LogEntryWriter {
         var buffer = bodyByteCount < Self.maximumBufferByteCount ? takeOldest() : nil
-        // Moved out, or the first write would copy it.
+        // Move the buffer out, or the first write would copy it.
         return LogEntryWriter(
             header, bodyByteCount: bodyByteCount, reusing: buffer.take() ?? ByteBuffer())
     }
@@ -48,6 +49,7 @@ struct EntryPool: ~Copyable, Sendable {
 }
 
 extension ByteBuffer {
-    /// Only for comparing: `ByteBuffer` has no other way to show that it has replaced shared storage.
+    /// The storage's address, used only for comparison: `ByteBuffer` has no other way to show that
+    /// it has replaced shared storage.
     var storageAddress: Int { unsafe withVeryUnsafeBytes { Int(bitPattern: $0.baseAddress) } }
 }

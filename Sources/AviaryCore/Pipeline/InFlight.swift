@@ -9,7 +9,7 @@ struct InFlight: Sendable {
         /// An encoded transaction. For a local client's multi, `create2s` lists the create2
         /// operations: they are logged as plain creates, but their replies differ.
         case transaction(ByteBuffer, create2s: Set<Int>?)
-        /// At a leader it also waits until a quorum has confirmed this round.
+        /// A sync. On a leader it also waits until a quorum has confirmed this round.
         case sync(path: ByteString?, round: Int64 = 0)
         /// A client, here or at a learner, must be told that its session has expired.
         case refusal(of: SessionID, over: LinkID?)
@@ -20,7 +20,7 @@ struct InFlight: Sendable {
         /// The op code of the request, which decides the form of the reply.
         var request: OpCode
         let xid: Int32
-        /// Nil unless a client of this server sent the request.
+        /// The requester's connection; nil unless a client of this server sent the request.
         var connection: ConnectionID?
         var arrivedAt: Int64
     }
@@ -29,7 +29,8 @@ struct InFlight: Sendable {
     let work: Work
     var caller: Caller
 
-    /// The commit of a later transaction confirms a sync too.
+    /// Whether the request can be answered. A sync is also confirmed by the commit of a later
+    /// transaction.
     func isDecided(committed: Zxid, confirmedRound: Int64) -> Bool {
         guard zxid == committed, case .sync(_, let round) = work else { return zxid <= committed }
         return round <= confirmedRound
@@ -48,12 +49,12 @@ struct ForwardedRequests: ~Copyable, Sendable {
         let request: OpCode
         /// The create2 operations of a multi.
         let create2s: Set<Int>?
-        /// Nil for the upgrade of a local session, which has no reply.
+        /// The requester's connection; nil for the upgrade of a local session, which has no reply.
         let connection: ConnectionID?
         let arrivedAt: Int64
     }
 
-    /// A client of this server, or an observer that uses it as its observer master.
+    /// A client of this server, or an observer that uses this server as its observer master.
     enum Asker<Client: Sendable>: Sendable {
         case client(Client)
         case observer(LinkID)

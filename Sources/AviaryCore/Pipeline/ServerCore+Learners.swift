@@ -80,7 +80,7 @@ extension ServerCore {
         case .moved: return .sessionMoved
         case .closing: return .sessionExpired
         case .unknown:
-            // It may be local to that learner.
+            // The session may be local to the learner that forwarded the request.
             let isOwn = id.rawValue >> 56 & 0xff == settings.server.rawValue & 0xff
             return settings.localSessions && !isOwn && !closedSessions.contains(id)
                 ? nil : .sessionExpired

@@ -25,8 +25,8 @@ extension ServerCore {
         case .following(let leader), .observing(let leader): leader
         }
     }
-    /// All sessions and their timeouts, in the order of their ids, as a learner knows them. Nil in a
-    /// leader, which knows when they expire.
+    /// All sessions and their timeouts, in the order of their ids, on a learner. Nil on a leader,
+    /// which knows the sessions' expiry times.
     package var learnerSessions: [(id: SessionID, timeoutMilliseconds: Int32)]? {
         guard isLearner else { return nil }
         return tree.sessions.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
@@ -57,7 +57,8 @@ extension ServerCore {
 
     package func checkProtocolInvariants() { peer.checkInvariants() }
 
-    /// Checked at each heartbeat, which keeps it off the path of writes.
+    /// Hands over leadership if an operator has requested it. This runs at each heartbeat, which
+    /// keeps the check off the write path.
     mutating func handOverIfRequested() {
         guard let node = tree.find(ReservedPath.handOver),
             tree.data(of: node) == Array(settings.server.description.utf8)
@@ -175,7 +176,7 @@ extension ServerCore {
                         request: header.type, xid: header.cxid, connection: nil,
                         arrivedAt: now.monotonicMilliseconds)))
         } catch {
-            // Skipping it would make this tree diverge from the other members'.
+            // Skipping the transaction would make this tree diverge from the other members'.
             effects.notices.append(.unreadableTransaction(proposal.zxid, error))
         }
     }

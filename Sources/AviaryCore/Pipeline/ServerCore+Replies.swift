@@ -7,7 +7,7 @@ import Zab
 extension ServerCore {
     /// The parts of a transaction that a reply needs besides its result.
     struct Record: ~Escapable {
-        /// Positioned after the header.
+        /// A reader positioned after the transaction header.
         let reader: JuteReader
         /// Set for a multi.
         var multi: (parts: TxnParts, results: [OperationResult])?
@@ -111,8 +111,8 @@ extension ServerCore {
         list(slot)
     }
 
-    /// Answers the requests up to the connection's next write. They must not see that write, so they can be put
-    /// off only if there is none.
+    /// Answers the requests up to the connection's next write. These requests must not observe that
+    /// write, so they can be deferred only if no write follows.
     private mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
         let mayPutOff = connections[slot].parkedCount == connections[slot].waiting.count
         while let next = connections[slot].waiting.first, connections[slot].phase != .closing {
@@ -128,7 +128,7 @@ extension ServerCore {
         }
     }
 
-    /// Answers one batch of the requests that were put off.
+    /// Answers one batch of the deferred requests.
     mutating func answerOverdue(on slot: UInt32, reply: inout ByteBuffer) {
         let start = reply.writerIndex
         while reply.readableBytes < settings.maximumReplyBatchBytes,

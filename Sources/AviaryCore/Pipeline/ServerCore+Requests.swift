@@ -25,7 +25,7 @@ extension ServerCore {
         let before = statistics.packetsReceived
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].outbox)
-        // If any are left, the batch is full, and so no frame overtakes them.
+        // Overdue requests remain only if the reply batch is full, so no new frame overtakes them.
         if !connections[slot].overdue.isEmpty { answerOverdue(on: slot, reply: &reply) }
         let consumed = receiveFrames(in: input.readableBytesSpan, on: slot, reply: &reply)
         swap(&reply, &connections[slot].outbox)
@@ -37,12 +37,13 @@ extension ServerCore {
         if connections[slot].outbox.readableBytes > 0 { list(slot) }
     }
 
-    /// The driver has received bytes that wait for the client to read its replies. They renew its session.
+    /// Renews the session of a client whose input the driver is buffering until the client reads
+    /// its replies.
     package mutating func hasHeard(_ id: ConnectionID, at now: Now) {
         if connections.contains(id) { sessions.touch(connections[id.slot].session, at: now) }
     }
 
-    /// The client has read a part of a long outbox.
+    /// Records that the client has read part of a long outbox.
     package mutating func hasDrainedSome(of id: ConnectionID, at now: Now) {
         if connections.contains(id) { connections[id.slot].unreadSince = now.monotonicMilliseconds }
     }
@@ -86,11 +87,12 @@ extension ServerCore {
     }
 
     private static let workPerFrame = 8
-    /// In addition to `workPerFrame`: a write is also logged and applied.
+    /// The work charged for logging and applying a write, in addition to `workPerFrame`.
     private static let workPerWrite = 24
     static let bytesPerWork = 256
 
-    /// Nil if the frame is incomplete, or its length caused the connection to be closed.
+    /// The range of the next frame; nil if the frame is incomplete, or its length caused the
+    /// connection to be closed.
     private mutating func nextFrame(in bytes: RawSpan, from offset: Int, on slot: UInt32) -> Range<
         Int
     >? {

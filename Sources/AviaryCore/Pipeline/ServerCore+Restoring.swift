@@ -8,7 +8,7 @@ extension ServerCore {
 
     /// Closes all connections, and resumes serving from the new tree once it is on disk.
     ///
-    /// - Parameter tree: without sessions, at the beginning of an epoch.
+    /// - Parameter tree: a tree without sessions, at the beginning of an epoch.
     /// - Returns: false, with nothing changed, if this server is a member of an ensemble, is being
     ///   restored already, or has reached a later transaction.
     package mutating func restore(

@@ -254,7 +254,7 @@ extension ServerCore {
 
     /// Closes the connection that a session has here. The session lives on until it times out.
     ///
-    /// - Returns: whether there was one.
+    /// - Returns: whether the session had a connection here.
     @discardableResult
     package mutating func cutOff(_ id: SessionID, into output: inout StepEffects) -> Bool {
         enter(&output)

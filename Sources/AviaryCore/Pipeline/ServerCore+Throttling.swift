@@ -72,6 +72,6 @@ extension ServerCore {
         }
     }
 
-    /// A header and a Stat.
+    /// The size allowed for a reply header and a Stat.
     private static let smallReplyBytes = 128
 }

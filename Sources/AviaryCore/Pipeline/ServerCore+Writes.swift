@@ -75,9 +75,9 @@ extension ServerCore {
         let session: SessionID
         let identities: [Identity]
         let xid: Int32
-        /// Nil if a learner forwarded the request.
+        /// The sender's connection; nil if a learner forwarded the request.
         let connection: ConnectionID?
-        /// The link to that learner.
+        /// The link to the forwarding learner, if any.
         var link: LinkID?
     }
 

@@ -1,9 +1,9 @@
 /// When a snapshot is due: after a random number of transactions between half of `snapCount` and
-/// all of it, so that the servers of an ensemble do not all write theirs at once.
+/// all of it, so that the servers of an ensemble do not all write snapshots at once.
 ///
-/// Deviation: not before there are as many operations as nodes. Replaying an operation costs about
-/// what loading a node does, so a start takes at most twice as long, and a large tree is not written
-/// over and over for a few changes.
+/// Deviation: no snapshot is taken until as many operations are logged as the tree has nodes.
+/// Replaying an operation costs about what loading a node does, so startup takes at most twice as
+/// long, and a large tree is not written over and over for a few changes.
 /// Source: SyncRequestProcessor.shouldSnapshot, ZooKeeper 3.9.5.
 struct SnapshotPolicy: Sendable {
     private let snapCount: Int
@@ -48,7 +48,8 @@ struct SnapshotPolicy: Sendable {
             bytesLeft: sizeLimitBytes > 0 ? max(0, sizeThreshold - bytes) : nil)
     }
 
-    /// False if a snapshot is already being written, in which case this one is skipped.
+    /// Marks a snapshot as started. Returns false if a snapshot is already being written, in which
+    /// case this one is skipped.
     mutating func begin() -> Bool {
         if isWriting { return false }
         isWriting = true

@@ -45,7 +45,7 @@ extension WritePreparer {
     ) throws(ZooKeeperError) {
         let path = request.path.withoutRootSlash
         let hash = tree.hasher.hash(path)
-        // The path of a node that exists is valid.
+        // An existing node's path is always valid, so validate the path only if the lookup fails.
         guard !request.path.isEmpty, let before = state(of: path, hash: hash, in: tree) else {
             throw request.path.isValidPath ? .noNode : .badArguments
         }
@@ -127,8 +127,8 @@ extension WritePreparer {
                 prepared.takeBack(asker.zxid)
                 let errors = (request.operationCount - index) * LogEntryWriter.errorByteCount
                 if entry.byteCount + errors > settings.maximumTransactionBytes {
-                    // None of it is applied, and with the errors added it would be too large for
-                    // any server to read.
+                    // No operation is applied, and with the errors appended the entry would be too
+                    // large for any server to read.
                     entry.dropAll()
                     for _ in 0..<index { entry.writeError(0) }
                 }

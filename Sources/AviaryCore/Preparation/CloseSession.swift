@@ -4,9 +4,9 @@ extension WritePreparer {
     /// Lists the ephemerals that the session will own when this is applied, and marks them as
     /// deleted for later writes.
     ///
-    /// A session may have very many, so those that no outstanding write has touched get no record
-    /// of their own: their owner marks them as deleted. Source: PrepRequestProcessor.pRequest2Txn,
-    /// case closeSession, ZooKeeper 3.9.5.
+    /// A session may have very many ephemerals, so nodes that no outstanding write has touched get
+    /// no record of their own: their owner marks them as deleted.
+    /// Source: PrepRequestProcessor.pRequest2Txn, case closeSession, ZooKeeper 3.9.5.
     mutating func prepareCloseSession(
         _ id: SessionID, zxid: Zxid, in tree: borrowing DataTree
     ) -> Txn {

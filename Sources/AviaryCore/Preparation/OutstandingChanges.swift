@@ -14,7 +14,7 @@ enum NodeACL: Hashable, Sendable {
 /// A node as it will be when everything that is proposed is applied.
 struct NodeState: Sendable {
     var exists = true
-    /// `.none` for a node that is not in the tree yet.
+    /// The node's id; `.none` if the node is not in the tree yet.
     var id = NodeID.none
     var stat: StatPersisted
     var numChildren: Int32
@@ -69,7 +69,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
     /// An undo record for one change.
     private struct Undo: Sendable {
         let slot: UInt32
-        /// Nil if there was no record.
+        /// The record's previous value; nil if there was no record.
         let before: (zxid: Zxid, state: NodeState)?
     }
 
@@ -101,14 +101,14 @@ struct OutstandingChanges: ~Copyable, Sendable {
     /// Whether the ACL table is unused.
     var hasNoACL: Bool { acls.isUnused }
 
-    /// - Parameter hash: of the path.
+    /// - Parameter hash: the hash of the path.
     func find(_ path: RawSpan, hash: UInt32) -> NodeState? {
         number(of: path, hash: hash).map { records[Int($0)].state }
     }
 
     /// - Parameters:
-    ///   - hash: of the path.
-    ///   - acl: the node's new ACL; nil keeps the one in `state`.
+    ///   - hash: the hash of the path.
+    ///   - acl: the node's new ACL; nil keeps the ACL in `state`.
     ///   - before: the node's state so far, nil if it is new.
     /// - Returns: the previous state's contribution to the digest.
     @discardableResult
@@ -181,7 +181,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
 
     /// The capacity to keep: enough for the writes in flight on a busy server.
     private static let recordsKept = 4096
-    /// In bytes: most paths fit.
+    /// The path buffer capacity to keep, in bytes. Most paths fit.
     private static let pathRoomKept = 256
 
     /// Records a proposed closeSession: the session's nodes that have no record count as deleted.

@@ -1,7 +1,8 @@
 import AviaryWire
 
 /// Values that a leader computed for each create and setData that it proposed, so that applying
-/// them repeats neither the look-up nor the checksum. Learners and replays have none.
+/// them repeats neither the look-up nor the checksum. Learners and log replay have no prepared
+/// values.
 struct PreparedWrites: ~Copyable, Sendable {
     struct Write: Sendable {
         let zxid: Zxid
@@ -9,7 +10,7 @@ struct PreparedWrites: ~Copyable, Sendable {
         let node: NodeID
         /// See `NodeDigest.content`.
         let content: CRC32
-        /// For a setData, the node's previous contribution to the digest. The new one is
+        /// For a setData, the node's previous contribution to the digest. The new contribution is
         /// recomputed, as a check.
         var digestBefore: UInt64?
     }

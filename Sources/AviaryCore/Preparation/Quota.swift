@@ -38,7 +38,7 @@ extension WritePreparer {
         guard let statsID = tree.find(QuotaTable.statsPath(of: root)),
             let usage = QuotaText(tree.data(of: statsID) ?? [])
         else { return }
-        // A client may have written any number there.
+        // A client may have written any number to the stats node, so the addition may overflow.
         let count = usage.count &+ Int64(nodes)
         let size = usage.bytes &+ Int64(bytes)
         try refuse(nodes == 0 ? nil : limits.countExcess(of: count, root), for: asker)
@@ -81,7 +81,8 @@ extension QuotaText {
 }
 
 extension QuotaExcess {
-    /// Nil if the limit is not exceeded. A hard limit overrides the soft one; -1 means no limit.
+    /// Returns nil if the limit is not exceeded. A hard limit overrides the soft one; -1 means no
+    /// limit.
     fileprivate init?(
         _ root: Path, _ wanted: Int64, soft: (Limit, Int64), hard: (Limit, Int64)
     ) {

@@ -87,7 +87,7 @@ extension WritePreparer {
         state(of: path, hash: tree.hasher.hash(path), in: tree)
     }
 
-    /// - Parameter hash: of the path.
+    /// - Parameter hash: the hash of the path.
     func state(of path: RawSpan, hash: UInt32, in tree: borrowing DataTree) -> NodeState? {
         if let state = outstanding.find(path, hash: hash) { return state.exists ? state : nil }
         guard let state = tree.find(path, hash: hash).map({ tree.state(of: $0) }) else {
@@ -127,7 +127,7 @@ extension WritePreparer {
 extension DataTree {
     /// A node's state in the applied tree.
     func state(of id: NodeID) -> NodeState {
-        // In two reads, each small enough that the compiler does not copy the node for it.
+        // Use two reads, each small enough that the compiler does not copy the node for it.
         let (stat, numChildren) = nodes.read(id) { ($0.stat, $0.numChildren) }
         let (acl, content, dataLength, isCounted) = nodes.read(id) {
             ($0.acl, $0.content, $0.dataLength, $0.isCounted)

@@ -14,7 +14,7 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
     /// Removes and returns the first element if it satisfies the predicate.
     @discardableResult @inline(__always)
     mutating func popFirst(if isWanted: (borrowing Element) -> Bool = { _ in true }) -> Element? {
-        // Remove it first: inspecting it in place would copy it.
+        // Remove the element first: inspecting it in place would copy it.
         guard let first = elements.popFirst() else { return nil }
         guard isWanted(first) else {
             elements.prepend(consume first)

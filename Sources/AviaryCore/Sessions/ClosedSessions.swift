@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// Global sessions that this leader has closed recently. A lagging learner may still forward their writes,
-/// which must not be taken for those of a local session.
+/// Global sessions that this leader has closed recently. A lagging learner may still forward their
+/// writes, which must not be mistaken for writes of a local session.
 struct ClosedSessions {
     private var current: Set<SessionID> = []
     private var previous: Set<SessionID> = []

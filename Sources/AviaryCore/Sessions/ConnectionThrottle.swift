@@ -3,7 +3,7 @@
 ///
 /// Source: BlueThrottle, ZooKeeper 3.9.5. Names and defaults are those of `connection_throttle_*`.
 package struct ConnectionThrottleSettings: Hashable, Sendable {
-    /// How many tokens the bucket holds; 0: there is no throttle.
+    /// How many tokens the bucket holds; 0 disables the throttle.
     package var tokens = 0
     package var fillTimeMilliseconds = 1
     package var fillCount = 1
@@ -35,7 +35,7 @@ struct ConnectionThrottle: Sendable {
     private var filledAt: Int64
     private var changedAt: Int64
     private var random: SeededRandom
-    /// From 0 to 1.
+    /// The probability of dropping a handshake, from 0 to 1.
     private(set) var dropProbability = 0.0
 
     /// Tokens that are missing from the bucket.
@@ -50,7 +50,7 @@ struct ConnectionThrottle: Sendable {
         random = SeededRandom(seed: seed)
     }
 
-    /// Whether a handshake is admitted. Takes the tokens for it.
+    /// Whether a handshake is admitted. If so, consumes its tokens.
     mutating func admits(_ handshake: Handshake, at now: Now) -> Bool {
         if settings.tokens == 0 { return true }
         fill(at: now.monotonicMilliseconds)

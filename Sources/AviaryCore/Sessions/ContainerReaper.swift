@@ -23,10 +23,10 @@ struct ContainerReaper: Sendable {
         nextStep = nextCheck
     }
 
-    /// In monotonic milliseconds.
+    /// When the next scan or batch is due, in monotonic milliseconds.
     var deadline: Int64 { queue.isEmpty ? nextCheck : nextStep }
 
-    /// Whether the tree is to be searched now.
+    /// Whether a scan of the tree is due.
     mutating func isCheckDue(at now: Now) -> Bool {
         guard queue.isEmpty, nextCheck <= now.monotonicMilliseconds else { return false }
         nextCheck = now.monotonicMilliseconds + intervalMilliseconds

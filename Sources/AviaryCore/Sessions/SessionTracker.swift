@@ -3,12 +3,12 @@ import Zab
 
 /// Tracks live sessions, their deadlines and their owners.
 ///
-/// A leader tracks all sessions and their owners. A learner tracks those of its own connections,
-/// expires no global session, and reports the active ones to its leader.
+/// A leader tracks all sessions and their owners. A learner tracks the sessions of its own
+/// connections, expires no global session, and reports the active sessions to its leader.
 ///
 /// Deadlines are rounded up to ticks. A touch only stores the new deadline; a session changes
-/// bucket when its current one is due, so a touch costs a look-up and a store. Source:
-/// SessionTrackerImpl and ExpiryQueue, ZooKeeper 3.9.5.
+/// bucket when its current bucket is due, so a touch costs a look-up and a store.
+/// Source: SessionTrackerImpl and ExpiryQueue, ZooKeeper 3.9.5.
 struct SessionTracker: Sendable {
     struct Session: Sendable {
         var timeoutMilliseconds: Int32
@@ -17,13 +17,14 @@ struct SessionTracker: Sendable {
         fileprivate var filedAt: Int64
         /// A closeSession is in flight.
         var isClosing = false
-        /// Its connection to this server has closed. Requests from an earlier connection may still be in flight.
+        /// The session's connection to this server has closed. Requests from an earlier connection
+        /// may still be in flight.
         var isDetached = false
         /// Who may send requests for the session; if nil, the first sender claims it.
         var owner: Owner?
-        /// Only this server knows of it; see `ServerSettings.localSessions`.
+        /// Only this server knows the session; see `ServerSettings.localSessions`.
         fileprivate(set) var isLocal = false
-        /// It has been active since the last `takeTouched`.
+        /// Whether the session has been active since the last `takeTouched`.
         fileprivate var isTouched = true
 
         var connection: ConnectionID? {
@@ -99,7 +100,7 @@ struct SessionTracker: Sendable {
     }
 
     mutating func touch(_ id: SessionID, at now: Now) {
-        // Look it up only once: the look-up is most of the cost.
+        // Look the session up only once: the look-up is most of the cost.
         guard let place = sessions.index(forKey: id) else { return }
         let expiresAt = deadline(sessions.values[place].timeoutMilliseconds, now)
         sessions.values[place].expiresAt = expiresAt
@@ -142,7 +143,7 @@ struct SessionTracker: Sendable {
         case valid
     }
 
-    /// Checks a session. `owner` claims it if it has not had an owner yet.
+    /// Checks a session and its owner. `owner` claims a session that has not had an owner yet.
     ///
     /// Source: SessionTrackerImpl.checkSession, ZooKeeper 3.9.5.
     mutating func standing(of id: SessionID, to owner: Owner) -> Standing {
@@ -195,7 +196,7 @@ struct SessionTracker: Sendable {
     /// When `expired(at:)` is to be called next.
     var deadline: Int64? { isPaused ? nil : nextTick }
 
-    /// The sessions whose time is up, sorted. They stay until they are removed.
+    /// The sessions that have timed out, sorted. They stay tracked until they are removed.
     mutating func expired(at now: Now) -> [SessionID] {
         if isPaused { return [] }
         var result: [SessionID] = []
@@ -214,7 +215,7 @@ struct SessionTracker: Sendable {
         return result.sorted()
     }
 
-    /// `stat`-like view: how many sessions are due at each tick, in order.
+    /// The sessions grouped by expiry tick, in time order.
     var dueTimes: [(at: Int64, sessions: [SessionID])] {
         Dictionary(grouping: sessions.keys, by: { sessions[$0]?.expiresAt ?? 0 })
             .map { (at: $0.key, sessions: $0.value.sorted()) }

@@ -5,13 +5,13 @@ struct RateLimiter: Sendable {
     /// More debt than this is forgiven.
     private static let maximumDebtMilliseconds: Int64 = 60_000
 
-    /// 0: no limit.
+    /// The allowed rate; 0 means no limit.
     private let perSecond: Int64
     private var readyAtNanoseconds = Int64.min
 
     init(perSecond: Int) { self.perSecond = Int64(perSecond) }
 
-    /// In monotonic milliseconds.
+    /// When the balance returns to zero, in monotonic milliseconds.
     var readyAt: Int64 { readyAtNanoseconds / Self.nanosecondsPerMillisecond }
 
     mutating func take(_ tokens: Int, at now: Now) {

@@ -167,7 +167,8 @@ extension ServerCore {
         }
     }
 
-    /// On the leader, before the write is prepared. Writes that are still in flight count.
+    /// Checks the tenants' ephemeral node limits, counting writes in flight. Runs on the leader
+    /// before the write is prepared.
     ///
     /// - Returns: how the write changes the tenants' counts, if it succeeds.
     mutating func checkEphemeralLimit(_ body: borrowing WriteBody, for origin: Origin)

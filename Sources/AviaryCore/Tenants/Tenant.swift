@@ -38,13 +38,13 @@ package struct TenantUsage: Hashable, Sendable {
     package var refusals = 0
     package var connections = 0
     package var watches = 0
-    /// Nil if only the leader knows.
+    /// The number of ephemeral nodes; nil if only the leader knows it.
     package var ephemerals: Int?
 }
 
 /// The tenants that a watch or a node counts for: at most one of each scope.
 struct TenantPair: Hashable, Sendable {
-    // Not optionals, so that a pair fits in a watcher's padding.
+    // These fields are not optionals, so that a pair fits in a watcher's padding.
     private var identity = Tenant.ID.max
     private var subtree = Tenant.ID.max
 

@@ -13,13 +13,15 @@ struct TenantTable: ~Copyable, Sendable {
     /// A connection's tenant state.
     struct Membership: Sendable {
         var tenant: Tenant.ID?
-        /// Whether it is counted against its tenant's connection limit.
+        /// Whether the connection is counted against its tenant's connection limit.
         var isCounted = false
-        /// How many identities it had when its tenant was determined; they only ever grow.
+        /// How many identities the connection had when its tenant was determined. Identities are
+        /// never removed.
         var identityCount = 0
-        /// When its next request, already charged, may proceed; in monotonic milliseconds.
+        /// When the connection's next request, already charged, may proceed; in monotonic
+        /// milliseconds.
         var resumeAt: Int64?
-        /// When it is next sent a ping reply, if it is delayed then.
+        /// When the connection is next sent a ping reply, if it is still delayed at that time.
         var heartbeatAt = Int64.min
     }
 
@@ -44,10 +46,10 @@ struct TenantTable: ~Copyable, Sendable {
     private(set) var accounts: [Account]
     let isEmpty: Bool
     let subtrees: SubtreeTenants
-    /// In matching order: users, then addresses, then `world:anyone`.
+    /// The tenants' identities in matching order: users, then addresses, then `world:anyone`.
     private let identities: [(identity: Identity, tenant: Tenant.ID)]
     var delays = Heap<Delay>()
-    /// Proposed and not applied.
+    /// The ephemeral changes that are proposed but not yet applied.
     private var proposals = Backlog<(zxid: Zxid, change: EphemeralChange)>()
     private(set) var proposedEphemerals = TenantCounts()
 

@@ -44,14 +44,14 @@ package struct ACLTable: Sendable {
         if id != .openToAll { entries[Int(id.rawValue)].uses += 1 }
     }
 
-    /// How many nodes have a list with an entry for one of these identities.
+    /// How many nodes have an ACL with an entry for one of these identities.
     func useCount(naming identities: [Identity]) -> Int {
         entries.reduce(0) { sum, entry in
             entry.list.contains { identities.contains($0.identity) } ? sum + entry.uses : sum
         }
     }
 
-    /// Whether no node uses any but `openToAll`.
+    /// Whether no node uses any ACL other than `openToAll`.
     var isUnused: Bool { entries.count == 1 }
 
     mutating func release(_ id: ID) {

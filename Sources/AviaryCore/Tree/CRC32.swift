@@ -39,7 +39,7 @@ struct CRC32: Hashable, Sendable {
         }
     }
 
-    /// The 60 bytes of a node's stat, in the order of the digest.
+    /// Adds the 60 bytes of a node's stat to the checksum, in the digest's field order.
     @inline(__always)
     mutating func update(_ stat: StatPersisted) {
         let words = Self.words(of: stat)
@@ -49,7 +49,7 @@ struct CRC32: Hashable, Sendable {
         if !isDone { updateByTables(words) }
     }
 
-    /// The same 60 bytes as big-endian words; only the low half of the first word is used.
+    /// The stat's 60 bytes as big-endian words; only the low half of the first word is used.
     @inline(__always)
     static func words(of stat: StatPersisted) -> InlineArray<8, UInt64> {
         /// The low half of one field followed by the high half of the next.
@@ -83,7 +83,7 @@ struct CRC32: Hashable, Sendable {
         register = unsafe register >> 8 ^ tables[index]
     }
 
-    /// Eight bytes at once, the first in the lowest bits.
+    /// Folds in eight bytes at once, with the first byte in the lowest bits.
     @inline(__always)
     private mutating func fold(_ word: UInt64, _ tables: UnsafeBufferPointer<UInt32>) {
         let mixed = word ^ UInt64(register)

@@ -49,7 +49,7 @@ extension DataTree {
         return result
     }
 
-    /// The same for a multi.
+    /// Applies a multi directly from its encoded form.
     mutating func apply(
         _ header: TxnHeader, _ parts: TxnParts, _ reader: borrowing JuteReader,
         _ prepared: inout PreparedWrites,
@@ -263,7 +263,8 @@ extension DataTree {
         sessions.giveBackRoom()
     }
 
-    /// There may be millions, so none is looked up by its path, and siblings share one change of their parent.
+    /// Deletes a session's ephemeral nodes. There may be millions, so no node is looked up by path,
+    /// and siblings share one update of their parent.
     private mutating func deleteEphemerals(
         of session: SessionID, _ zxid: Zxid, firing events: inout WatchEvents
     ) {
@@ -296,7 +297,7 @@ extension DataTree {
         }
     }
 
-    /// About half a millisecond's work.
+    /// The number of nodes freed per batch: about half a millisecond's work.
     private static let nodesFreedAtOnce = 4096
 
     /// Frees a batch of the nodes that a large session left behind.
@@ -305,14 +306,15 @@ extension DataTree {
         if unfreed.isEmpty { unfreed = [] }
     }
 
-    /// False for the root, and for a node with a malformed path. A corrupt snapshot can make either ephemeral.
+    /// Whether a node is in the path index. The root and nodes with malformed paths are not, and a
+    /// corrupt snapshot can make either ephemeral.
     private func isIndexed(_ id: NodeID, hash: UInt32) -> Bool {
         index.find(hash: hash) { $0 == id.rawValue } != nil
     }
 
     // MARK: Nodes
 
-    /// - Parameter hash: of the path.
+    /// - Parameter hash: the hash of the path.
     mutating func insertNode(
         path: RawSpan, hash: UInt32, parent: NodeID, data: RawSpan?, acl: [ACL],
         stat: StatPersisted, content known: CRC32? = nil
@@ -341,7 +343,7 @@ extension DataTree {
         approximateDataSize += path.byteCount + (data?.byteCount ?? 0)
     }
 
-    /// Whether the tree's digest covers a path: not what is below `/zookeeper`.
+    /// Whether the tree's digest covers a path. Paths below `/zookeeper` are excluded.
     static func isCounted(_ path: RawSpan) -> Bool {
         guard ReservedPath.mayCover(path) else { return true }
         let prefix = ReservedPath.prefix

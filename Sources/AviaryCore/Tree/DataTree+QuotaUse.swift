@@ -3,7 +3,7 @@ package import AviaryWire
 /// The sum of the quotas under one top-level node.
 package struct QuotaUse: Hashable, Sendable {
     package let namespace: ByteString
-    /// -1: there is no limit.
+    /// The limits; -1 means no limit.
     package fileprivate(set) var countLimit: Int64 = -1
     package fileprivate(set) var byteLimit: Int64 = -1
     package fileprivate(set) var count: Int64 = 0
@@ -11,7 +11,8 @@ package struct QuotaUse: Hashable, Sendable {
 }
 
 extension DataTree {
-    /// Sorted by namespace. Source: QuotaMetricsUtils, ZooKeeper 3.9.5.
+    /// The quota usage, sorted by namespace.
+    /// Source: QuotaMetricsUtils, ZooKeeper 3.9.5.
     package var quotaUse: [QuotaUse] {
         var uses: [QuotaUse] = []
         for root in quotas.sorted {

@@ -5,7 +5,8 @@ package import NIOCore
 package struct DataTree: ~Copyable, Sendable {
     var nodes = NodeTable()
     package internal(set) var acls = ACLTable()
-    /// From a path to its node; not part of a snapshot, or the next create would copy it.
+    /// Maps a path to its node. Snapshots exclude the index, or the next create would have to copy
+    /// it.
     var index = HashIndex()
     let hasher: ByteHasher
     /// The ephemeral nodes of each session; see `Znode.ownerIndex`.
@@ -54,7 +55,7 @@ package struct DataTree: ~Copyable, Sendable {
             path: ReservedPath.config.bytes, data: [], acl: ACL.readableByAll, stat: configStat)
     }
 
-    /// O(1): the node table is copy-on-write, chunk by chunk.
+    /// A snapshot of the tree, taken in O(1): the node table is copy-on-write, chunk by chunk.
     package var snapshot: TreeSnapshot {
         TreeSnapshot(
             zxid: lastProcessedZxid, digest: digest, sessions: sessions, acls: acls, nodes: nodes,
@@ -237,7 +238,8 @@ package enum ReservedPath {
     package static let zookeeper: Path = "/zookeeper"
     package static let quota: Path = "/zookeeper/quota"
     package static let config: Path = "/zookeeper/config"
-    /// Aviary's own: asks the leader whose id it holds to hand over, if it was written in that leader's epoch.
+    /// An Aviary-specific node that asks a leader to hand over. It holds the leader's id, and
+    /// counts only if it was written in that leader's epoch.
     package static let handOver: Path = "/zookeeper/config/hand-over"
 
     /// Whether a node is `/zookeeper` or below it.

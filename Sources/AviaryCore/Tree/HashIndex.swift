@@ -8,7 +8,7 @@ package struct HashIndex: Sendable {
     /// The number of hash bits that select the shard.
     private var bits: UInt64 = 0
     package private(set) var count = 0
-    /// Summed over all shards.
+    /// The number of slots over all shards.
     private(set) var slotCount = Part.smallestSize
 
     private static let bitsOfLarge: UInt64 = 8
@@ -59,7 +59,8 @@ package struct HashIndex: Sendable {
 
 /// A shard: the entries whose hashes share a prefix.
 private struct Part: Sendable {
-    /// The hash in the high half, the number plus one in the low; 0 is free.
+    /// Each slot holds the hash in its high half and the id plus one in its low half; 0 marks a
+    /// free slot.
     private(set) var slots = [UInt64](repeating: 0, count: smallestSize)
     private var count = 0
     /// How many bits all hashes here have in common.

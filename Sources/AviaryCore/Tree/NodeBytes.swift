@@ -25,7 +25,7 @@ struct NodeBytes: Sendable {
         }
 
         var isLong: Bool { bits & Self.long == Self.long }
-        /// Valid only if not `isLong`, like `dataLength`.
+        /// This and `dataLength` are valid only if `isLong` is false.
         var nameLength: Int { Int(bits & Self.long) }
         var dataLength: Int { Int(bits >> 8) & Self.longestData }
         var isCounted: Bool { bits & Self.uncountedMark == 0 }
@@ -77,7 +77,7 @@ struct NodeBytes: Sendable {
             ? Int(unsafe start.load(fromByteOffset: 8, as: UInt32.self)) : tag.dataLength
     }
     var dataIsNull: Bool { tag.dataIsNull }
-    /// Whether the tree's digest covers the node: not those below `/zookeeper`.
+    /// Whether the tree's digest covers the node. Nodes below `/zookeeper` are excluded.
     var isCounted: Bool { tag.isCounted }
 
     var name: RawSpan {

@@ -45,10 +45,10 @@ struct NodeTable: Sendable {
         read(id) { path.append($0.name) }
     }
 
-    /// The names of a node and the siblings that come after it.
+    /// Writes the names of a node and its following siblings.
     ///
-    /// Writes them in batches, because every buffer write checks the capacity again and there may
-    /// be 100,000 names.
+    /// The names are written in batches, because every buffer write checks the capacity again and
+    /// there may be 100,000 names.
     func writeNames(from first: NodeID, to reply: inout ByteBuffer) {
         var id = first
         while id != .none {
@@ -68,7 +68,7 @@ struct NodeTable: Sendable {
         }
     }
 
-    /// In bytes.
+    /// The size of one batch of names, in bytes.
     private static let namesRoom = 1024
 
     mutating func insert(_ node: consuming Znode) -> NodeID {

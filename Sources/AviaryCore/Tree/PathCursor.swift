@@ -5,7 +5,7 @@ import AviaryWire
 struct PathCursor {
     private var buffer = PathBuffer()
     private(set) var parent = NodeID.none
-    /// 0 for the root.
+    /// The length of the parent's path; 0 for the root.
     private(set) var parentLength = 0
 
     var path: RawSpan {
@@ -25,7 +25,7 @@ struct PathCursor {
             parentLength = above.count
             buffer.replace(from: 0, with: prefix.raw)
         }
-        // A longer read would copy the whole node.
+        // Read only this field: doing more inside `read` would copy the whole node.
         let bytes = tree.nodes.read(id) { $0.bytes }
         buffer.replace(from: parentLength + 1, with: bytes.name)
         return isNewParent && next != .none

@@ -84,7 +84,7 @@ extension DataTree {
             let id = find(QuotaTable.statsPath(of: root)),
             var usage = QuotaText(data(of: id) ?? [])
         else { return }
-        // A client may have written any number there.
+        // A client may have written any number to the stats node, so the addition may overflow.
         usage.count &+= countChange
         usage.bytes &+= Int64(bytesChange)
         setQuotaUsage(usage, of: id)
@@ -127,7 +127,8 @@ extension DataTree {
         setQuotaUsage(usage, of: statsID)
     }
 
-    /// Changes the data alone: no version, no time, no watch, and the digest does not cover it.
+    /// Changes only the node's data. The version and time stay the same, no watch fires, and the
+    /// digest does not cover the node.
     private mutating func setQuotaUsage(_ usage: QuotaText, of id: NodeID) {
         approximateDataSize -= nodes[id].dataLength
         nodes[id].setData(usage.usage.raw)

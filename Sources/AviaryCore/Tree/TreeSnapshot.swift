@@ -1,13 +1,13 @@
 package import AviaryWire
 package import NIOCore
 
-/// The tree and the sessions as they were after one transaction. Taking one costs nothing but the
-/// chunks that are changed while it lives.
+/// The tree and the sessions as they were after one transaction. A snapshot's only cost is the
+/// copying of chunks that change during its lifetime.
 package struct TreeSnapshot: Sendable {
-    /// The last transaction that is in it.
+    /// The last transaction in the snapshot.
     package let zxid: Zxid
     package let digest: UInt64
-    /// Timeouts in milliseconds.
+    /// The sessions' timeouts, in milliseconds.
     package let sessions: [SessionID: Int32]
     package let acls: ACLTable
     let nodes: NodeTable
@@ -20,7 +20,7 @@ package struct TreeSnapshot: Sendable {
         package let data: [UInt8]?
         package let acl: ACLTable.ID
         package let stat: StatPersisted
-        /// As clients see it.
+        /// The stat as clients see it.
         package let clientStat: Stat
 
         init(_ node: Znode, extendedTypes: Bool) {
@@ -48,7 +48,7 @@ package struct TreeSnapshot: Sendable {
     package struct Cursor: Sendable {
         private let nodes: NodeTable
         fileprivate var id = NodeID.root
-        /// Empty for the root.
+        /// The current node's path; empty for the root.
         fileprivate var path: [UInt8] = []
         private var isAtEnd = false
 

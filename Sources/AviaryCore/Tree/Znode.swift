@@ -79,7 +79,7 @@ struct Znode: Sendable {
     var nameLength: Int { bytes.nameLength }
     var dataIsNull: Bool { bytes.dataIsNull }
     var dataLength: Int { bytes.dataLength }
-    /// Whether the tree's digest covers the node: not those below `/zookeeper`.
+    /// Whether the tree's digest covers the node. Nodes below `/zookeeper` are excluded.
     var isCounted: Bool { bytes.isCounted }
     var name: RawSpan {
         @_lifetime(borrow self) get { bytes.name }
@@ -102,7 +102,7 @@ struct Znode: Sendable {
     /// What a setData changed.
     struct DataChange {
         let acl: ACLTable.ID
-        /// In bytes.
+        /// The change in the data's size, in bytes.
         let growth: Int
         /// The change to the tree's digest.
         let digest: UInt64

@@ -2,14 +2,15 @@ import AviaryWire
 
 /// Who may learn of a change to a node: those who could list its ancestors and read it at that moment.
 package struct Audience: Sendable, Hashable {
-    /// Each must grant READ. Nil: they are unknown, because the parent was deleted with the node.
+    /// The ACLs that must all grant READ; nil if they are unknown, because the parent was deleted
+    /// with the node.
     let acls: [[ACL]]?
 
     package static let everyone = Audience(acls: [])
 }
 
 extension ServerCore {
-    /// - Parameter acl: the node's own, which may have been deleted.
+    /// - Parameter acl: the ACL of the node itself, which may have been deleted.
     func audience(of path: Path, acl: [ACL]) -> Audience {
         var acls = [acl]
         let bytes = path.bytes

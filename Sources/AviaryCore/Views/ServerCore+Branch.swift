@@ -8,9 +8,9 @@ extension ServerCore {
         package let path: Path
         package let reader: Reader
 
-        /// The paths of all nodes below it, each before its parent.
+        /// The paths of all nodes below the branch's root, each before its parent.
         ///
-        /// - Throws: `noAuth` if there is one with children that the reader may not list.
+        /// - Throws: `noAuth` if the reader may not list the children of some node.
         /// - Returns: nil if there are more than `limit`.
         package func paths(limit: Int) throws(ZooKeeperError) -> [Path]? {
             var found: [(path: Path, id: NodeID)] = [(path, root)]

@@ -6,7 +6,7 @@ extension ServerCore {
     /// One client connection, as `cons` lists it.
     package struct ConnectionView: Sendable {
         package let remote: RemoteAddress
-        /// `.none` before the handshake.
+        /// The session; `.none` before the handshake.
         package let session: SessionID
         package let timeoutMilliseconds: Int32
         package let queued: Int
@@ -27,11 +27,11 @@ extension ServerCore {
 
     /// Progress towards the next snapshot.
     package struct SnapshotDue: Sendable {
-        /// Appended since the last one, or the start.
+        /// The transactions appended since the last snapshot, or since startup.
         package let transactions: Int
         package let isWriting: Bool
         package let transactionsLeft: Int
-        /// Nil if there is no size limit.
+        /// The log bytes left until the next snapshot; nil if there is no size limit.
         package let bytesLeft: Int?
     }
 
@@ -53,7 +53,7 @@ extension ServerCore {
         tree.sessionsWithEphemerals.map { ($0, tree.ephemeralPaths(of: $0)) }
     }
 
-    /// Keys of Apache's node table, which holds the root twice.
+    /// The node count as Apache reports it: its node table holds the root twice.
     package var znodeCount: Int { tree.nodeCount + 1 }
 
     /// The watched paths, sorted, with the sessions that watch their data.

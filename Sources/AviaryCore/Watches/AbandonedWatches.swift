@@ -7,7 +7,7 @@ struct AbandonedWatches: Sendable {
     static let sliceSize = 4096
 
     fileprivate var connections: [(slot: UInt32, numbers: [UInt32])] = []
-    /// In monotonic milliseconds.
+    /// When the next slice is due, in monotonic milliseconds.
     fileprivate(set) var deadline = Int64.max
 
     var isEmpty: Bool { connections.isEmpty }

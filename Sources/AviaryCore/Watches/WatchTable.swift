@@ -43,7 +43,7 @@ package struct WatchTable: Sendable {
     private var recursiveCount = 0
     /// The number of recursive watches at each path depth.
     private var recursiveCounts: [Int] = []
-    /// Watches in Apache's two tables: a persistent one counts in both.
+    /// The number of watches as Apache counts them: a persistent watch is in both of its tables.
     package private(set) var count = 0
     /// A connection counts once for each path that it watches.
     private(set) var tenantCounts = TenantCounts()
@@ -91,7 +91,7 @@ package struct WatchTable: Sendable {
 
     /// Ends every watch of a connection.
     ///
-    /// - Parameter numbers: what `add` returned for it; some may be stale.
+    /// - Parameter numbers: what `add` returned for the connection; some may be stale.
     mutating func removeAll(of slot: UInt32, numbers: ArraySlice<UInt32>) {
         for number in numbers where number < paths.count {
             remove(.all, number: number, slot: slot)
@@ -213,7 +213,7 @@ package struct WatchTable: Sendable {
         find(path).map { paths[Int($0)].watchers.map(\.slot) } ?? []
     }
 
-    /// What `wchs` counts: only watches on data, a persistent one once.
+    /// What `wchs` counts: only watches on data, with each persistent watch counted once.
     package var dataSummary: (connections: Int, paths: Int, watches: Int) {
         var slots: Set<UInt32> = []
         var pathCount = 0
@@ -299,7 +299,7 @@ package struct WatchTable: Sendable {
         }
     }
 
-    /// How many watches these are in Apache's two tables.
+    /// How many entries these modes would have in Apache's two tables.
     private static func weight(_ modes: WatchModes) -> Int {
         let inData = modes.isDisjoint(with: [.data, .persistent, .persistentRecursive]) ? 0 : 1
         let inChild = modes.isDisjoint(with: [.child, .persistent]) ? 0 : 1
