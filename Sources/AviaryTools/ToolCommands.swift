@@ -19,7 +19,7 @@ package enum ToolCommands {
             SnapshotCommand.self,
         ])
 
-    /// Below `aviary container`, beside the command that starts a server.
+    /// The subcommands of `aviary container`, other than the command that starts a server.
     package static let container: [any ParsableCommand.Type] = [ContainerStatusCommand.self]
     package static let chart = CommandGroup(
         name: "Helm chart",

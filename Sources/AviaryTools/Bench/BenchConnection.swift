@@ -23,11 +23,12 @@ final class BenchConnection: Sendable {
         do throws(ClientError) {
             try await zk.run()
         } catch {
-            // Its requests fail with the same error, and are counted.
+            // The connection's requests fail with the same error, and are counted there.
         }
     }
 
-    /// The nodes that it has created, or may have created. Their names are generated lazily.
+    /// The nodes that this connection has created, or may have created. Their names are generated
+    /// lazily.
     var created: some RandomAccessCollection<Path> {
         let nodes = nodes
         let index = index

@@ -4,7 +4,8 @@ import AviaryClient
 extension BenchLoad {
     // MARK: watch
 
-    /// All watch one node; it is written; each waits for its notification.
+    /// Runs rounds in which all sessions watch one node, the node is written, and each session
+    /// waits for its notification.
     func watchRounds() async {
         var schedule = plan.rate.map {
             BenchSchedule(from: begin, rate: $0, turn: 0, of: plan.operationsPerTurn)

@@ -73,7 +73,7 @@ struct BenchLoad: Sendable {
 
     private struct Sent: Sendable {
         let request: BenchRequest
-        /// When it should have been sent.
+        /// When the request was scheduled to be sent.
         let due: Int64
     }
 
@@ -106,7 +106,7 @@ struct BenchLoad: Sendable {
         }
     }
 
-    /// Sends what is due, whether or not there are replies.
+    /// Sends requests on schedule, without waiting for replies.
     private func send(
         _ connection: BenchConnection, at rate: Int, _ sent: AsyncStream<Sent>.Continuation,
         _ outstanding: Outstanding

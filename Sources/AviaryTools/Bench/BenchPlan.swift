@@ -22,10 +22,10 @@ enum BenchWorkload: String, CaseIterable, Sendable, ExpressibleByArgument {
         }
     }
 
-    /// Its kinds of operation, whose latencies are recorded separately.
+    /// The workload's kinds of operation, whose latencies are recorded separately.
     var kinds: [BenchKind] { self == .mixed ? [.get, .set] : [BenchKind(self)] }
 
-    /// Whether it needs nodes that are created in advance.
+    /// Whether the workload needs nodes that are created in advance.
     var needsNodes: Bool {
         switch self {
         case .get, .exists, .children, .set, .multi, .mixed, .watch: true
@@ -33,7 +33,7 @@ enum BenchWorkload: String, CaseIterable, Sendable, ExpressibleByArgument {
         }
     }
 
-    /// Whether it sends individual requests on long-lived sessions.
+    /// Whether the workload sends individual requests on long-lived sessions.
     var usesRequests: Bool { self != .watch && self != .connect }
 }
 
@@ -67,14 +67,15 @@ struct BenchPlan: Sendable {
     var size: Int
     var readPercent: Int
     var operations: Int
-    /// Operations a second over all connections; nil: the next follows as soon as one is answered.
+    /// Operations per second over all connections. If nil, each request is sent as soon as an
+    /// earlier one is answered.
     var rate: Int?
     var warmUpNanoseconds: Int64
     var nanoseconds: Int64
     var connectTimeout: Duration
     /// Whether `connectTimeout` also applies if nothing is listening yet.
     var waitsForStart: Bool
-    /// Nil: connections are not encrypted.
+    /// The TLS settings; nil for plaintext connections.
     var tls: ClientTLS?
     var kerberos: KerberosCredential?
     var credentials: [AuthCredential] = []

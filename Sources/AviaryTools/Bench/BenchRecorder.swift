@@ -6,13 +6,13 @@ import Synchronization
 ///
 /// With a rate, a request counts if it *should have been sent* within the time that is measured,
 /// and its latency begins then: a server that stalls does not hide the requests that had to wait
-/// for it. Without one, it counts if its reply came within that time.
+/// for it. Without a rate, a request counts if its reply arrived within that time.
 final class BenchRecorder: Sendable {
     typealias Latencies = Histogram<UInt64>
 
     /// What was measured.
     struct Totals: Sendable {
-        /// In the order of the workload's kinds.
+        /// The latencies, in the order of the workload's kinds.
         var latencies: [Latencies]
         /// Replies that arrived within the window, whenever their requests were due.
         var completed = 0
@@ -45,7 +45,8 @@ final class BenchRecorder: Sendable {
     private let hasRate: Bool
     private let state: Mutex<State>
 
-    /// From a microsecond to an hour, in nanoseconds, to three significant digits.
+    /// An empty histogram that covers a microsecond to an hour, in nanoseconds, to three
+    /// significant digits.
     static var noLatencies: Latencies {
         Latencies(
             lowestDiscernibleValue: 1000, highestTrackableValue: longestNanoseconds,
@@ -114,7 +115,7 @@ final class BenchRecorder: Sendable {
 
 /// One interval of the measurement, for plots and progress.
 struct BenchInterval: Sendable {
-    /// Its end, relative to the start of the measurement.
+    /// The interval's end, relative to the start of the measurement.
     let milliseconds: Int
     let count: Int
     let throughput: Double
@@ -147,7 +148,7 @@ struct BenchLatency: Sendable {
 }
 
 extension ClientError.Code {
-    /// Short, for counting: `connectionLost`, `noNode`.
+    /// A short label for counting errors, such as `connectionLost` or `noNode`.
     fileprivate var word: String {
         switch self {
         case .refused(let reason): "\(reason)"

@@ -246,7 +246,7 @@ extension BenchResult {
 
 /// Runs `body`, and cancels it on a signal. A value that it still returns is used.
 ///
-/// - Throws: `.interrupted` instead of what it throws after the signal.
+/// - Throws: `.interrupted` in place of any error that `body` throws after the signal.
 private func untilSignal<Value: Sendable>(
     _ signals: UnixSignalsSequence, _ body: @escaping @Sendable () async throws -> Value
 ) async throws -> (Value, isInterrupted: Bool) {

@@ -7,7 +7,8 @@ struct CertificateFile: Hashable {
     let side: EnsembleCA.Side
     /// The folder below the ensemble's, such as `zk1.example` or `clients/app`.
     let holder: String
-    /// Has the certificates that this file had before, without their keys, so that they can be revoked.
+    /// The archive of this file's earlier certificates, without their keys, kept so that they can
+    /// be revoked.
     let archive: String
 
     /// Revoking renames the file, so that only a renewal by name brings the identity back.

@@ -4,7 +4,7 @@ struct ClientTexts {
     let ensemble: String
     /// The connect string.
     let servers: String
-    /// The node that it owns under a closed root.
+    /// The node that the client owns under a closed root.
     let subtree: String?
 
     /// Settings for clients in Java.

@@ -7,9 +7,10 @@ struct Deployment {
     enum Report {
         /// The server's answer to `conf`.
         case loaded(String)
-        /// It has a certificate of this directory, and refuses the administrator's.
+        /// The server has a certificate from this directory, but refuses the administrator's
+        /// certificate.
         case refusesAdministrator
-        /// It has a certificate from a CA that is newer than this directory's.
+        /// The server has a certificate from a CA that is newer than this directory's.
         case ahead(issuer: String)
         /// The reason continues a sentence that starts with the server's name.
         case unknown(String)
@@ -20,10 +21,10 @@ struct Deployment {
         }
     }
 
-    /// By folder, in the order of the servers' numbers. Revoked servers are not asked.
+    /// The reports by server folder, in server id order. Revoked servers are not asked.
     private(set) var reports: [(server: String, report: Report)] = []
 
-    /// No server is asked.
+    /// Creates an empty deployment, without querying any server.
     init() {}
 
     /// Asks all servers at once, as the administrator.

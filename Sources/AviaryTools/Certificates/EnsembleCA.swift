@@ -19,24 +19,24 @@ struct EnsembleCA {
     }
 
     enum Stage: String, CaseIterable {
-        /// The new CA is trusted, and the old one issues.
+        /// The new CA is trusted, and the old CA still issues certificates.
         case added
-        /// Both are trusted, and the new one issues.
+        /// Both CAs are trusted, and the new CA issues certificates.
         case issuing
-        /// Only the new one is trusted, and it is taking the place of the old one's files.
+        /// Only the new CA is trusted, and its files are replacing the old CA's.
         case retiring
     }
 
     let side: Side
-    /// Nil: no rotation is under way.
+    /// The stage of the rotation; nil if no rotation is in progress.
     private(set) var stage: Stage?
-    /// The older one first.
+    /// The trusted CAs, oldest first.
     private(set) var trusted: [CertificateAuthority]
     private let folder: String
 
     var issuer: CertificateAuthority { trusted[stage == .issuing ? 1 : 0] }
 
-    /// A new one, which is not written yet.
+    /// Creates a new CA in memory, without writing it.
     init(_ side: Side, of ensemble: String, in folder: String) throws {
         self.side = side
         self.folder = folder
@@ -76,7 +76,8 @@ struct EnsembleCA {
 
     // MARK: Files for servers and clients
 
-    /// - Parameter path: a trust store that the text will replace. CAs that an operator has added there stay.
+    /// - Parameter path: a trust store that the text will replace. CAs that an operator has added
+    ///   to that store are kept.
     func trustText(replacing path: String? = nil) throws -> String {
         let present = try path.flatMap {
             Files.exists($0) ? try IssuedCertificate.all(in: $0) : nil
@@ -85,7 +86,8 @@ struct EnsembleCA {
         return try (trusted.map { try $0.certificateText } + foreign.map(\.text)).joined()
     }
 
-    /// One list for each trusted CA. Folders of earlier releases have none yet, which counts as empty.
+    /// The revocation lists, one for each trusted CA. Folders of earlier releases have no lists
+    /// yet, which counts as empty.
     func revocationText(adding certificates: [IssuedCertificate] = []) throws -> String {
         let previous = try FileText.read(revocationPath) ?? ""
         if Files.exists(revocationPath), let error = TLSFiles.readRevocations(Array(previous.utf8))
@@ -110,18 +112,18 @@ struct EnsembleCA {
 
     private var firstName: String { "\(issuer.organization) \(side) CA" }
 
-    /// The number in the name of a CA; the first has none.
+    /// The number in the name of a CA; the first CA has no number, and counts as 1.
     private static func generation(of name: String) -> Int {
         name.prefix { $0 != "," }.split(separator: " ").last.flatMap { Int($0) } ?? 1
     }
 
-    /// Whether a CA of this name comes from a later rotation than the one that issues here.
+    /// Whether a CA of this name comes from a later rotation than this directory's issuing CA.
     func isSuperseded(by name: String) -> Bool {
         name.hasPrefix("CN=\(firstName)")
             && Self.generation(of: name) > Self.generation(of: issuer.name)
     }
 
-    /// The folder that keeps the files of the CA before the newest, once it is retired.
+    /// The folder that archives the previous CA's files once that CA is retired.
     var retiredFolder: String {
         "\(folder)/retired-\(side)-\(Self.generation(of: trusted[trusted.count - 1].name) - 1)"
     }

@@ -104,7 +104,7 @@ struct EnsembleGrowth {
     }
 }
 
-/// A `zoo.cfg` with one setting on each line, whose comments and order stay.
+/// A `zoo.cfg` with one setting on each line, whose comments and order are preserved.
 private struct SettingsText {
     private var lines: [String]
 

@@ -34,7 +34,8 @@ struct ExistingEnsemble {
 /// Reads a `zoo.cfg` that may belong to another machine.
 enum ForeignConfiguration {
     /// - Parameter own: the folder that holds the files until they are copied to the paths in `zoo.cfg`.
-    /// - Returns: the configuration, with the first member as this server where there is no `myid` here.
+    /// - Returns: the configuration, with the first member as this server if there is no `myid`
+    ///   here.
     static func read(
         _ path: String, in own: ServerFolder? = nil
     ) throws(ConfigurationError) -> (ServerConfiguration, [ConfigurationWarning]) {
@@ -45,7 +46,8 @@ enum ForeignConfiguration {
             throw ConfigurationError(file: path, line: nil, reason: error.reason)
         }
         var members = text
-        // The server will not run in this working directory, so only what is beside the file counts.
+        // The server will not run in this working directory, so only files beside the `zoo.cfg` are
+        // read.
         let folder = path.lastIndex(of: "/").map { path[...$0] } ?? ""
         var (configuration, warnings) = try ZooCfg.parse(
             own?.relocating(text) ?? text, file: path, flags: .stored(beside: path),

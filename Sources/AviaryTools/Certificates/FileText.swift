@@ -3,7 +3,7 @@ import AviarySystem
 
 /// Durable changes to small text files.
 enum FileText {
-    /// Nil: there is no such file.
+    /// Reads a text file. Returns nil if the file does not exist.
     static func read(_ path: String) throws(StorageError) -> String? {
         do throws(TextFileError) {
             return try readTextFile(path, mayBeLatin1: true)

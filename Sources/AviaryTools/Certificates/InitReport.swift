@@ -10,7 +10,8 @@ struct InitReport {
         case existing
         case moreClients
         case moreServers
-        /// For further servers of a directory made with `--for`, which has no `zoo.cfg`.
+        /// Certificates for additional servers of a directory made with `--for`, which has no
+        /// `zoo.cfg`.
         case moreCertificates
     }
 

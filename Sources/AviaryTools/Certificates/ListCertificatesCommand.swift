@@ -37,7 +37,7 @@ struct ListCertificatesCommand: AsyncParsableCommand {
 
     private struct ServerRow {
         let name: String
-        /// Its files that it has not loaded; nil if that is unknown.
+        /// The server's files that it has not loaded yet; nil if that is unknown.
         let pending: [String]?
         let text: String
     }

@@ -12,7 +12,7 @@ struct NewFolder {
     private var files: [File] = []
 
     /// - Parameters:
-    ///   - path: below the directory.
+    ///   - path: relative to the directory.
     ///   - isSecret: only this user may read it.
     mutating func add(_ path: String, _ text: String, isSecret: Bool = false) {
         files.append(File(path: path, text: text, isSecret: isSecret))

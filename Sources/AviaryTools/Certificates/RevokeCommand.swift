@@ -69,7 +69,8 @@ struct RevokeCommand: ParsableCommand {
         }
     }
 
-    /// Those of a retired CA are left out: no server accepts them.
+    /// The certificates to revoke. Certificates of a retired CA are omitted, since no server
+    /// accepts them.
     private func certificates(in ensemble: SecuredEnsemble) throws -> [IssuedCertificate] {
         var found = try file.map { [try IssuedCertificate.first(in: $0)] } ?? []
         for own in try ensemble.certificateFiles(of: names) {

@@ -75,7 +75,7 @@ struct RotateCACommand: AsyncParsableCommand {
         }
     }
 
-    /// Later steps continue whatever the first one has begun.
+    /// The sides to rotate. Later steps continue with the sides that the first step began.
     private func sides(of ensemble: SecuredEnsemble) throws(UsageError) -> [EnsembleCA.Side] {
         let sides = EnsembleCA.Side.allCases.filter {
             (only ?? $0) == $0 && (step == .add || ensemble[$0].stage != nil)

@@ -7,13 +7,14 @@ struct SecuredEnsemble {
     let path: String
     /// What all subjects have in common, as in `CN=app,O=orders`.
     let name: String
-    /// Two, because a client's certificate must not open the ports between members.
+    /// The two CAs. They are separate because a client's certificate must not grant access to the
+    /// ports between members.
     private(set) var authorities: [EnsembleCA]
 
     static let administrator = "admin"
     static let clientsFolder = "clients"
     static let clientTrustFile = "ca.pem"
-    /// Where clients connect, for those that are added later.
+    /// The file with the connect string, for clients that are added later.
     static let connectFile = "\(clientsFolder)/servers.txt"
     private static let authorityFolder = "authority"
 
@@ -58,7 +59,7 @@ struct SecuredEnsemble {
         return isPlain && text.first.map { $0 != "." && $0 != "-" } == true && text.count <= 60
     }
 
-    /// Whether a folder of this name would collide with the directory's own.
+    /// Whether a folder of this name would collide with one of the directory's own folders.
     static func isReserved(_ folder: String) -> Bool {
         [authorityFolder, clientsFolder].contains(folder)
     }
@@ -80,7 +81,7 @@ struct SecuredEnsemble {
 
     /// The certificates of a server, the CAs that it trusts, and their revocation lists.
     ///
-    /// - Parameter prefix: where in the folder, with a slash at the end.
+    /// - Parameter prefix: the location in the folder, with a slash at the end.
     func addCertificates(
         of server: SecuredServer, isMember: Bool, to folder: inout NewFolder,
         under prefix: String = ""
@@ -99,7 +100,7 @@ struct SecuredEnsemble {
         }
     }
 
-    /// - Parameter prefix: where in the folder, with a slash at the end.
+    /// - Parameter prefix: the location in the folder, with a slash at the end.
     func addClient(
         _ client: String, servers: String, isRootClosed: Bool, to folder: inout NewFolder,
         under prefix: String = ""
@@ -161,7 +162,7 @@ struct SecuredEnsemble {
         }
     }
 
-    /// Revoked ones too, in the order of their numbers.
+    /// All server folders, including revoked ones, in server id order.
     func servers() throws -> [ServerFolder] {
         let folders = certificateFiles.map(\.holder).filter { !$0.contains("/") }.withoutRepetitions
         return try folders.map { try ServerFolder($0, of: self) }.sorted {
@@ -169,7 +170,7 @@ struct SecuredEnsemble {
         }
     }
 
-    /// Revoked ones too; the servers' first.
+    /// All certificate files, including revoked ones, with the servers' files first.
     var certificateFiles: [CertificateFile] {
         let servers = (Files.names(in: path) ?? []).filter { !Self.isReserved($0) }.flatMap {
             [file("server.pem", in: $0, .clients), file("member.pem", in: $0, .members)]
@@ -178,7 +179,8 @@ struct SecuredEnsemble {
         return (servers + clients).filter(\.exists)
     }
 
-    /// - Parameter names: of clients or server folders, or `clients/NAME` and `./NAME` to tell them apart.
+    /// - Parameter names: the names of clients or server folders, or `clients/NAME` and `./NAME` to
+    ///   tell them apart.
     func certificateFiles(of names: [String]) throws(UsageError) -> [CertificateFile] {
         let all = certificateFiles
         var found: [CertificateFile] = []

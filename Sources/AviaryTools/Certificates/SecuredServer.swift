@@ -8,17 +8,18 @@ import Zab
 struct SecuredServer: Sendable, Hashable {
     let id: Int64
     let host: String
-    /// The directory with all that this server needs, below that of the ensemble.
+    /// The folder with this server's files, relative to the ensemble's directory.
     let folder: String
-    /// Its other host names and addresses.
+    /// The server's other host names and addresses.
     let otherNames: [String]
-    /// The offset of its ports from the usual ones, since several servers may share a machine.
+    /// The offset of the server's ports from the defaults, since several servers may share a
+    /// machine.
     let portOffset: Int
 
-    /// The names that other members use for it.
+    /// The names that other members use for this server.
     var memberNames: [String] { [host] + otherNames }
 
-    /// The names that clients use for it, including local clients.
+    /// The names that clients use for this server, including local clients.
     var clientNames: [String] {
         (memberNames + ["localhost", "127.0.0.1", "::1"]).withoutRepetitions
     }
@@ -33,23 +34,23 @@ struct SecuredServer: Sendable, Hashable {
 
     var securePort: Int { Self.firstSecurePort + portOffset }
     var plainPort: Int { 2181 + portOffset }
-    /// For a small offset it is near 8080. For a large one that could exceed the port range, so it
-    /// follows the secure port instead.
+    /// The admin port: near 8080 for a small offset. With a large offset that could exceed the port
+    /// range, so the port is derived from the secure port instead.
     var adminPort: Int { portOffset < 100 ? 8080 + portOffset : securePort + 100 }
 
-    /// Its line in a `zoo.cfg`. A local server's line includes the plaintext port for health
-    /// checks.
+    /// The server's line in a `zoo.cfg`. A local server's line includes the plaintext port for
+    /// health checks.
     var line: String {
         let ports = HostText.text(host, ports: Self.firstQuorumPort + portOffset, 3888 + portOffset)
         return "server.\(id)=\(ports)" + (isLocal ? ";127.0.0.1:\(plainPort)" : "")
     }
 
-    /// For `aviary ensemble add`.
+    /// The server's line in the form that `aviary ensemble add` takes.
     var joiningLine: String { String(line.dropFirst("server.".count)) }
 
     var scpHost: String { host.contains(":") ? "[\(host)]" : host }
 
-    /// Whether its host is a loopback address.
+    /// Whether the server's host is a loopback address.
     var isLocal: Bool { HostText.isLoopback(canonical: HostText.canonical(host)) }
 }
 
@@ -64,8 +65,8 @@ struct ServerNames {
 
     /// - Parameters:
     ///   - firstPort: the TLS client port of the first server on each machine.
-    ///   - present: existing servers, whose ports and numbers the new ones continue. Naming one
-    ///     adds nothing.
+    ///   - present: existing servers, whose ports and numbers the new servers continue. Naming an
+    ///     existing server does not add it again.
     init(
         _ text: String, firstPort: Int = SecuredServer.firstSecurePort,
         after present: [SecuredServer] = []

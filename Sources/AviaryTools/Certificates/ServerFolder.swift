@@ -6,11 +6,11 @@ import AviaryText
 /// The folder of a server in a directory that `aviary init` has made.
 struct ServerFolder {
     let path: String
-    /// Its number is 0 if the folder has no `myid`.
+    /// The server. Its id is 0 if the folder has no `myid`.
     let server: SecuredServer
-    /// The text of its `zoo.cfg`; nil in a directory made with `--for`.
+    /// The text of the server's `zoo.cfg`; nil in a directory made with `--for`.
     let configuration: String?
-    /// From the `zoo.cfg`, or else from `RESTARTS.md`.
+    /// The settings from the `zoo.cfg`, or else from `RESTARTS.md`.
     let settings: [String: String]
     let isMember: Bool
     let isRevoked: Bool
@@ -42,13 +42,13 @@ struct ServerFolder {
         }
     }
 
-    /// The line that lists it as a member.
+    /// The line that lists this server as a member.
     var line: String {
         let key = "server.\(server.id)"
         return settings[key].map { "\(key)=\($0)" } ?? server.line
     }
 
-    /// The missing settings that it needs to read the revocation lists.
+    /// The missing settings that this server needs to read the revocation lists.
     func missingRevocationSettings(_ sides: [EnsembleCA.Side]) -> [String] {
         sides.filter { $0 == .clients || isMember }
             .filter { settings[$0.revocationKey]?.hasSuffix($0.revocationFile) != true }

@@ -2,13 +2,15 @@ import AviaryText
 
 /// Where a server keeps its files on its own machine.
 struct ServerLayout {
-    /// The directory of `zoo.cfg` and certificates, with a slash at the end; empty: paths are relative.
+    /// The directory of `zoo.cfg` and certificates, with a slash at the end; empty if paths are
+    /// relative.
     let place: String
-    /// Nil: `data` in `place`.
+    /// The data directory; nil means `data` in `place`.
     let dataDirectory: String?
     let logDirectory: String?
 
-    /// The packaged unit reads its `zoo.cfg` here, and cannot write here.
+    /// The directory from which the packaged systemd unit reads its `zoo.cfg`. The unit cannot
+    /// write there.
     static let packagePlace = "/etc/aviary/"
 
     init(at place: String?, dataDirectory: String? = nil, logDirectory: String? = nil) {
@@ -17,7 +19,7 @@ struct ServerLayout {
         self.logDirectory = logDirectory
     }
 
-    /// From the settings of a `zoo.cfg`.
+    /// Derives the layout from the settings of a `zoo.cfg`.
     init(_ settings: [String: String]) {
         let keys = settings["ssl.keyStore.location"] ?? ""
         place = keys.lastIndex(of: "/").map { String(keys[...$0]) } ?? ""
@@ -43,7 +45,7 @@ struct ServerLayout {
 
     /// What to run on a server once its folder is there.
     ///
-    /// - Parameter folder: where that is, for a shell.
+    /// - Parameter folder: the folder's path on the server, quoted for a shell.
     func startCommands(from folder: String) -> [String] {
         let isPackaged = place == Self.packagePlace && dataDirectory != nil
         let directories = [dataDirectory, logDirectory].compactMap { $0.map(Words.forShell) }

@@ -6,9 +6,10 @@ struct ServerTexts {
     /// The superuser's name and the hash of the password.
     let superDigest: String
     let layout: ServerLayout
-    /// The applications' nodes with their owners, as in `/app:CN=app,O=orders`; nil: the root stays open.
+    /// The applications' nodes with their owners, as in `/app:CN=app,O=orders`; nil if the root
+    /// stays open.
     let subtrees: [String]?
-    /// For a remote Prometheus, on the first server of each machine.
+    /// The metrics port for a remote Prometheus, set on the first server of each machine.
     let metricsPort: Int?
 
     var isMember: Bool { all.count > 1 }

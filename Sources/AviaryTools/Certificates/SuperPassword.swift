@@ -4,7 +4,7 @@ import AviaryWire
 
 /// A generated superuser password for the web console, where browsers have no client certificate.
 struct SuperPassword {
-    /// Below the ensemble's directory.
+    /// The password file, relative to the ensemble's directory.
     static let file =
         SecuredEnsemble.folder(ofClient: SecuredEnsemble.administrator) + "/password.txt"
     static let user = "super"

@@ -52,7 +52,7 @@ struct ChartBootstrapCommand: AsyncParsableCommand {
 
     /// Reads the ConfigMap each time, since an upgrade may change it meanwhile.
     ///
-    /// - Returns: what it has to wait for; nil if the server may start.
+    /// - Returns: what the pod has to wait for; nil if the server may start.
     private func attempt(_ volume: PodVolume) async throws -> String? {
         if try volume.hasData() { return try yield(to: "pod 0") }
         let others = try PodList(configMap: ensemble).members.dropFirst().map(\.host)
@@ -77,7 +77,7 @@ struct ChartBootstrapCommand: AsyncParsableCommand {
             "\(holder) has data, so nothing was restored; a restore needs new volumes for all pods")
     }
 
-    /// Nil if the pod's server does not answer.
+    /// Whether a pod has data; nil if its server does not answer.
     private static func hasData(_ host: String) async -> Bool? {
         struct Readiness: Decodable {
             let zxid: String

@@ -4,7 +4,7 @@ import AviaryWire
 /// The keys and the JAAS file for a container's variables about TLS and passwords.
 struct ContainerSecurity {
     private(set) var settings: [String: String] = [:]
-    /// Empty if nobody logs in by SASL.
+    /// The JAAS file's text; empty if nobody logs in by SASL.
     private(set) var jaas = ""
 
     static let jaasKey = "java.security.auth.login.config"
@@ -24,7 +24,7 @@ struct ContainerSecurity {
 
     static func isSecurityKey(_ key: String) -> Bool { keyPrefixes.contains { key.hasPrefix($0) } }
 
-    /// The variable that causes a key of `settings`.
+    /// The variable that sets a key of `settings`.
     func variable(for key: String) -> String {
         if key == Self.superuserKey { return Self.superuserVariable }
         if key == "sslQuorum" || key.hasPrefix("ssl.quorum.") { return "ZOO_TLS_QUORUM_ENABLE" }

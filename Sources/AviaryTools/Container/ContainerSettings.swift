@@ -4,7 +4,7 @@ import AviaryConfiguration
 ///
 /// Source: the variables of the official ZooKeeper image and of Bitnami's, both for 3.9.
 struct ContainerSettings {
-    /// In order; the last value of a key counts.
+    /// The lines of the `zoo.cfg`, in order. The last value of a key wins.
     private var lines: [String] = []
     /// The keys that protect the server, which an existing `zoo.cfg` must have too.
     private(set) var security = ContainerSecurity()
@@ -49,7 +49,8 @@ struct ContainerSettings {
         "ALL": "trace", "TRACE": "trace", "DEBUG": "debug", "INFO": "info", "WARN": "warning",
         "ERROR": "error", "FATAL": "critical", "OFF": "critical",
     ]
-    /// The entry point reads the directories. The others tune Java or Bitnami's scripts.
+    /// Variables that are not read here. The entry point reads the directories. The others tune
+    /// Java or Bitnami's scripts.
     private static let readElsewhere = [
         "ZOO_CONF_DIR", "ZOO_DATA_DIR", "ZOO_DATA_LOG_DIR", "ZOO_LOG_DIR", "ZOO_HEAP_SIZE",
         "ZOO_HC_TIMEOUT",

@@ -19,7 +19,7 @@ struct ContainerPaths: ParsableArguments {
     @Option(help: ArgumentHelp("The dataLogDir, if there is one.", valueName: "directory"))
     var logDir: String?
 
-    /// For a read-only file system.
+    /// Where the `zoo.cfg` is generated on a read-only file system.
     var fallbackConfig: String { "\(dataDir)/zoo.cfg" }
 }
 
@@ -75,12 +75,13 @@ package struct ContainerSetup: ParsableArguments {
         if !settings.security.jaas.isEmpty {
             try Self.write(settings.security.jaas, to: jaasFile, isSecret: true)
         }
-        // Also if that directory is read-only, and the generated zoo.cfg is elsewhere.
+        // Pass the configuration directory even if it is read-only and the generated zoo.cfg is
+        // elsewhere.
         return [config, "--env-dir", Self.directory(of: paths.config)]
             + (settings.logLevel.map { ["--log-level", $0] } ?? [])
     }
 
-    /// An existing `myid` is kept.
+    /// Writes `myid`, unless that file already exists.
     private func writeID(ofPod pod: String?, variable: String?, _ values: [String: String]) throws {
         let dataDir = values["dataDir"].flatMap { $0.hasPrefix("/") ? $0 : nil } ?? paths.dataDir
         let path = "\(dataDir)/myid"

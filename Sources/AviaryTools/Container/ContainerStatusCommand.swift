@@ -44,7 +44,7 @@ struct ContainerStatusCommand: AsyncParsableCommand {
         if let mode = facts.now.mode { writeToStandardOutput("Mode: \(mode)\n") }
     }
 
-    /// Nil for the default of `aviary status`.
+    /// The address to probe; nil selects the default of `aviary status`.
     private func address() throws -> String? {
         let isSet = { (name: String) in Environment[name]?.isEmpty == false }
         guard !isSet("AVIARY_SERVER"), !isSet("AVIARY_CLIENT_DIR"),

@@ -20,7 +20,7 @@ struct ContainerError: Error, CustomStringConvertible {
 struct ContainerVariables {
     private let values: [String: String]
     private var consulted: Set<String> = []
-    /// About variables that are set without the one that enables them.
+    /// Warnings about variables that are set without their enabling variable.
     private(set) var warnings: [String] = []
 
     /// Parts of the name of a variable that must not be ignored.
@@ -79,7 +79,7 @@ struct ContainerVariables {
 
     /// The `ZOO_` variables that nothing has read, and the `ZOOKEEPER_` ones of Confluent's image.
     ///
-    /// - Throws: if one of them is about security, or lists the members.
+    /// - Throws: if an unsupported variable concerns security, or lists the members.
     func unsupported() throws -> [String] {
         // Kubernetes sets these for a Service named zoo, or zookeeper-something.
         let names = ["ZOO_", "ZOOKEEPER_"].flatMap(unread).filter { name in

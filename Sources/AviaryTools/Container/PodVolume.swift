@@ -12,7 +12,7 @@ struct PodVolume {
     let dataDir: String
     private let logDir: String
 
-    /// The files of a member that has never had a leader. One that has had a leader also has a
+    /// The files of a member that has never had a leader. A member that has had a leader also has a
     /// lineage file.
     private static let filesWithoutData = [
         "snapshot.0", "acceptedEpoch", "currentEpoch", "member", StoredMembership.name,
@@ -26,7 +26,7 @@ struct PodVolume {
 
     private var snapshots: String { "\(dataDir)/\(Recovery.versionDirectory)" }
 
-    /// Damaged data counts too, as does a log without its snapshots.
+    /// Whether the volume has data. Damaged data counts, and so does a log without its snapshots.
     func hasData() throws(StorageError) -> Bool {
         for directory in [snapshots, "\(logDir)/\(Recovery.versionDirectory)"]
         where FileKind(directory) != .absent {
@@ -62,16 +62,18 @@ struct PodVolume {
         return members.map { "server.\($0.id)=\($0.text)" } + Self.fixedSettings
     }
 
-    /// No server ever founds an ensemble: `aviary container bootstrap` does, by giving pod 0 data.
+    /// No server bootstraps an ensemble by itself: `aviary container bootstrap` does so by giving
+    /// pod 0 data.
     static let fixedSettings = ["joinOnly=true", "reconfigEnabled=true", "standaloneEnabled=false"]
 
-    /// Starts a new history, with an empty tree or that of a backup. The volume must have no data.
+    /// Starts a new history, from an empty tree or a backup. The volume must have no data.
     func found(from backup: String?) throws {
         var files = try PosixFiles(directory: snapshots)
         for file in try files.list() where Self.filesWithoutData.contains(file.name) {
             try files.remove(file.name)
         }
-        // Every container's first process has the same id, and so the same temporary name.
+        // Remove leftovers of an earlier attempt: every container's first process has the same pid,
+        // and so the same temporary name.
         NewDirectory(snapshots).abandon(inner: nil)
         if let backup {
             return try RestoreCommand.parse([

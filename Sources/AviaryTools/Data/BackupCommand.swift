@@ -76,7 +76,7 @@ package struct BackupCommand: AsyncParsableCommand {
     }
 
     private var out: String { paths[paths.count - 1] }
-    /// Nil for a backup over the network.
+    /// The directory to back up; nil for a backup over the network.
     private var source: String? { dataDir ?? paths.dropLast().first }
 
     private static let sourceAdvice =

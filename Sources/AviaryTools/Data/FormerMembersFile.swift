@@ -13,7 +13,7 @@ struct FormerMembersFile {
         self.dataDir = dataDir
     }
 
-    /// Nil if the file is missing or empty.
+    /// Reads the former members. Returns nil if the file is missing or empty.
     func read() throws(StorageError) -> StoredMembership? {
         guard Files.exists(path) else { return nil }
         return try FormerMembers(in: PosixFiles(reading: dataDir))?.members
@@ -21,8 +21,9 @@ struct FormerMembersFile {
 
     /// The members that a server with these snapshots last knew.
     ///
-    /// A server that started with the former members stores them as a first version, which overrules no
-    /// `zoo.cfg`. Only the original shows that they come from a reconfiguration.
+    /// A server that started with the former members stores them as a first version, which
+    /// overrules no `zoo.cfg`. Only the former members file shows that the list comes from a
+    /// reconfiguration.
     func latest(with files: borrowing some FileSystem & ~Copyable) throws(StorageError)
         -> StoredMembership?
     {

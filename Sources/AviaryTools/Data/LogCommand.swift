@@ -124,7 +124,7 @@ package struct LogCommand: ParsableCommand {
     /// What is to be read of one directory.
     private struct Group {
         let directory: String
-        /// Nil means all logs.
+        /// The files to read; nil means all logs.
         var names: [String]?
     }
 

@@ -15,8 +15,8 @@ struct NewDirectory {
         temporaryPath = "\(trimmed).unfinished-\(OwnProcess.id)"
     }
 
-    /// Nil if the path is absent or an empty directory. Otherwise the name of an entry in it, or
-    /// the path itself.
+    /// Returns nil if the path is absent or an empty directory. Otherwise returns the name of an
+    /// entry in it, or the path itself.
     static func whatIsIn(_ path: String, besides allowed: [String] = []) -> String? {
         switch FileKind(path) {
         case .absent: return nil

@@ -13,10 +13,10 @@ typealias ServerFiles = ReadOnlyFiles<PosixFiles>
 struct Place: Hashable {
     /// The directory of the files themselves, as in `/var/lib/aviary/version-2`.
     let directory: String
-    /// Nil if the directory was named.
+    /// The file's name; nil if the path names a directory.
     let file: String?
 
-    /// A file, a dataDir, or the directory `version-2` in it.
+    /// Resolves the path of a file, a dataDir, or a dataDir's `version-2`.
     init(_ path: String) throws(StorageError) {
         let trimmed = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
         switch FileKind(trimmed) {
@@ -42,7 +42,7 @@ struct Place: Hashable {
         return name.hasSuffix(".cfg") || name.hasSuffix(".properties")
     }
 
-    /// A dataDir or a dataLogDir.
+    /// Resolves the path of a dataDir or a dataLogDir.
     static func directory(_ path: String) throws(StorageError) -> String {
         let place = try Place(path)
         if place.file != nil { throw StorageError(.failed, "\(path) is not a directory") }
@@ -61,7 +61,8 @@ struct Place: Hashable {
 }
 
 extension Recovery.Settings {
-    /// Always recognizes TTL nodes, whether or not the server enables them.
+    /// The tools' recovery settings. They always recognize TTL nodes, whether or not the server
+    /// enables them.
     static var tools: Recovery.Settings {
         var settings = Recovery.Settings(hashSeed: .random(in: 1...UInt64.max))
         settings.extendedTypes = true

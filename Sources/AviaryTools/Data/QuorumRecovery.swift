@@ -11,17 +11,18 @@ import Zab
 
 /// Forces a membership of one voter on a stopped member, whose directory it keeps locked.
 ///
-/// The new membership's version is in an epoch above any that the lost members can have reached. So neither
-/// their membership nor an old `zoo.cfg` overrules it, and clients that have seen their transactions are
-/// not turned away. A new history id keeps it apart from those members, should they return.
+/// The new membership's version is in an epoch above any that the lost members can have reached. So
+/// neither their membership nor an old `zoo.cfg` overrules it, and clients that have seen their
+/// transactions are not turned away. A new history id separates the survivor from the lost members,
+/// should they return.
 struct QuorumRecovery: ~Copyable {
     let survivor: EnsembleConfiguration.Member
-    /// All other members, also those of a reconfiguration that was not committed.
+    /// All other members, including the members of an uncommitted reconfiguration.
     let others: [EnsembleConfiguration.Member]
     let lastZxid: Zxid
     /// Lines that `zoo.cfg` needs for a single voter to stay an ensemble and to grow again.
     let missingSettings: [String]
-    /// Nil if the member's data is intact.
+    /// The salvage report; nil if the member's data is intact.
     let salvaged: SurvivorSalvage.Report?
 
     private let lock: DirectoryLock
@@ -35,14 +36,14 @@ struct QuorumRecovery: ~Copyable {
     private static let connectTimeout = TimeAmount.seconds(3)
     private static let alternatives = "run this on another survivor, or restore a backup"
 
-    /// Changes nothing yet.
+    /// Plans the recovery, without changing any file.
     ///
     /// - Parameter salvages: whether the operator accepts a member that may lack what it has acknowledged.
     init(_ zooCfg: String, salvages: Bool) throws(StorageError) {
         let directories = try ServerDirectories(zooCfg, logDir: nil)
         guard let configuration = directories.configuration, configuration.ensemble != nil
         else { throw StorageError(.failed, "\(zooCfg) is not the zoo.cfg of an ensemble's member") }
-        // This also checks that no server has the files.
+        // This also checks that no server is using the files.
         let aside = try SetAside(directories, at: Timestamp(milliseconds: Clock.wallMilliseconds))
         let lock = try DirectoryLock(PosixFiles(reading: directories.snapshots()))
         let files = ServerFiles(try PosixFiles(reading: directories.snapshots()))
@@ -82,9 +83,9 @@ struct QuorumRecovery: ~Copyable {
 
     var isNeeded: Bool { !others.isEmpty || salvaged != nil }
 
-    /// Why the member may lack something that it has acknowledged; nil if it cannot.
+    /// Why the member may lack something that it has acknowledged; nil if nothing can be missing.
     ///
-    /// - Throws: `missing` if it has no data, and no sign of any.
+    /// - Throws: `missing` if the member has no data, and no sign of ever having had any.
     private static func flaw(
         in directories: ServerDirectories, _ start: inout StartRehearsal,
         _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles

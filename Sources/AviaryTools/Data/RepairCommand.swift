@@ -68,7 +68,8 @@ struct RepairCommand: ParsableCommand {
         try output.finish()
     }
 
-    /// Nil if a server would start.
+    /// Repairs the data, unless this is a dry run. Returns nil if a server would start without a
+    /// repair.
     private func repair(
         _ directories: ServerDirectories, _ output: Output
     ) throws(StorageError) -> Result? {

@@ -158,7 +158,8 @@ package struct RestoreCommand: ParsableCommand {
         of server: ServerDirectories, _ source: ServerDirectories, _ files: borrowing ServerFiles,
         logged: EnsembleConfiguration?
     ) throws(StorageError) -> RestoredMembers {
-        // A subtree is data for another purpose, and says nothing about members.
+        // A restored subtree is data for another purpose, so the backup's membership does not
+        // apply.
         let stored =
             subtree == nil
             ? try FormerMembersFile(in: source.outerDataDir).latest(with: files) : nil
@@ -190,9 +191,9 @@ package struct RestoreCommand: ParsableCommand {
     private struct Result {
         let restoration: Restoration
         let snapshot: TreeSnapshot
-        /// The last transaction that is in it.
+        /// The last transaction in the restored tree.
         let last: Zxid
-        /// That transaction's time; nil if only a snapshot has it.
+        /// That transaction's time; nil if the transaction is only in a snapshot.
         let time: Timestamp?
         let epoch: Int64?
         let members: RestoredMembers

@@ -35,13 +35,14 @@ struct RestorePoint: ParsableArguments {
     ///
     /// - Parameters:
     ///   - last: the last transaction up to that time.
-    ///   - directory: the one that holds the snapshots.
+    ///   - directory: the directory that holds the snapshots.
     func checkTime<Source: FileSystem & ~Copyable>(
         reached last: Zxid, snapshots: borrowing Source, logs: borrowing Source,
         in directory: String
     ) throws(StorageError) {
         guard let asked = toTime?.milliseconds else { return }
-        // A backup writes its marker last. A server removes it, and its files are current.
+        // A backup writes its marker last. A server removes the marker, so unmarked files are
+        // current.
         let taken = (try? Files.status(of: "\(directory)/\(SelfContainedMark.name)"))?.modified
         let end = ((taken ?? Clock.now.wallMilliseconds / 1000) + 1) * 1000
         let isAtEnd = (try? SelfContainedMark.check(last, in: snapshots)) != nil

@@ -4,10 +4,11 @@ import AviaryStorage
 import AviaryWire
 import Zab
 
-/// The members that a restored server starts with. Its `zoo.cfg` may predate a reconfiguration, and the
-/// restored tree's own list counts for nothing in a new history.
+/// The members that a restored server starts with. Its `zoo.cfg` may predate a reconfiguration, and
+/// the restored tree's own list is ignored in a new history.
 struct RestoredMembers {
-    /// Nil for a standalone server, and if only the unknown `zoo.cfg` decides.
+    /// The members; nil for a standalone server, or if they depend only on a `zoo.cfg` that was not
+    /// given.
     private(set) var members: EnsembleConfiguration?
     /// Where the members come from, as a phrase to follow their ids.
     private(set) var origin = "as in zoo.cfg"
@@ -18,7 +19,7 @@ struct RestoredMembers {
     /// The backup's list, if it is to become the former members.
     private var adopted: StoredMembership?
 
-    /// Changes nothing yet.
+    /// Determines the members, without changing any file.
     ///
     /// - Parameters:
     ///   - stored: the backup's file `membership`.
@@ -78,9 +79,9 @@ struct RestoredMembers {
         if !isKept { adopted = list }
     }
 
-    /// A tree knows no earlier addresses. Those in the `zoo.cfg` count as such only if it looks like an
-    /// earlier list of the same ensemble: this server has stayed, none has moved, and every other
-    /// server has an id below the newest member's.
+    /// A tree does not record earlier addresses. The addresses in the `zoo.cfg` count as earlier
+    /// ones only if that file looks like an earlier list of the same ensemble: this server has
+    /// stayed, no server has moved, and every other server has an id below the newest member's.
     private static func list(
         of logged: EnsembleConfiguration, for configuration: ServerConfiguration?
     ) -> StoredMembership {

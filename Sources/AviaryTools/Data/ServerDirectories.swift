@@ -6,7 +6,7 @@ import AviarySystem
 struct ServerDirectories {
     let dataDir: String
     let logDir: String
-    /// Nil if a directory was named instead of a `zoo.cfg`.
+    /// The server's configuration; nil if a directory was named instead of a `zoo.cfg`.
     let configuration: ServerConfiguration?
     /// Whether a `zoo.cfg` or the operator has said where the log is.
     let isLogDirStated: Bool
@@ -47,7 +47,7 @@ struct ServerDirectories {
         isLogDirConfigured ? try configured(logDir) : try Place.directory(logDir)
     }
 
-    /// The `dataDir` itself, also if the operator has named its `version-2`.
+    /// The `dataDir` itself, even if the operator has named its `version-2`.
     var outerDataDir: String {
         let parts = dataDir.split(separator: "/")
         guard configuration == nil, parts.last == Recovery.versionDirectory[...] else {
@@ -57,7 +57,8 @@ struct ServerDirectories {
         return dataDir.hasPrefix("/") ? "/" + parent : parent.isEmpty ? "." : parent
     }
 
-    /// A server reads only `version-2`. Where that is missing, the directory stands in for an empty one.
+    /// A server reads only `version-2`. If that is missing, the parent directory stands in for an
+    /// empty `version-2`.
     private func configured(_ directory: String) throws(StorageError) -> String {
         try configuration?.checkForMisplacedFiles()
         let found = try Place.directory(directory)

@@ -11,21 +11,23 @@ struct SetAside {
         let to: String
     }
 
-    /// As far as the files can be read; they may be damaged.
+    /// The last zxid that can be read from the files, which may be damaged.
     let lastZxid: Zxid
-    /// Snapshots before logs: no server starts on logs alone, but one would on snapshots that lack them.
+    /// The renames, snapshots before logs: a server does not start on logs alone, but would start
+    /// on snapshots without their logs.
     let moves: [Move]
-    /// What a member knew of its ensemble, which stays in the `dataDir`.
+    /// A member's stored membership, which is kept in the `dataDir`.
     private(set) var members: StoredMembership?
-    /// Nil unless the data is a member's.
+    /// The former members file; nil unless the data is a member's.
     private(set) var formerMembers: FormerMembersFile?
 
     /// The arguments that name both directories.
     private let arguments: [String]
 
-    /// Changes nothing yet.
+    /// Plans the moves, without changing any file.
     ///
-    /// - Throws: `inUse` if a server has one of the directories; `failed` if only one was found.
+    /// - Throws: `inUse` if a server is using one of the directories; `failed` if only one
+    ///   directory was found.
     init(_ directories: ServerDirectories, at time: Timestamp) throws(StorageError) {
         arguments =
             [directories.dataDir]
@@ -67,7 +69,7 @@ struct SetAside {
 
     /// The `version-2` of a directory, by its canonical path; nil if there is none.
     ///
-    /// - Parameter isOuter: whether the path cannot be that of a `version-2` itself.
+    /// - Parameter isOuter: whether the path is known not to name a `version-2` itself.
     private static func directory(_ path: String, isOuter: Bool) throws(StorageError) -> String? {
         guard FileKind(path) == .directory else {
             throw StorageError(.failed, "\(path) is not a directory, or is not accessible")
@@ -110,7 +112,8 @@ struct SetAside {
         }
     }
 
-    /// Leaves an empty directory of the same owner: a server may not be allowed to make one.
+    /// Performs one move, and leaves an empty directory with the same owner: the server may lack
+    /// permission to create it.
     private static func carryOut(_ move: Move) throws(StorageError) {
         let old = try attempt("look at \(move.from)") { try Files.status(of: move.from) }
         try attempt("rename \(move.from) to \(move.to)") {
@@ -156,7 +159,7 @@ extension SetAside {
         for name in names(in: dataDir) {
             let files = try PosixFiles(reading: "\(dataDir)/\(name)")
             latest = max(latest, try NewestZxid.epoch(snapshots: files, logs: files))
-            // The logs may have been elsewhere.
+            // The logs may have been elsewhere, so also use the zxid in the directory's name.
             let zxid = name.split(separator: ".").dropFirst().first?.dropFirst(2)
             let value = zxid.flatMap { Int64($0, radix: 16) } ?? 0
             latest = max(latest, Int64(Zxid(value).epoch))
@@ -166,7 +169,7 @@ extension SetAside {
 }
 
 extension Timestamp {
-    /// As in `20261121T044612Z`, without colons, which are special to some programs.
+    /// The time in the form `20261121T044612Z`, without colons, which are special to some programs.
     var forFileNames: String {
         text.prefix { $0 != "." }.filter { $0 != "-" && $0 != ":" } + "Z"
     }

@@ -162,7 +162,7 @@ package struct SnapshotCommand: ParsableCommand {
 struct SnapshotVerdict {
     private let name: String
     private let directory: String
-    /// Why it cannot be loaded; nil if it can.
+    /// Why the snapshot cannot be loaded; nil if it can.
     private var damage: StorageError?
     private var zxid = Zxid.zero
     private var nodes = 0

@@ -9,7 +9,7 @@ import NIOPosix
 
 /// Downloads a snapshot from a server's TLS client port, with the word `snap`.
 enum SnapshotFetch {
-    /// The server may be silent for this long.
+    /// How long the server may send nothing before the download fails.
     private static let stallLimit = TimeAmount.seconds(60)
 
     /// Writes a snapshot with every write that was acknowledged before the call. It is not verified yet.
@@ -18,7 +18,7 @@ enum SnapshotFetch {
     static func run(
         _ servers: ServerOptions, tls: ClientTLS, into directory: String
     ) async throws -> String {
-        // After a sync, this server's tree has all of them, even if it is a follower.
+        // After a sync, this server's tree has every acknowledged write, even if it is a follower.
         let (server, synced) = try await servers.withSession { zk in
             let server = zk.connectedServer
             try await zk.submit(.sync()).value

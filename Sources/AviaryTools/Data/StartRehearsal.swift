@@ -7,14 +7,15 @@ import AviaryWire
 struct StartRehearsal {
     private let configuration: ServerConfiguration?
     private(set) var recovery = Recovery(.tools)
-    /// Nil unless the `zoo.cfg` is a member's. It is also set if the files are damaged.
+    /// The member's startup state; nil unless the `zoo.cfg` is a member's. It is set even if the
+    /// files are damaged.
     private(set) var member: MemberStartup?
 
     init(_ directories: ServerDirectories) {
         configuration = directories.configuration
     }
 
-    /// - Throws: also for damage that a member would have its leader repair.
+    /// - Throws: for any damage, even damage that a member would repair from its leader.
     mutating func run(_ files: borrowing ServerFiles, _ logs: borrowing ServerFiles)
         throws(StorageError) -> DataTree
     {

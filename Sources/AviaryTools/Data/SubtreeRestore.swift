@@ -44,13 +44,15 @@ struct SubtreeRestore: Sendable {
         fileprivate let live: Stat?
     }
 
-    /// Requests in flight. With nodes of a megabyte they still fit into the client's queue.
+    /// The number of requests in flight. Even with 1 MB nodes, this many fit into the client's
+    /// queue.
     private static let window = 16
 
     let zxid: Zxid
     private let subtree: Subtree
     private let overwrites: Bool
-    /// Parents first. At its own path, the subtree comes with its ancestors, which may be gone too.
+    /// The nodes, parents first. A subtree restored to its original path includes its ancestors,
+    /// which may have been deleted too.
     private var nodes: [Node] = []
 
     /// - Parameter tree: as `Subtree.extract` returns it.
@@ -122,7 +124,8 @@ struct SubtreeRestore: Sendable {
             afterCreating: changes.filter { $0.action == .create }.map(\.node.path), zk)
     }
 
-    /// A node that a client has changed since the plan makes this fail, instead of being overwritten.
+    /// Applies the changes. If a client has changed a node since the plan was made, this fails
+    /// instead of overwriting the node.
     func apply(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper) async throws {
         for batch in Self.batches(changes) {
             var creations: [Pending<CreatedNode>] = []

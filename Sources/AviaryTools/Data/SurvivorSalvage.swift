@@ -23,7 +23,7 @@ final class SurvivorSalvage {
     private let source: String
     private let target: RestoredDirectory
 
-    /// Changes nothing yet.
+    /// Plans the salvage, without changing any file.
     ///
     /// - Parameter directory: the `version-2` that gets the snapshot. It need not exist.
     init(

@@ -13,7 +13,7 @@ struct TreePrinter {
     /// Only nodes at or below this path are printed.
     let top: Path
 
-    /// - Returns: false if there is nothing at the top.
+    /// - Returns: false if no node exists at `top`.
     func print(_ snapshot: TreeSnapshot) -> Bool {
         var summary = TreeSummary()
         var walk = snapshot.sorted
@@ -158,7 +158,7 @@ struct TreePrinter {
 
     // MARK: Differences
 
-    /// - Returns: whether there are none.
+    /// - Returns: whether there are no differences.
     func printDifferences(_ first: TreeSnapshot, _ second: TreeSnapshot) -> Bool {
         var count = 0
         TreeDifference.forEach(between: first, and: second, below: top) { difference in

@@ -30,7 +30,7 @@ package struct DoctorCommand: AsyncParsableCommand {
             answered; 3 no problem was found, but something is unknown.
             """)
 
-    /// As in the convention of monitoring plugins.
+    /// The exit code for an unknown state, by the convention of monitoring plugins.
     private static let unknown = ExitCode(3)
 
     @Argument(help: ArgumentHelp("The servers, instead of --server.", valueName: "host:port,…"))

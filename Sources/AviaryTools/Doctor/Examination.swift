@@ -46,7 +46,8 @@ struct Examination: Sendable {
         }
         facts.rootACL = visits.lazy.compactMap(\.rootACL).first
         facts.isAuthenticated = probe.isEncrypted || probe.hasLogin
-        // The first one may have waited for a server that was still warming up.
+        // Use the fastest session: the first may have waited for a server that was still warming
+        // up.
         facts.sessionMilliseconds = visits.compactMap(\.sessionMilliseconds).min()
         facts.doSessionsTimeOut =
             facts.sessionMilliseconds == nil && now.contains(where: \.didSessionTimeOut)

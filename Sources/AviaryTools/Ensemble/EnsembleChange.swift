@@ -13,7 +13,7 @@ enum EnsembleChange: Sendable {
     /// Exactly these members.
     case apply([EnsembleConfiguration.Member])
 
-    /// The words after `aviary ensemble`, the same for every spelling of one change.
+    /// The arguments after `aviary ensemble`, the same for every spelling of one change.
     var command: String {
         switch self {
         case .add(let member, let isObserver): "add \(member.with(isObserver: isObserver).quoted)"
@@ -57,7 +57,7 @@ struct EnsembleRefusal: Error {
 }
 
 extension EnsembleConfiguration {
-    /// The same with one member added or changed, and another one removed.
+    /// This configuration with one member added or changed, and another removed.
     func with(_ member: Member?, without old: ServerID? = nil) -> EnsembleConfiguration {
         let others = members.filter { $0.id != old && $0.id != member?.id }
         return EnsembleConfiguration(

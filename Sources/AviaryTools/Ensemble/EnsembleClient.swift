@@ -31,7 +31,7 @@ struct EnsembleClient: Sendable {
             .map(\.facts.name).joined(separator: ",")
     }
 
-    /// The committed members and the change in progress. Fails at once if no server is there.
+    /// The committed members and the change in progress. Fails at once if no server is reachable.
     func read() async throws -> (members: EnsembleConfiguration, journal: EnsembleJournal?) {
         try await options.withSession { zk in
             try await Self.retrying {
@@ -48,8 +48,8 @@ struct EnsembleClient: Sendable {
         await EnsembleSurvey(probe, members: members).addingWaitReasons(probe).view(of: members)
     }
 
-    /// Checks that the servers allow reconfiguration, and by this client, with requests that fail
-    /// on their version after passing those checks.
+    /// Checks that the servers allow reconfiguration and that this client is authorized. The
+    /// requests carry a wrong version, so they fail after passing those checks.
     func checkPermission(_ members: EnsembleConfiguration, toReconfigure: Bool) async throws {
         try await withSession { zk in
             try await Self.expectingBadVersion { () throws(ClientError) in

@@ -6,7 +6,8 @@ import Zab
 /// back when it is run again. The member list alone does not tell a deliberate observer from a
 /// leader that is halfway through a transfer.
 struct EnsembleJournal: Sendable, Equatable {
-    /// Below the member list, so that only clients that may reconfigure can write it.
+    /// The journal's node is below the member list, so that only clients that may reconfigure can
+    /// write it.
     static let path: Path = "/zookeeper/config/change"
 
     let command: String
@@ -30,7 +31,7 @@ struct EnsembleJournal: Sendable, Equatable {
 }
 
 extension EnsembleJournal {
-    /// Nil if the bytes are not a journal.
+    /// Parses a journal. Returns nil if the bytes are not a journal.
     init?(_ bytes: [UInt8]) {
         let parts = String(decoding: bytes, as: UTF8.self).split(separator: "\n\n")
         let lists = parts.dropFirst().compactMap {

@@ -102,8 +102,8 @@ struct EnsemblePlan: Sendable {
             }
             inSync.insert(id)
             if !member.isObserver, configuration.voters.count == 1 {
-                // A quorum of two voters needs both, and an observer sends no ACKs, so it must
-                // connect as a follower.
+                // A quorum of two voters needs both, and an observer sends no ACKs, so the new
+                // voter must connect as a follower.
                 if !isNew { try take("server \(id) leaves the ensemble for a moment", without: id) }
                 try take("server \(id) becomes a voter", member)
             } else if isNew {
@@ -124,8 +124,8 @@ struct EnsemblePlan: Sendable {
         }
     }
 
-    /// Voters that are out of sync leave first, which helps the quorum, and the leader last, which
-    /// saves elections.
+    /// Out-of-sync voters are removed first, which protects the quorum. The leader is removed last,
+    /// which avoids extra elections.
     private mutating func changeVoters(to target: EnsembleConfiguration) throws {
         let rank = { [inSync, view] (id: ServerID) in
             id == view.leader ? 2 : inSync.contains(id) ? 1 : 0

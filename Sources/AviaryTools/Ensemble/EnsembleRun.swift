@@ -137,7 +137,7 @@ struct EnsembleRun: Sendable {
         output.flush()
     }
 
-    /// Undoes the steps in reverse order. The leader refuses any that would lose quorum.
+    /// Undoes the steps in reverse order. The leader refuses any step that would lose quorum.
     private func rollBack(from failed: Int, after reason: String) async throws {
         do {
             var current = try await client.withSession { try await EnsembleClient.committed($0) }
@@ -192,8 +192,8 @@ struct EnsembleRun: Sendable {
         try await checkSecureAddress(of: newcomer, in: members)
     }
 
-    /// The address in a line replaces `clientPort` and `clientPortAddress`, so a wrong one exposes a
-    /// plaintext port, or collides with the TLS port.
+    /// The address in a line replaces `clientPort` and `clientPortAddress`, so a wrong address
+    /// exposes a plaintext port, or collides with the TLS port.
     private func checkClientAddress(
         of newcomer: EnsembleConfiguration.Member, in members: EnsembleConfiguration
     ) async throws {
@@ -235,7 +235,8 @@ struct EnsembleRun: Sendable {
         let began = ContinuousClock.now
         var (lastSeen, lastBehind, isAnnounced) = (began, began, false)
         let others = view.members(.inSync).filter { members.member($0) != nil }
-        // Only the leader's count is known of a member without a known client address.
+        // A member without a known client address shows only in the leader's follower count, so it
+        // cannot be awaited individually.
         let awaited = awaited.flatMap {
             view[$0].state == .inSync && view[$0].server == nil ? nil : $0
         }

@@ -7,9 +7,9 @@ import Zab
 /// Asks Aviary's leader to step down, and waits until it follows a new leader. The members stay the
 /// same.
 ///
-/// The request is a node below the member list, so that list's ACL decides who may ask. It counts
-/// only for the leader that it names, and in the epoch in which it was written: one that is left
-/// behind does nothing.
+/// The request is a node below the member list, so that list's ACL decides who may ask. A request
+/// counts only for the leader that it names, and in the epoch in which it was written: a leftover
+/// request has no effect.
 struct HandOver {
     /// The leader is of an earlier release, or this client may not create the request.
     struct Unsupported: Error {}
@@ -35,7 +35,7 @@ struct HandOver {
         if let failure { throw failure }
     }
 
-    /// Nil once the server follows.
+    /// Waits for the hand-over. Returns nil once the former leader follows, or else the error.
     private func outcome() async throws -> (any Error)? {
         let began = ContinuousClock.now
         while ContinuousClock.now - began < Self.electionLimit {

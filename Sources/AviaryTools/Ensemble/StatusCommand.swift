@@ -47,7 +47,7 @@ package struct StatusCommand: AsyncParsableCommand {
         }
         if !rivals(among: states, at: probe.hosts).isEmpty {
             try await Task.sleep(for: ServerProbe.confirmationDelay)
-            // With their ids, to recognize a server that was named twice.
+            // Probe again, this time with server ids, to recognize a server that was named twice.
             states = await probe.hosts.concurrentMap {
                 await probe.identify(.init(host: $0, isEncrypted: probe.isEncrypted)).facts
             }
@@ -110,7 +110,8 @@ package struct StatusCommand: AsyncParsableCommand {
 }
 
 extension MemberFacts {
-    /// Why it is not serving, as a phrase to follow its name; nil if it serves reads and writes.
+    /// Why the server is not serving, as a phrase to follow its name; nil if the server serves
+    /// reads and writes.
     var reasonNotServing: String? {
         if let problem = reach.problem { return problem }
         if !now.isLogWritable { return "cannot write its log: the disk is full or hung" }
@@ -118,12 +119,12 @@ extension MemberFacts {
         return now.mode == "read-only" ? "has no quorum, and is read-only" : nil
     }
 
-    /// Excludes the connection that sent `srvr`.
+    /// The number of client connections, excluding the connection that sent `srvr`.
     fileprivate var clients: Int? {
         now.server["Connections"].flatMap { Int($0) }.map { max(1, $0) - 1 }
     }
 
-    /// Without the build, which follows a comma.
+    /// The server's version without the build information, which follows a comma.
     fileprivate var release: String? {
         now.server["Zookeeper version"].map { String($0.prefix { $0 != "," }) }
     }

@@ -93,7 +93,8 @@ struct HoldingRun: Sendable {
         return try await withTaskCancellationHandler {
             try await hold(zk, LockOptions(acl: hasLogin ? inheritedACL(zk) : ACL.clientDefault)) {
                 grant in
-                // The body is cancelled at half the session timeout, and must be gone at three quarters.
+                // The body is cancelled at half the session timeout, and must have ended by three
+                // quarters of the timeout.
                 try await job.run(
                     lastArguments: command.words.count, allowsDaemons: command.allowDaemons,
                     under: Job.Lease(token: "\(grant.token)", node: "\(grant.node)") {
@@ -101,8 +102,8 @@ struct HoldingRun: Sendable {
                     }, grace: zk.negotiatedTimeout / 8)
             }
         } onCancel: {
-            // Closing the session also removes its place in the queue, and does not wait for a
-            // server that is unreachable.
+            // Closing the session also removes its node from the wait queue, and does not wait for
+            // a server that is unreachable.
             if job.preventStart() { Task { await zk.close() } }
         }
     }
@@ -115,7 +116,8 @@ struct HoldingRun: Sendable {
                 let acl = try await zk.retrying { () throws(ClientError) in
                     try await zk.getACL(node).acl
                 }
-                // Without the admin permission the digests are masked, and the login is all that can be named.
+                // Without the admin permission the digests are masked, so the caller's own
+                // identities replace them.
                 let usable = acl.filter {
                     $0.identity.scheme != "digest" || !"\($0.identity.id)".hasSuffix(":x")
                 }

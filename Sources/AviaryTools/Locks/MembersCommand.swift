@@ -93,7 +93,7 @@ package struct MembersCommand: AsyncParsableCommand {
         }
     }
 
-    /// Nil if the member has left meanwhile.
+    /// A member's data; nil if the member has left meanwhile.
     private func data(_ zk: ZooKeeper, _ path: Path) async throws(ClientError) -> NodeData? {
         do throws(ClientError) {
             return try await zk.getData(path)

@@ -10,14 +10,14 @@ struct EnsembleSurvey: Sendable {
         var facts: MemberFacts
     }
 
-    /// Nil if the server is standalone, or no server supplied the list.
+    /// The member list; nil if the server is standalone, or no server supplied the list.
     private(set) var configuration: EnsembleConfiguration?
-    /// The named ones first.
+    /// The probed servers, starting with the servers that the operator named.
     private(set) var servers: [Server]
     /// Why a member was not found at the address that was guessed for it.
     private(set) var failedGuesses: [ServerID: String] = [:]
 
-    /// The members among those whose host did not respond at all.
+    /// The members in `failedGuesses` whose host did not respond at all.
     private(set) var unresponsive: [ServerID] = []
 
     /// - Parameter known: the members to look for; by default the servers are asked for them.
@@ -52,7 +52,7 @@ struct EnsembleSurvey: Sendable {
         EnsembleView(members, servers: servers.map(\.facts), unresponsive: unresponsive)
     }
 
-    /// The same, with what the servers without a leader are waiting for.
+    /// A copy of this survey that includes what the servers without a leader are waiting for.
     func addingWaitReasons(_ probe: ServerProbe) async -> EnsembleSurvey {
         var survey = self
         survey.servers = await servers.concurrentMap {

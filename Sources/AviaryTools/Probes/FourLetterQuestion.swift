@@ -13,7 +13,7 @@ struct FourLetterQuestion: Sendable {
         self.transport = transport
     }
 
-    /// Nil if nothing comes in time.
+    /// Returns the answer to a word, or nil if no answer arrives in time.
     func ask(_ word: String) async -> String? {
         do throws(ConnectionFailure) {
             return try await answer(to: word)
@@ -22,7 +22,8 @@ struct FourLetterQuestion: Sendable {
         }
     }
 
-    /// Empty if the server closes the connection without answering.
+    /// Returns the answer to a word, which is empty if the server closes the connection without
+    /// answering.
     ///
     /// - Throws: if the connection fails or times out.
     func answer(to word: String) async throws(ConnectionFailure) -> String {
@@ -66,7 +67,7 @@ final class WordExchange: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// More than any server sends.
+    /// The limit on an answer's size, which is more than any server sends.
     private static let longestAnswer = 1 << 20
 
     private let word: String

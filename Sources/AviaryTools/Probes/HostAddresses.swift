@@ -4,7 +4,7 @@ import NIOCore
 import Zab
 
 enum HostAddresses {
-    /// The addresses that a name has on this machine; nil: none.
+    /// The addresses that a name resolves to on this machine; nil if it does not resolve.
     static func texts(of host: String) -> [String]? {
         (try? SocketAddress.all(ofHost: host, port: 0))?.compactMap(\.ipAddress)
     }

@@ -8,7 +8,8 @@ struct MemberLocator: Sendable {
     struct Endpoint: Sendable, Hashable {
         let host: Host
         let isEncrypted: Bool
-        /// Derived from another member's port, so a failure says nothing about this member.
+        /// Whether the port was derived from another member's, in which case a failure says nothing
+        /// about this member.
         var isGuess = false
     }
 
@@ -17,7 +18,7 @@ struct MemberLocator: Sendable {
     let source: Host
     let isEncrypted: Bool
 
-    /// In the order in which to try them.
+    /// A member's candidate endpoints, in the order in which to try them.
     func endpoints(of member: EnsembleConfiguration.Member) -> [Endpoint] {
         let listed = listedAddress(of: member).map { Endpoint(host: $0, isEncrypted: false) }
         if let listed, !isEncrypted { return [listed] }
@@ -32,7 +33,7 @@ struct MemberLocator: Sendable {
         return [guess, listed].compactMap(\.self)
     }
 
-    /// The address in its line, unless that is the loopback address of another machine.
+    /// The address in the member's line, unless that is the loopback address of another machine.
     func listedAddress(of member: EnsembleConfiguration.Member, isEncrypted: Bool = false) -> Host?
     {
         guard let client = isEncrypted ? member.secureClientAddress : member.clientAddress else {
@@ -44,7 +45,7 @@ struct MemberLocator: Sendable {
         return Host(name: client.host, port: client.port)
     }
 
-    /// The member that has this host to itself.
+    /// The member on this host, if there is exactly one.
     func onlyMember(on host: Host) -> ServerID? {
         let name = HostText.canonical(host.name)
         let members = configuration.members.filter { member in

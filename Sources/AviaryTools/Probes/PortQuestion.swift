@@ -51,7 +51,7 @@ struct PortQuestion: Sendable {
         await meet(try TLSContext(client, as: [.client]), word: word)
     }
 
-    /// The days until its certificate expires; nil if it presents none.
+    /// The days until the port's certificate expires; nil if the port presents none.
     func certificateDaysLeft() async -> Int? {
         guard let context = try? TLSContext(client, as: [.client]) else { return nil }
         return await meet(context).look.certificates.first?.daysLeft

@@ -66,8 +66,8 @@ struct ServerProbe: Sendable {
         return MemberFacts("\(endpoint.host)", reach: reach, before: sample, now: sample)
     }
 
-    /// Its status, its id and member list, a leader's count of followers and a follower's leader. No
-    /// session is opened, so this also works while writes stall.
+    /// Queries a server's status, id and member list, a leader's count of followers and a
+    /// follower's leader. No session is opened, so this also works while writes stall.
     func identify(_ endpoint: MemberLocator.Endpoint) async -> EnsembleSurvey.Server {
         var facts = await status(of: endpoint)
         if let mode = facts.now.mode {
@@ -122,7 +122,7 @@ struct ServerProbe: Sendable {
 }
 
 extension ZooKeeper {
-    /// Nil if the server is standalone.
+    /// The ensemble's members; nil if the server is standalone.
     func members() async throws -> EnsembleConfiguration? {
         let text = try await getConfig().data
         return text.isEmpty ? nil : try EnsembleConfiguration(received: ByteString(text))
