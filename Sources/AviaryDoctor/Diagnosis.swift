@@ -4,7 +4,7 @@ import Zab
 /// What the checks found, and what they could not examine.
 package struct Diagnosis: Sendable {
     package let facts: EnsembleFacts
-    /// The most urgent first.
+    /// The findings, most severe first.
     package let findings: [Finding]
     /// Checks that ran and found nothing.
     package let silentCount: Int

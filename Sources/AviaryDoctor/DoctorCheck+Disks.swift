@@ -90,7 +90,8 @@ extension DoctorCheck {
             })
     }
 
-    /// With fewer syncs, a single slow one would skew the mean.
+    /// The minimum number of syncs for a mean. With fewer syncs, a single slow one would skew the
+    /// mean.
     private static let fewestSyncs = 20.0
 
     /// The mean between the two samples if there were enough events, otherwise since startup.
@@ -112,7 +113,8 @@ extension DoctorCheck {
         if known.isEmpty { return .lacking("dirs", "mntr") }
         return .all(
             known.compactMap { member in
-                // The larger of the two, since snapshots and logs may be on separate disks.
+                // Use the larger of the two sizes, since snapshots and logs may be on separate
+                // disks.
                 let bytes = Double(max(member.now.logBytes ?? 0, member.now.dataBytes ?? 0))
                 let tree = member.now.value("approximate_data_size") ?? 0
                 guard bytes > leastBytes, bytes > largestShare * tree else { return nil }
@@ -196,8 +198,8 @@ extension DoctorCheck {
             })
     }
 
-    /// The zxid from which the digests differ continuously, up to the last that both have. A
-    /// difference that went away came from a tree that was still being loaded.
+    /// The zxid from which the digests differ continuously, up to the last zxid that both servers
+    /// report. A difference that went away came from a tree that was still being loaded.
     private static func difference(_ own: [String: String], _ other: [String: String]) -> String? {
         let common = own.keys.filter { other[$0] != nil }
             .sorted { ($0.count, $0) < ($1.count, $1) }
@@ -212,7 +214,8 @@ extension DoctorCheck {
         else { return withoutLeader(facts) }
         let rate = Double(now.rawValue - before.rawValue) / facts.seconds
         let left = Double(UInt32.max - now.counter)
-        // While most zxids are left, a burst of writes is no reason to warn.
+        // While more than half of the epoch's zxids remain, a burst of writes does not justify a
+        // warning.
         guard rate > 0, left / rate < fewestDays * 86_400, now.counter > UInt32.max / 2 else {
             return .nothing
         }

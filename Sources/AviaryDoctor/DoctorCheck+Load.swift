@@ -9,7 +9,7 @@ extension DoctorCheck {
         overload, descriptors, memory,
     ]
 
-    /// Java's clients refuse longer answers, and servers longer requests.
+    /// Java clients reject longer replies, and servers reject longer requests.
     private static let juteLimit = 1_048_575.0
 
     private static let largeAnswers = ofValues("large-answers") { member, _ in

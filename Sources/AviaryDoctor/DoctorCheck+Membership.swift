@@ -34,7 +34,8 @@ extension DoctorCheck {
         }
         guard let view = facts.view else { return .all(found) }
         let missed = view.members(.down).filter { view[$0].server == nil }
-        // Named servers that cannot say who they are may be these, and have their own findings.
+        // The missing members may be named servers that could not be identified, which have their
+        // own findings.
         let unidentified = facts.members.count { $0.id == nil && $0.now.mode == nil }
         for id in missed where missed.count > unidentified {
             let reason = facts.failedGuesses[id].map { ", and \($0)" } ?? ""
@@ -63,7 +64,7 @@ extension DoctorCheck {
         ])
     }
 
-    /// What the members say that they wait for, each text once; nil if none says.
+    /// The distinct wait reasons that the members report; nil if no member reports a reason.
     private static func explanations(of members: [MemberFacts]) -> String? {
         let texts = members.compactMap(\.now.waiting)
         let sentences = texts.indices.filter { texts.firstIndex(of: texts[$0]) == $0 }.map {
@@ -245,8 +246,8 @@ extension DoctorCheck {
         return .all(found)
     }
 
-    /// The members whose list differs from the most common one, and a member that has that one.
-    /// Host names are not compared: a member often lists itself as 0.0.0.0.
+    /// The members whose list differs from the most common one, and a member that has the most
+    /// common list. Host names are not compared: a member often lists itself as 0.0.0.0.
     private static func otherLists(_ members: [MemberFacts]) -> (names: String, reference: String)?
     {
         let lists = members.compactMap { member in

@@ -5,7 +5,8 @@ package import Zab
 /// could not be obtained is nil, and the checks that need it are reported as skipped.
 package struct EnsembleFacts: Sendable {
     package var members: [MemberFacts]
-    /// From `/zookeeper/config`; nil: it could not be read, or the server is standalone.
+    /// The member list from `/zookeeper/config`; nil if it could not be read, or the server is
+    /// standalone.
     package var configuration: EnsembleConfiguration?
     /// The access control list of `/`.
     package var rootACL: [ACL]?
@@ -15,7 +16,7 @@ package struct EnsembleFacts: Sendable {
     package var doSessionsTimeOut = false
     /// Why a member was not found at the address that was guessed for it.
     package var failedGuesses: [ServerID: String] = [:]
-    /// The members among those whose host did not respond at all.
+    /// The members in `failedGuesses` whose host did not respond at all.
     package var unresponsive: [ServerID] = []
     /// The `aviary ensemble` command that has begun and not finished.
     package var unfinishedChange: String?
@@ -23,8 +24,8 @@ package struct EnsembleFacts: Sendable {
     package var seconds: Double
     /// How long it took to open a session, in milliseconds: two writes through the quorum.
     package var sessionMilliseconds: Int64?
-    /// Each host of the members' list that does not resolve to a usable address, with what is
-    /// wrong; nil: none was looked up.
+    /// Each host of the members' list that does not resolve to a usable address, with the problem;
+    /// nil if no host was looked up.
     package var wrongNames: [(member: ServerID, host: String, problem: String)]? = []
 
     package init(members: [MemberFacts], seconds: Double) {
@@ -90,15 +91,15 @@ package struct EnsembleFacts: Sendable {
 package struct MemberFacts: Sendable {
     package enum Reach: Sendable, Hashable {
         case answers
-        /// Why there is no connection; follows the server's name.
+        /// The connection failed. The reason is a phrase to follow the server's name.
         case refused(String)
-        /// No packet comes back from its host; the reason follows the server's name.
+        /// The host does not respond. The reason is a phrase to follow the server's name.
         case unreachable(String)
-        /// It answers in another protocol, such as TLS.
+        /// The server answers in another protocol, such as TLS.
         case unreadable
-        /// It accepts the connection, but sends nothing.
+        /// The server accepts the connection, but sends nothing.
         case silent
-        /// It accepts the connection, and closes it at once.
+        /// The server accepts the connection, and closes it at once.
         case closed
 
         /// The problem, as a phrase to follow the server's name; nil if it answers.
@@ -115,18 +116,18 @@ package struct MemberFacts: Sendable {
         }
     }
 
-    /// As it was asked for: `zk1:2181`.
+    /// The address as it was probed, such as `zk1:2181`.
     package let name: String
     package var reach: Reach
     package var before: MemberSample
     package var now: MemberSample
-    /// Its server id, if the member list has this address.
+    /// The server's id, if the member list has this address.
     package var listedAs: ServerID?
     /// Whether Apache's admin commands answer on 8080 at an address that is not this machine's own.
     package var isAdminOpen = false
-    /// How far its clock is ahead of this machine's, in milliseconds.
+    /// How far the server's clock is ahead of this machine's, in milliseconds.
     package var clockOffset: Int64?
-    /// The days until its certificate expires.
+    /// The days until the server's certificate expires.
     package var certificateDaysLeft: Int?
 
     package init(_ name: String, reach: Reach, before: MemberSample, now: MemberSample) {
@@ -157,19 +158,19 @@ package struct MemberSample: Sendable {
     package var values: [String: String]?
     /// The settings in `conf`.
     package var settings: [String: String]?
-    /// The member list in its `conf`.
+    /// The member list in `conf`.
     package var memberList: EnsembleConfiguration?
     package var connections: [ConnectionLine]?
     /// Each session's number of ephemeral nodes, and the total bytes of their paths.
     package var ephemerals: [(session: String, count: Int, bytes: Int)]?
-    /// From `dirs`, in bytes.
+    /// The directory sizes from `dirs`, in bytes.
     package var dataBytes: Int?
     package var logBytes: Int?
     /// From Aviary's `mntr`: the fuller of the disks with the data and the log, in bytes.
     package var disk: (free: Int, size: Int)?
     /// From `hash`: digests by zxid.
     package var digests: [String: String]?
-    /// Whether it answered that it is not serving requests.
+    /// Whether the server answered that it is not serving requests.
     package var isWithoutQuorum = false
     /// From Aviary's `wait`: what a member without a leader is waiting for, and the remedy.
     package var waiting: String?
@@ -182,7 +183,7 @@ package struct MemberSample: Sendable {
 
     package var serverID: ServerID? { setting("serverId").map { ServerID(Int64($0)) } }
 
-    /// The leader that a follower names; only Aviary's do.
+    /// The leader that a follower names; only Aviary's followers report this.
     var leaderID: ServerID? { values?["leader_id"].flatMap { Int64($0) }.map { ServerID($0) } }
 
     /// False if the disk is full or hung. Apache's servers do not report that.
@@ -195,7 +196,7 @@ package struct MemberSample: Sendable {
         return Int(all) - Int(nonVoting)
     }
 
-    /// Whether it is running without a quorum.
+    /// Whether the server is running without a quorum.
     package var isLeaderless: Bool { isWithoutQuorum || mode == "read-only" }
 
     package var zxid: Zxid? {
@@ -203,7 +204,7 @@ package struct MemberSample: Sendable {
         return UInt64(text.dropFirst(2), radix: 16).map { Zxid(Int64(bitPattern: $0)) }
     }
 
-    /// As in 3.9.5, and whether it is Aviary's.
+    /// The version number, such as 3.9.5, and whether the server is Aviary.
     package var version: (number: String, isAviary: Bool)? {
         guard let text = server["Zookeeper version"] else { return nil }
         return (String(text.prefix { $0 != "-" && $0 != "," }), text.contains("aviary"))
@@ -223,7 +224,7 @@ package struct MemberSample: Sendable {
 
     func value(_ key: String) -> Double? { values?[key].flatMap { Double($0) } }
 
-    /// The mean of a summary, in the form of either of Apache's providers.
+    /// The mean of a summary, in the format of either of Apache's metrics providers.
     func mean(_ key: String) -> Double? {
         if let value = value("avg_\(key)") { return value }
         guard let sum = value("\(key)_sum"), let count = value("\(key)_count") else { return nil }
@@ -245,10 +246,10 @@ package struct ConnectionLine: Sendable {
     package let session: String?
     package let lastOperation: String?
     package let received: Int
-    /// In milliseconds since 1970.
+    /// When the connection was established, in milliseconds since 1970.
     package let establishedAt: Int64?
 
-    /// Nil for a line that is not about a connection.
+    /// Parses a line of `cons`. Returns nil if the line does not describe a connection.
     package init?(_ line: Substring) {
         guard let slash = line.firstIndex(of: "/"), let bracket = line.lastIndex(of: "["),
             let open = line.lastIndex(of: "("), slash < bracket

@@ -1,17 +1,17 @@
 package import AviaryWire
 package import Zab
 
-/// The state of each member of an ensemble, from its own answers or else from its leader's.
-/// A member that neither reports on is unknown, and never counts as healthy.
+/// The state of each member of an ensemble, from the member's own answers or else from the
+/// leader's. A member that neither source covers is unknown, and never counts as healthy.
 package struct EnsembleView: Sendable {
     package enum State: String, Sendable {
-        /// It leads, or follows the view's leader.
+        /// The member leads, or follows the view's leader.
         case inSync = "in-sync"
-        /// It serves, but as a second leader or under one.
+        /// The member serves, but is a second leader or follows a second leader.
         case otherLeader = "other-leader"
-        /// Its disk is full or hangs. It serves reads until it leaves the quorum.
+        /// The member's disk is full or hung. The member serves reads until it leaves the quorum.
         case logNotWritable = "log-not-writable"
-        /// It runs, but is not part of the quorum.
+        /// The member is running, but is not part of the quorum.
         case looking
         case down
         case unknown
@@ -19,15 +19,15 @@ package struct EnsembleView: Sendable {
 
     package struct Status: Sendable, Hashable {
         package var state: State
-        /// As in `srvr`; nil unless it serves.
+        /// The mode that `srvr` reports; nil unless the member is serving.
         package var mode: String?
         package var zxid: Zxid?
-        /// The address at which it was probed; nil if no address is known to reach it.
+        /// The address at which the member was probed; nil if no address is known to reach it.
         package var server: String?
-        /// What it is waiting for, if it was asked and has said.
+        /// What the member is waiting for, if it was asked and gave a reason.
         package var waiting: String?
 
-        /// Whether it has said that it will not follow the leader.
+        /// Whether the member has reported that it will not follow the leader.
         package var hasConflict: Bool { waiting?.contains("conflicts with the leader") == true }
 
         package init(_ state: State, mode: String? = nil) {
@@ -101,7 +101,8 @@ package struct EnsembleView: Sendable {
         return voters.count { self[$0].state == .inSync } - (voters.count / 2 + 1)
     }
 
-    /// Among several leaders, the view's is the one that has its member list, and the most followers.
+    /// Ranks several leaders. The view uses the leader that has the view's member list and the most
+    /// followers.
     private func rank(of leader: MemberFacts) -> (Int, Int, Int, Zxid) {
         let list = leader.now.memberList
         let hasList =
@@ -113,8 +114,8 @@ package struct EnsembleView: Sendable {
         )
     }
 
-    /// The leader only counts its followers, which settles the unknown ones if it has none of them,
-    /// or all.
+    /// The leader reports only a count of followers. That count determines the state of the unknown
+    /// voters if it includes either none or all of them.
     private mutating func inferVoters(syncedFollowers: Int, unresponsive: [ServerID]) {
         let voters = configuration.voters
         let seen = voters.count { self[$0].mode == "follower" && self[$0].state != .otherLeader }
@@ -131,7 +132,8 @@ package struct EnsembleView: Sendable {
 }
 
 extension [MemberFacts] {
-    /// The servers that lead. One that was asked at two addresses counts once, as far as that can be told.
+    /// The servers that lead. A server probed at two addresses counts once, where that can be
+    /// detected.
     package var distinctLeaders: [MemberFacts] {
         (filter { $0.id != nil } + filter { $0.id == nil }).reduce(into: []) { leaders, server in
             if server.now.mode == "leader", !leaders.contains(where: server.isSameLeader) {

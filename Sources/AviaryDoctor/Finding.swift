@@ -16,9 +16,9 @@ package struct Finding: Sendable, Hashable {
     }
 
     package let urgency: Urgency
-    /// The check that has found it, as `--only` names it.
+    /// The check that produced this finding, as `--only` names it.
     package let check: String
-    /// A sentence.
+    /// The problem, as a sentence.
     package let problem: String
     package let advice: String
 }
@@ -32,7 +32,7 @@ package struct DoctorCheck: Sendable {
     }
 
     package let name: String
-    /// One member alone says nothing.
+    /// Whether the check compares members, and so needs more than one.
     private let comparesMembers: Bool
     private let run: @Sendable (EnsembleFacts) -> Result
 
@@ -40,7 +40,7 @@ package struct DoctorCheck: Sendable {
     enum Result {
         case all([(Finding.Urgency, problem: String, advice: String)])
         case missing(String)
-        /// The four letter words that it needs.
+        /// The four letter words that the check needs.
         case words([String])
 
         static let nothing = Result.all([])
@@ -71,18 +71,18 @@ package struct DoctorCheck: Sendable {
         case .words(let words):
             remedy = facts.remedy(forMissing: words.first { !facts.hasAnswer(to: $0) } ?? words[0])
         }
-        // Without a leader, servers report nothing but that.
+        // Without a leader, servers report only that they are not serving.
         return .notMade(facts.serving.isEmpty ? "restore quorum first" : remedy)
     }
 
-    /// In the order in which they are worth reading.
+    /// All checks, in the order in which their findings are best read.
     package static let all = membership + disks + load + safety
 }
 
 extension DoctorCheck {
     /// A check of values of `mntr`, member by member.
     ///
-    /// - Parameter find: nil: nothing is wrong.
+    /// - Parameter find: returns nil if nothing is wrong.
     static func ofValues(
         _ name: String,
         _ find:
