@@ -86,7 +86,8 @@ struct Aviary: AsyncParsableCommand {
                 in: arguments.dropFirst(), below: command.configuration, named: "\(prefix) \(word)")
         }
         if parent.subcommands.isEmpty { return nil }
-        // Each word with the command line that it stands for; of equally close ones the first wins.
+        // Maps each word to the command line that it stands for. Among equally close words, the
+        // first wins.
         var meanings = parent.subcommands.map { (word: $0._commandName, line: $0._commandName) }
         if prefix == "aviary" {
             meanings.append(("version", "--version"))

@@ -83,8 +83,8 @@ private struct ServerService {
             "Aviary \(AviaryVersion.number) listens on \(places(of: server)), data in "
                 + configuration.dataDir)
         server.announceAdminServer()
-        // Ready does not wait for a quorum: the first member of an ensemble has to start without
-        // one.
+        // The readiness notification does not wait for a quorum: the first member of an ensemble
+        // has to start without one.
         notify("READY=1")
         for await failure in failures {
             await server.stop()

@@ -178,7 +178,7 @@ struct SimulateCommand: ParsableCommand {
 
 extension Sabotage: ExpressibleByArgument {}
 
-/// `30s`, `10m`, `2h`.
+/// A duration such as `30s`, `10m` or `2h`.
 struct TimeSpanArgument: ExpressibleByArgument {
     let duration: Duration
 
