@@ -6,15 +6,16 @@ public struct ClientConfiguration: Sendable {
     /// The requested session timeout. Servers clamp it to their own bounds (by default 2 and 20
     /// ticks); the result is ``ZooKeeper/negotiatedTimeout``.
     public var sessionTimeout: Duration = .seconds(10)
-    /// Whether the client considers its session expired after four thirds of the timeout without a connection,
-    /// as Java's client does. If false, only a server can expire it: the client keeps reconnecting, and its
-    /// session survives an outage of the whole ensemble, however long.
+    /// Whether the client considers its session expired after four thirds of the timeout without a
+    /// connection, as Java's client does. If false, only a server can expire the session: the
+    /// client keeps reconnecting, and its session survives an outage of the whole ensemble, however
+    /// long.
     public var expiresSessionLocally = true
     /// The default timeout for requests; nil means no limit.
     public var requestTimeout: Duration?
     /// How long requests and ``ZooKeeper/waitUntilConnected(timeout:)`` wait for the first
-    /// connection. Then they fail with ``ClientError/Code/timedOut`` and report why each server
-    /// failed, while the client keeps trying. Nil means no limit.
+    /// connection. After that, they fail with ``ClientError/Code/timedOut`` and report why each
+    /// server failed, while the client keeps trying. Nil means no limit.
     ///
     /// The limit does not apply once this process has connected to the same servers. Requests then
     /// wait as long as the session lives, and a new session waits indefinitely.
@@ -54,7 +55,7 @@ public struct ClientConfiguration: Sendable {
     public var watchBuffer = 1024
     /// The event loop group for I/O; nil selects NIO's singleton.
     public var eventLoopGroup: (any EventLoopGroup)?
-    /// Replaces TCP and TLS, in simulations.
+    /// A transport that replaces TCP and TLS, for simulations.
     package var transport: Transport?
 
     public init() {}

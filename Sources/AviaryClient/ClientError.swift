@@ -32,7 +32,8 @@ public struct ClientError: Error, Hashable, Sendable {
     public enum Outcome: Hashable, Sendable {
         /// The request had no effect, and never will.
         case notDone
-        /// A write was sent but no reply arrived. Read to find out whether it was applied.
+        /// A write was sent but no reply arrived. Read the node to find out whether the write was
+        /// applied.
         case unknown
     }
 

@@ -24,7 +24,7 @@ extension ZooKeeper {
         try await ask(.delete(path, version: version))
     }
 
-    /// Nil if there is no such node.
+    /// Returns the node's stat, or nil if the node does not exist.
     public func exists(_ path: Path) async throws(ClientError) -> Stat? {
         try await ask(.exists(path))
     }
@@ -115,7 +115,7 @@ extension ZooKeeper {
         try await ask(.addAuth(scheme: scheme, credential))
     }
 
-    /// The ensemble's configuration, from `/zookeeper/config` whatever the chroot.
+    /// The ensemble's configuration, from `/zookeeper/config` regardless of the chroot.
     public func getConfig() async throws(ClientError) -> NodeData {
         try await ask(.getConfig())
     }
@@ -143,25 +143,27 @@ extension ZooKeeper {
 // MARK: watches
 
 extension ZooKeeper {
-    /// The data, and a one-shot watch for when it changes or the node is deleted.
+    /// Returns the node's data, and a one-shot watch that fires when the data changes or the node
+    /// is deleted.
     public func getDataAndWatch(_ path: Path) async throws(ClientError) -> Watched<NodeData> {
         try await ask(.getDataAndWatch(path))
     }
 
-    /// Whether the node is there, and a one-shot watch for when it is created, deleted, or its data
-    /// changes.
+    /// Returns the node's stat (nil if it does not exist), and a one-shot watch that fires when the
+    /// node is created or deleted, or its data changes.
     public func existsAndWatch(_ path: Path) async throws(ClientError) -> Watched<Stat?> {
         try await ask(.existsAndWatch(path))
     }
 
-    /// The children, and a one-shot watch for when one is created or deleted, or the node is deleted.
+    /// Returns the node's children, and a one-shot watch that fires when a child is created or
+    /// deleted, or the node is deleted.
     public func getChildrenAndWatch(
         _ path: Path
     ) async throws(ClientError) -> Watched<NodeChildren> {
         try await ask(.getChildrenAndWatch(path))
     }
 
-    /// The ensemble's configuration, and a one-shot watch for when it changes.
+    /// Returns the ensemble's configuration, and a one-shot watch that fires when it changes.
     public func getConfigAndWatch() async throws(ClientError) -> Watched<NodeData> {
         try await ask(.getConfigAndWatch())
     }
@@ -176,7 +178,7 @@ extension ZooKeeper {
     /// Removes all of this session's watches of the given kind on the path. To remove a single
     /// ``Watch``, drop it.
     ///
-    /// - Throws: `.noWatcher` if the server had none.
+    /// - Throws: `.noWatcher` if the server had no such watch.
     public func removeWatches(
         _ path: Path, kind: WatchKind = .any
     ) async throws(ClientError) {

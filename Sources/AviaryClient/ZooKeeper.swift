@@ -10,9 +10,9 @@ import Synchronization
 
 /// One session with a ZooKeeper ensemble.
 ///
-/// It starts idle. ``run()`` connects it and keeps it connected, and
-/// ``withSession(_:configuration:logger:_:)`` does so while a closure runs. Once the session has
-/// expired or been ended by ``close()``, create a new instance.
+/// A new instance is idle. ``run()`` connects it and keeps it connected, and
+/// ``withSession(_:configuration:logger:_:)`` does the same while a closure runs. Once the session
+/// has expired or been ended by ``close()``, create a new instance.
 ///
 /// Requests are sent and executed in submission order, across all methods and threads. When the
 /// connection is lost, all outstanding requests fail, including unsent ones, so that no request
@@ -65,7 +65,8 @@ public final class ZooKeeper: Sendable {
     /// Returns when the session is closed. Cancelling the task closes it, as does a graceful
     /// shutdown if the `ServiceLifecycle` trait is enabled.
     ///
-    /// - Throws: `.sessionExpired` or `.authenticationFailed`, if that ended it.
+    /// - Throws: `.sessionExpired` or `.authenticationFailed`, if the session ended for that
+    ///   reason.
     public func run() async throws(ClientError) {
         driver.start()
         await untilEnded(isolation: #isolation)
@@ -95,11 +96,11 @@ public final class ZooKeeper: Sendable {
 
     /// Runs `body` with a new session, and closes the session when `body` returns or throws.
     ///
-    /// `body` need not wait for the connection: requests are queued until there is one.
+    /// `body` need not wait for the connection: requests are queued until the client is connected.
     ///
     /// After cancellation, `body` may still wait for a server in order to clean up its nodes. If
     /// the client is disconnected a session timeout later, the session is closed locally and the
-    /// ensemble cleans up when it expires.
+    /// ensemble cleans up when it expires the session.
     @discardableResult
     public static func withSession<Result>(
         _ connectString: String, configuration: ClientConfiguration = ClientConfiguration(),
@@ -131,8 +132,8 @@ public final class ZooKeeper: Sendable {
 
     /// Waits until the client is connected to a server.
     ///
-    /// - Parameter timeout: nil for ``ClientConfiguration/firstConnectionTimeout`` if there has been no
-    ///   connection yet, and for no limit if there has been one.
+    /// - Parameter timeout: nil means ``ClientConfiguration/firstConnectionTimeout`` before the
+    ///   first connection, and no limit after it.
     /// - Throws: `.timedOut`, with each server's failure; `.cancelled`; or the reason why the
     ///   session ended.
     public func waitUntilConnected(timeout: Duration? = nil) async throws(ClientError) {
@@ -145,7 +146,8 @@ public final class ZooKeeper: Sendable {
         try await driver.waitUntilConnected(timeout, givesUp: true)
     }
 
-    /// Whether closing has started. Set before the ensemble learns of it.
+    /// Whether the session is being closed. Becomes true before the close request reaches the
+    /// ensemble.
     package var isClosing: Bool { driver.isClosing.load(ordering: .acquiring) }
 
     /// The session's current state.

@@ -58,7 +58,8 @@ final class ConnectionHandler: ChannelInboundHandler {
         driver.logger.debug(
             "connection failed", metadata: ["error.message": "\(error)"])
         #if TLS
-            // In TLS 1.3 a server refuses a client's certificate after the client's handshake.
+            // In TLS 1.3, a server rejects a client certificate only after the client has completed
+            // its handshake.
             if let failure = ConnectionFailure(ofTLS: error) {
                 driver.connectionLost(attempt, because: failure)
             }

@@ -213,7 +213,7 @@ extension Driver {
     }
 
     /// The grace period for a server that refuses connections, because scripts connect right after
-    /// starting one.
+    /// starting a server.
     private static let longestStart = TimeAmount.seconds(2)
 
     /// Fails the fail-fast waiters once no server can be expected to come up.

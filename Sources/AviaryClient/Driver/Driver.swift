@@ -44,7 +44,7 @@ final class Driver: Sendable {
     let logger: Logger
     let transport: Transport
     let servers: [Host]
-    /// Nil without Kerberos.
+    /// The source of Kerberos tickets; nil if Kerberos is not configured.
     let tickets: KerberosTickets?
     private let watchLimit: Int
     private let nextWatch = Atomic<UInt64>(1)

@@ -1,8 +1,8 @@
 import Synchronization
 
-/// The server lists that this process has connected to. They are known to be correct, so later
-/// sessions wait for them indefinitely, and a program that renews expired sessions survives any
-/// outage.
+/// The server lists that this process has connected to. These lists are known to be correct, so
+/// later sessions wait for their servers indefinitely, and a program that renews expired sessions
+/// survives any outage.
 enum ProvenServers {
     private static let lists = Mutex<Set<[Host]>>([])
 

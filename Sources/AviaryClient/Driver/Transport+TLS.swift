@@ -5,7 +5,7 @@
     import NIOPosix
 
     extension Transport {
-        /// TCP with TLS. A Unix socket needs none.
+        /// A transport that uses TLS over TCP. Unix sockets do not use TLS.
         ///
         /// - Throws: `.invalidArgument` if a file cannot be used.
         package static func tls(_ tls: ClientTLS) throws(ClientError) -> Transport {
@@ -53,7 +53,7 @@
     }
 
     extension ConnectionFailure {
-        /// Nil if the error is not about TLS.
+        /// Converts a TLS error. Returns nil for any other error.
         init?(ofTLS error: any Error) {
             guard let failure = error as? TLSFailure ?? TLSFailure(explaining: error) else {
                 return nil

@@ -59,7 +59,7 @@ package struct Transport: Sendable {
 }
 
 extension Host {
-    /// Nil if the name must be resolved.
+    /// The socket address, if the host is an IP address; nil if the name must be resolved.
     fileprivate var address: SocketAddress? { try? SocketAddress(ipAddress: name, port: port) }
 }
 

@@ -49,8 +49,8 @@ public final class HeldNode: Sendable {
 }
 
 extension ZooKeeper {
-    /// Adds one of this session's nodes to the set that is confirmed together, until the result is
-    /// dropped. The node itself is not modified.
+    /// Adds one of this session's nodes to the set that is confirmed together, until the returned
+    /// handle is dropped. The node itself is not modified.
     public func hold(_ node: CreatedNode) -> HeldNode {
         HeldNode(node, confirmations)
     }
@@ -62,7 +62,8 @@ final class Confirmations: Sendable {
         let sync: Pending<ContinuousClock.Instant>
         let nodes: [UInt64: Pending<Stat?>]
 
-        /// The check of a node, if it is in flight, or completed and recent enough.
+        /// The latest check of a node, if that check is still in flight or is recent enough to
+        /// reuse.
         func answer(
             about number: UInt64, after: ContinuousClock.Instant?
         ) -> Pending<Stat?>? {

@@ -1,8 +1,8 @@
 package import AviaryWire
 
 extension Multi {
-    /// A check of a node whose path the next owner reuses. Servers cannot compare a czxid, so the
-    /// client does.
+    /// A check on a node whose path the next owner will reuse. Servers cannot compare czxids, so
+    /// the client compares them.
     struct Fence: Sendable {
         let index: Int
         let node: CreatedNode
@@ -16,7 +16,7 @@ extension Multi {
         check(node.path, version: -1)
     }
 
-    /// The operations, with the fences that are no longer held set to fail.
+    /// The operations, with the check of each fence that is no longer held rewritten to fail.
     package var fencedOperations: [MultiRequest.Operation] {
         var multi = self
         for fence in fences where !fence.isHeld() { multi.close(fence) }

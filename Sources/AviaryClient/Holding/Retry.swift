@@ -5,7 +5,8 @@ package struct Retry {
     package enum Scope: Sendable {
         /// A single call, for which a request timeout or a read-only server is an error.
         case request
-        /// Waits, watches and held resources, which retry after those errors too.
+        /// Waits, watches and held resources, which also retry after a request timeout or on a
+        /// read-only server.
         case background
         /// Like `background`, but also ignores cancellation.
         case cleanup

@@ -78,8 +78,9 @@ extension ZooKeeper {
         }
     }
 
-    /// Returns the children that were created with the id, after a sync with the leader. Use it
-    /// where `createProtected` does not apply, for example after a `multi` with an unknown outcome.
+    /// Returns the children that were created with the id, after a sync with the leader. Use this
+    /// method where `createProtected` does not apply, for example after a `multi` with an unknown
+    /// outcome.
     ///
     /// Retries after connection loss, and ignores cancellation.
     public func findProtected(
@@ -103,10 +104,11 @@ extension ZooKeeper {
     /// Deletes a node, retrying after connection loss and ignoring cancellation until a server
     /// replies. A missing node is not an error.
     ///
-    /// Use it for unique names only: after a lost reply it also deletes a new node with the same path.
+    /// Use this method only for unique names: after a lost reply, the retry would also delete a new
+    /// node with the same path.
     ///
-    /// - Throws: the server's error, or that the session has ended, which removes its ephemeral
-    ///   nodes.
+    /// - Throws: the server's error, or the reason why the session ended, in which case its
+    ///   ephemeral nodes are removed anyway.
     public func deleteGuaranteed(_ path: Path) async throws(ClientError) {
         try await retrying(.cleanup) { () throws(ClientError) in
             let pending = submit(.delete(path), timeout: .unlimited)

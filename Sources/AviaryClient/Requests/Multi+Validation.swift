@@ -2,7 +2,8 @@ import AviaryWire
 import NIOCore
 
 extension ZooKeeper {
-    /// Throws the `.invalidArgument` that submitting the transaction would, without sending it.
+    /// Validates a transaction without sending it. Throws the same `.invalidArgument` as submitting
+    /// it would.
     package func validate(_ multi: Multi) throws(ClientError) {
         let configuration = configuration
         let operation = Request.multi(multi).operation

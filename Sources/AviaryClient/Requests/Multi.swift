@@ -98,7 +98,8 @@ public struct MultiResults: Sendable {
             path: path.stripped(of: chroot), stat: stat ?? statOfNewNode, sentAt: sentAt)
     }
 
-    /// The fields that follow from the zxid, for servers that reply to a create without a stat.
+    /// A stat with only the fields that can be derived from the zxid, for servers that reply to a
+    /// create without a stat.
     private var statOfNewNode: Stat {
         var stat = Stat()
         stat.czxid = zxid

@@ -29,7 +29,7 @@ public struct Pending<Reply: Sendable>: Sendable {
     /// When the request was sent, or slightly earlier; nil until a server has replied.
     ///
     /// If the reply went through the leader, as a write's does, the session was alive at that time
-    /// and the ensemble keeps it for one timeout from then.
+    /// and the ensemble keeps the session for one timeout from then.
     public var sentAt: ContinuousClock.Instant? { cell.sentAt }
 
     var isSettled: Bool { cell.result != nil }
@@ -75,7 +75,7 @@ public struct Pending<Reply: Sendable>: Sendable {
 
 /// Receives a request's reply or failure.
 protocol ReplySink: AnyObject, Sendable {
-    /// - Parameter body: what follows the header.
+    /// - Parameter body: the reply's bytes after the header.
     func reply(
         _ header: ReplyHeader, _ body: RawSpan, sentAt: ContinuousClock.Instant,
         from driver: Driver)

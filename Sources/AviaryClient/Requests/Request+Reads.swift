@@ -1,7 +1,7 @@
 public import AviaryWire
 
 extension Request where Reply == Stat? {
-    /// Nil if there is no such node.
+    /// Reads a node's stat. The reply is nil if the node does not exist.
     public static func exists(_ path: Path) -> Request {
         Request(.exists(path, watch: false), expectedError: .noNode) {
             (reader, context) throws(WireError) in
@@ -11,7 +11,8 @@ extension Request where Reply == Stat? {
 }
 
 extension Request where Reply == Watched<Stat?> {
-    /// As `exists`; the watch fires when the node is created, deleted, or its data changes.
+    /// Like `exists`, but also sets a watch that fires when the node is created, deleted, or its
+    /// data changes.
     public static func existsAndWatch(_ path: Path) -> Request {
         Request(.exists(path, watch: true), expectedError: .noNode, watch: .exists) {
             (reader, context) throws(WireError) in
@@ -28,7 +29,7 @@ extension Request where Reply == NodeData {
         }
     }
 
-    /// The ensemble's configuration. The chroot does not matter here.
+    /// The ensemble's configuration. The chroot is ignored.
     public static func getConfig() -> Request {
         Request(.getData("/zookeeper/config", watch: false), isAbsolute: true) {
             (reader, _) throws(WireError) in
@@ -38,12 +39,13 @@ extension Request where Reply == NodeData {
 }
 
 extension Request where Reply == Watched<NodeData> {
-    /// As `getData`; the watch fires when the data changes or the node is deleted.
+    /// Like `getData`, but also sets a watch that fires when the data changes or the node is
+    /// deleted.
     public static func getDataAndWatch(_ path: Path) -> Request {
         watching(path, isAbsolute: false)
     }
 
-    /// As `getConfig`; the watch fires when the ensemble is reconfigured.
+    /// Like `getConfig`, but also sets a watch that fires when the ensemble is reconfigured.
     public static func getConfigAndWatch() -> Request {
         watching("/zookeeper/config", isAbsolute: true)
     }
@@ -75,8 +77,8 @@ extension Request where Reply == NodeChildren {
 }
 
 extension Request where Reply == Watched<NodeChildren> {
-    /// As `getChildrenWithStat`; the watch fires when a child is created or deleted, or the node
-    /// is deleted.
+    /// Like `getChildrenWithStat`, but also sets a watch that fires when a child is created or
+    /// deleted, or the node is deleted.
     public static func getChildrenAndWatch(_ path: Path) -> Request {
         Request(.getChildren2(path, watch: true), watch: .children) {
             (reader, context) throws(WireError) in

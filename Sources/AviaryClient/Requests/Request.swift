@@ -37,12 +37,12 @@ enum ReplyComplaint: Hashable, Sendable {
 
 /// The context needed to decode a reply.
 struct ReplyContext {
-    /// 0, or the error that the request expects.
+    /// The reply's error code: 0, or the error that the request expects.
     var error: Int32
     var zxid: Zxid
     var sentAt: ContinuousClock.Instant
     var chroot: Path?
-    /// Non-nil if the request sets a watch.
+    /// The watch that the request sets, if any.
     var watch: Watch?
 
     func requiredWatch() -> Watch {

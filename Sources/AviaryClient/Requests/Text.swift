@@ -1,7 +1,7 @@
 public import AviaryWire
 
 // Overloads that take text instead of bytes, and send it as UTF-8. They are disfavored so that a
-// reference without arguments, such as `zk.setData`, means the one for bytes.
+// reference without arguments, such as `zk.setData`, resolves to the overload for bytes.
 
 extension ZooKeeper {
     /// Creates a node with text as its data.

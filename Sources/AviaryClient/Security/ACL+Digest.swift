@@ -2,7 +2,8 @@ import AviaryDigests
 public import AviaryWire
 
 extension ACL {
-    /// An entry for whoever authenticates with the `digest` scheme as this user with this password.
+    /// An ACL entry for clients that authenticate with the `digest` scheme as this user with this
+    /// password.
     public static func digest(
         _ permissions: Permissions, user: String, password: String
     ) -> ACL {

@@ -32,7 +32,8 @@
                 self = .file(path)
             }
 
-            /// One file with everything, or `NAME.crt` with its key in `NAME.key`.
+            /// A single file with the certificates and any key, or `NAME.crt` with its key in
+            /// `NAME.key`.
             ///
             /// - Parameter passwordFile: a file containing the password, which takes precedence
             ///   over `password`.

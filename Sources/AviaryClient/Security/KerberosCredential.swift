@@ -15,21 +15,21 @@ public struct KerberosCredential: Hashable, Sendable {
     public var serverPrincipal = "zookeeper/_HOST"
     let source: KerberosTickets.Source
 
-    /// Fetches tickets with a key from a keytab, and new ones when they expire.
+    /// Fetches tickets with a key from a keytab, and fetches new tickets when they expire.
     ///
     /// - Parameters:
     ///   - path: the keytab.
-    ///   - principal: nil selects the first in the keytab.
+    ///   - principal: nil selects the first principal in the keytab.
     public static func keytab(_ path: String, principal: String? = nil) -> KerberosCredential {
         KerberosCredential(source: .keytab(path, principal: principal))
     }
 
-    /// Uses the tickets of `kinit`. Once they have expired, the client cannot reconnect until they are
-    /// renewed.
+    /// Uses the tickets obtained with `kinit`. Once they have expired, the client cannot reconnect
+    /// until they are renewed.
     ///
     /// - Parameters:
-    ///   - name: as in `KRB5CCNAME`; nil selects the default cache.
-    ///   - principal: nil selects the cache's own.
+    ///   - name: the cache's name, as in `KRB5CCNAME`; nil selects the default cache.
+    ///   - principal: nil selects the cache's default principal.
     public static func ticketCache(
         _ name: String? = nil, principal: String? = nil
     ) -> KerberosCredential {

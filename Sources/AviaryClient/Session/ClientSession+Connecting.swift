@@ -86,7 +86,7 @@ extension ClientSession {
     ) throws(WireError) {
         let response = try ConnectResponse(from: &reader)
         guard response.timeoutMilliseconds > 0, response.session != .none else {
-            // Only an existing session can have expired. For a new one, try another server.
+            // Only an existing session can have expired. For a new session, try another server.
             if isKnownToQuorum { end(.sessionExpired) } else { lose(.closed, at: now) }
             return
         }

@@ -152,8 +152,10 @@ extension ClientSession {
         }
     }
 
-    /// Servers before 3.9 keep one data watch per path and connection, so setting or removing a one-shot watch ends
-    /// a recursive one. This sets it again. If a transaction commits in between, its readers get a resync.
+    /// Servers before 3.9 keep one data watch per path and connection, so setting or removing a
+    /// one-shot watch removes a recursive watch on the same path. This method registers the
+    /// recursive watch again. If a transaction commits in between, the watch's consumers get a
+    /// resync.
     mutating func restoreRecursiveWatch(at path: Path, at now: NIODeadline) {
         guard watches.isWanted(.persistentRecursive, at: path) else { return }
         let request = WatchRequest(path: path, type: AddWatchMode.persistentRecursive.rawValue)

@@ -40,7 +40,8 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var xid: Int32
     var opCode: OpCode
     var purpose: Purpose
-    /// Nil if the request was cancelled or timed out, or is internal.
+    /// The driver's context for the reply; nil if the request was cancelled, has timed out or is
+    /// internal.
     var ticket: Ticket?
     var watch: NewWatch<Watcher>?
     var deadline: NIODeadline?
@@ -159,8 +160,8 @@ extension ClientSession {
 
     /// Returns the bytes to write to the connection, and records their send time.
     ///
-    /// `time` comes from a clock that keeps running during system sleep, as time does for the
-    /// servers.
+    /// `time` comes from a clock that keeps running during system sleep, because the servers'
+    /// session timers keep running too.
     package mutating func takeOutbox(at time: ContinuousClock.Instant) -> ByteBuffer {
         takenThrough = sent.last?.sequence ?? takenThrough
         if departures.last.map({ $0.through < takenThrough }) ?? true {
@@ -172,7 +173,7 @@ extension ClientSession {
     }
 
     /// The send time of the request being answered; nil if it was never sent. For internal requests
-    /// it may be too early.
+    /// the time may be earlier than the actual send.
     mutating func departure(of sequence: UInt64) -> ContinuousClock.Instant? {
         while let first = departures.first, first.through < sequence { departures.removeFirst() }
         return departures.first?.time

@@ -6,8 +6,9 @@ extension ClientSession {
     var readLimit: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 2) }
     var pingInterval: TimeAmount { .nanoseconds(negotiatedTimeout.nanoseconds / 3) }
 
-    /// A lock is confirmed after a sixth of the timeout and given up after half, so its holder has to try another
-    /// server well before `readLimit`.
+    /// When to abandon a silent server. A lock is confirmed after a sixth of the session timeout
+    /// and given up after half of it, so the holder has to try another server well before
+    /// `readLimit`.
     private var silenceDeadline: NIODeadline {
         guard let urgent, !sent.isEmpty, hosts.targetCount > 1 else { return lastHeard + readLimit }
         let limit = TimeAmount.nanoseconds(negotiatedTimeout.nanoseconds / 8)
@@ -21,10 +22,10 @@ extension ClientSession {
     /// The timeout of a connection attempt, including the handshake.
     var attemptLimit: TimeAmount { hosts.attemptLimit(negotiatedTimeout) }
 
-    /// When the session must have expired on the ensemble too, which counts in whole ticks; nil
-    /// while connected. Deviation: Java counts from the last packet it received, although the
-    /// server may have received later ones from the client. Source: ClientCnxn.expirationTimeout,
-    /// ZooKeeper 3.9.5.
+    /// The time by which the ensemble, which counts in whole ticks, must have expired the session
+    /// too; nil while connected. Deviation: Java counts from the last packet it received, although
+    /// the server may have received later ones from the client. Source:
+    /// ClientCnxn.expirationTimeout, ZooKeeper 3.9.5.
     private var expiry: NIODeadline? {
         guard settings.configuration.expiresSessionLocally else { return nil }
         return cutOffSince.map { $0 + .nanoseconds(negotiatedTimeout.nanoseconds / 3 * 4) }
@@ -71,7 +72,7 @@ extension ClientSession {
         if let expiry, now >= expiry {
             end(.sessionExpired)
         } else if let firstConnectionDeadline, now >= firstConnectionDeadline {
-            // Fail them all, so that no later request overtakes a failed one.
+            // Fail all queued requests, so that no later request overtakes a failed one.
             failQueued(.timedOut, detail: unreachability)
         }
         switch phase {

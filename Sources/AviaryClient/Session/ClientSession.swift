@@ -42,11 +42,12 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var password = [UInt8](repeating: 0, count: 16)
     package internal(set) var negotiatedTimeout: TimeAmount
     package internal(set) var lastZxid = Zxid.zero
-    /// The highest zxid in a watch event. The next server must have reached it, but other watches
-    /// may not have fired for it before the connection was lost, so watches are re-registered from
-    /// ``lastZxid``.
+    /// The highest zxid in a watch event. The next server must have reached this zxid, but other
+    /// watches may not have fired for that transaction before the connection was lost, so watches
+    /// are re-registered from ``lastZxid``.
     var toldZxid = Zxid.zero
-    /// False for a session that only a read-only server knows, which ends with its connection.
+    /// Whether a quorum knows the session. A session that only a read-only server knows ends with
+    /// its connection.
     var isKnownToQuorum = false
     var isReadOnly = false
     /// Whether the last handshake resumed the previous session.
@@ -56,7 +57,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var lastSent: NIODeadline
     /// When a session known to the quorum lost its connection; nil while connected.
     var cutOffSince: NIODeadline?
-    /// Set when the session is being closed.
+    /// The deadline for closing the session; nil until closing starts.
     var closeDeadline: NIODeadline?
     /// A lower bound on the deadlines of all requests.
     var requestDeadline: NIODeadline?
@@ -66,18 +67,19 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var nextSequence: UInt64 = 1
     /// The sequence number of the last request passed to the driver. Later ones were never sent.
     var takenThrough: UInt64 = 0
-    /// The send times of unanswered requests, preceded by that of the last answered one.
+    /// The send times of unanswered requests, preceded by the send time of the last answered
+    /// request.
     var departures: Deque<Departure> = []
     var xid: Int32 = 0
     var queued: Deque<QueuedRequest<Ticket, Watcher>> = []
     var queuedBytes = 0
     var sent: Deque<SentRequest<Ticket, Watcher>> = []
     var sentCredentials: Deque<SentCredential<Ticket>> = []
-    /// Sent again on each connection.
+    /// The credentials that are sent again on each connection.
     var credentials: [AuthPacket]
     var sasl: DigestMD5Client?
     var kerberos: KerberosPhase?
-    /// Why the session has ended, if the code does not say enough.
+    /// Why the session has ended, if the error code is not specific enough.
     var endingDetail: String?
     var watches = ClientWatchTable<Watcher>()
     var probing: Probing?

@@ -23,7 +23,7 @@ package struct Host: Hashable, Sendable, CustomStringConvertible {
 /// 2181.
 package struct ConnectString: Hashable, Sendable {
     package var hosts: [Host]
-    /// Prepended to every path; nil for none.
+    /// The prefix of every path; nil if there is no chroot.
     package var chroot: Path?
 
     package static let defaultPort = 2181
@@ -126,7 +126,7 @@ package struct ConnectString: Hashable, Sendable {
 }
 
 extension Substring {
-    /// Without leading and trailing whitespace.
+    /// The text without leading and trailing whitespace.
     fileprivate var trimmed: Substring {
         let start = drop(while: \.isWhitespace)
         guard let end = start.lastIndex(where: { !$0.isWhitespace }) else { return start }

@@ -26,7 +26,7 @@ package enum ConnectionFailure: Error, Hashable {
 }
 
 extension ConnectionFailure: CustomStringConvertible {
-    /// Continues a sentence that starts with the server's name.
+    /// A description that continues a sentence starting with the server's name.
     package var description: String {
         switch self {
         case .unknownName: "has no address: the name is unknown"

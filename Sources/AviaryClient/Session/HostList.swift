@@ -5,7 +5,7 @@ package import NIOCore
 /// A name may resolve to several addresses, which successive attempts rotate through.
 package struct HostList: Sendable {
     private struct Target: Sendable {
-        /// Nil if the name has not been resolved, or needs no resolving.
+        /// The resolved address; nil if the name has not been resolved or needs no resolving.
         var address: String?
         var isTried = false
         var failure: ConnectionFailure?
@@ -124,8 +124,8 @@ package struct HostList: Sendable {
     }
 
     /// The delay before the next attempt. It is zero if the connection was refused and the name has
-    /// an untried address, as with localhost's two. Otherwise it is up to `initial` in the first
-    /// round, and then 50% to 100% of a limit that doubles each round.
+    /// an untried address, as when localhost resolves to two addresses. Otherwise it is up to
+    /// `initial` in the first round, and then 50% to 100% of a limit that doubles each round.
     package func pause(using random: inout SeededGenerator) -> TimeAmount {
         let round = round
         let tried = entries[currentIndex].targets

@@ -16,7 +16,7 @@ public enum SessionState: Hashable, Sendable {
     /// The session has expired, and its ephemeral nodes and watches are gone. Either a server
     /// reported it, or the client was disconnected for longer than the session can survive.
     case expired
-    /// ``ZooKeeper/close()`` was called, or the task of ``ZooKeeper/run()`` cancelled.
+    /// ``ZooKeeper/close()`` was called, or the task of ``ZooKeeper/run()`` was cancelled.
     case closed
     /// The ensemble rejected the credentials, which ends the session for this client.
     case authenticationFailed

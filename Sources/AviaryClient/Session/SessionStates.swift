@@ -25,7 +25,7 @@ public struct SessionStates: AsyncSequence, Sendable {
             self.subscription = subscription
         }
 
-        /// Nil at the end, and when the task is cancelled.
+        /// Returns the next state; nil after the final state or when the task is cancelled.
         public mutating func next(
             isolation actor: isolated (any Actor)? = #isolation
         ) async -> SessionState? {

@@ -13,7 +13,7 @@ package struct WatchID: Hashable, Comparable, Sendable {
     }
 }
 
-/// The lists of setWatches.
+/// The watch lists in a setWatches request.
 package enum WatchList: Int, Hashable, CaseIterable, Sendable {
     case data
     case exist

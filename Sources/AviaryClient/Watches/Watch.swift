@@ -51,7 +51,7 @@ public struct Watch: AsyncSequence, Sendable {
             self.token = token
         }
 
-        /// Nil at the end, and when the task is cancelled.
+        /// Returns the next event; nil when the watch has ended or the task is cancelled.
         public mutating func next(
             isolation actor: isolated (any Actor)? = #isolation
         ) async throws(ClientError) -> WatchEvent? {

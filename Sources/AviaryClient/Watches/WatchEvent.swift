@@ -41,9 +41,9 @@ extension WatchEvent.Kind {
 
 /// Which events a persistent watch reports.
 public enum AddWatchMode: Int32, Hashable, Sendable {
-    /// The node: created, deleted, data changed, children changed.
+    /// Reports when the node is created or deleted, or its data or children change.
     case persistent = 0
-    /// The node and all nodes below it: created, deleted, data changed.
+    /// Reports when the node or any node below it is created or deleted, or its data changes.
     case persistentRecursive = 1
 }
 
@@ -52,7 +52,7 @@ public enum WatchKind: Int32, Hashable, Sendable {
     case children = 1
     case data = 2
     case any = 3
-    /// Servers before 3.9 do not know this one, nor `persistentRecursive`.
+    /// Servers before 3.9 support neither this kind nor `persistentRecursive`.
     case persistent = 4
     case persistentRecursive = 5
 }
