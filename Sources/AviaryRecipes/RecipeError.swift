@@ -8,8 +8,8 @@ public enum RecipeError: Error, Hashable, Sendable {
     /// The lock, leadership or lease was lost, or could not be confirmed in time. The body was
     /// cancelled, and has ended.
     case lockLost(ClientError?)
-    /// The parent's sequence numbers are used up. Leave it idle until the server removes it, or use
-    /// another path.
+    /// The parent's sequence numbers are used up. Leave the parent idle until the server removes
+    /// it, or use another path.
     case numbersExhausted(Path)
     /// The awaited node was deleted.
     case gone(Path)

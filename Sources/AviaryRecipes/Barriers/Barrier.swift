@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// Makes processes wait until another one opens the barrier.
+/// Makes processes wait until another process opens the barrier.
 ///
 /// Layout: one node, which exists while the barrier is closed, as with Curator and kazoo. Writes:
 /// one to close, one to open. Notifications: one for each waiting client.
@@ -25,7 +25,8 @@ public struct Barrier: Sendable {
 
     /// Returns once the barrier is open, or was opened during the wait.
     ///
-    /// - Parameter timeout: nil for no limit. With zero it only checks.
+    /// - Parameter timeout: nil for no limit. With zero, the method checks the barrier without
+    ///   waiting.
     /// - Throws: ``RecipeError/timedOut``, or the client's error.
     public func wait(timeout: Duration? = nil) async throws {
         try await zk.within(timeout) { [zk, path] mayBlock in

@@ -66,9 +66,9 @@ public struct DoubleBarrier: Sendable {
             isMember = true
             guard try await untilReady(mayBlock) else { throw RecipeError.timedOut }
         } catch {
-            // A member that is cancelled just as the barrier opens has still entered. This requires
-            // its node to exist: otherwise `ready` may be stale, and the others would not wait for
-            // it.
+            // A member that is cancelled just as the barrier opens has still entered. That holds
+            // only if the member's node exists: otherwise `ready` may be stale, and the other
+            // members would not wait for this one.
             if isMember, Task.isCancelled, try await zk.currentStat(of: ready) != nil { return }
             try await zk.release(own, czxid: nil)
             throw error
@@ -83,8 +83,8 @@ public struct DoubleBarrier: Sendable {
         try await zk.deleteOnce(ready, czxid: old.czxid)
     }
 
-    /// Waits for `ready`, or creates it once enough members are present. Recounts after every
-    /// event, because no event proves that by itself.
+    /// Waits for `ready`, or creates it once enough members are present. Recounts the members after
+    /// every event, because no single event proves that there are enough.
     ///
     /// - Returns: false if it would have to wait and `mayBlock` is false.
     private func untilReady(_ mayBlock: Bool) async throws -> Bool {
@@ -102,8 +102,8 @@ public struct DoubleBarrier: Sendable {
 
     // MARK: leaving
 
-    /// The member with the lowest name waits for the others, and they wait for it, so each wakes up
-    /// once or twice. Members that enter for the next round are ignored.
+    /// The member with the lowest name waits for the others, and the others wait for that member,
+    /// so each member wakes up once or twice. Members that enter for the next round are ignored.
     private func leave(_ own: Path) async throws {
         var round: Zxid?
         var newcomers: Set<Path> = []

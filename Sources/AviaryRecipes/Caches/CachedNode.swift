@@ -16,14 +16,14 @@ public struct CacheChange: Hashable, Sendable {
         case added
         case removed
         case dataChanged
-        /// Deleted and created again, perhaps by another session.
+        /// The node was deleted and created again, perhaps by another session.
         case replaced
     }
 
     public var path: Path
-    /// Nil if the node did not exist.
+    /// The node before the change; nil if it did not exist.
     public var old: CachedNode?
-    /// Nil if the node no longer exists.
+    /// The node after the change; nil if it no longer exists.
     public var new: CachedNode?
 
     public var kind: Kind {

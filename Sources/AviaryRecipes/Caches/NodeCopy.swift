@@ -4,7 +4,7 @@ import AviaryClient
 struct NodeCopy {
     let path: Path
     private let zk: ZooKeeper
-    /// Nil if there is no node.
+    /// The node as last read; nil if it does not exist.
     private(set) var node: CachedNode?
     private var watch: Watch?
     private var isRead = false

@@ -6,7 +6,7 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
     struct State: Sendable {
         fileprivate(set) var entries: [Key: Value] = [:]
         fileprivate(set) var isStale = false
-        /// For each reader, the keys that have changed, with the values that it saw last.
+        /// For each reader, the keys that have changed, with the values that the reader saw last.
         fileprivate var unread: [ObjectIdentifier: [Key: Value?]] = [:]
     }
 

@@ -27,8 +27,8 @@ final class SharedCopy: Sendable {
         state = Latest(State(copy: NodeCopy(zk, path)))
     }
 
-    /// - Parameter refreshCount: the count that the caller last saw. Keeps it from waiting for the
-    ///   server while it has an unread value.
+    /// - Parameter refreshCount: the count that the caller last saw. Prevents the caller from
+    ///   waiting for the server while there is a value that it has not read.
     /// - Returns: whether the caller acquired the right to refresh.
     private func take(ifAt refreshCount: Int? = nil) -> Bool {
         var isFree = false
@@ -68,7 +68,7 @@ final class SharedCopy: Sendable {
     final class Reader {
         private let shared: SharedCopy
         private let copies: SharedCopies
-        /// Nil if there is no node.
+        /// The node as this reader last saw it; nil if it does not exist.
         private(set) var node: CachedNode?
         private var seen: UInt64 = 0
         private var hasBegun = false
@@ -82,7 +82,7 @@ final class SharedCopy: Sendable {
             copies.leave(shared.path)
         }
 
-        /// As ``NodeCopy/next()``.
+        /// Behaves like ``NodeCopy/next()``.
         func next() async throws(ClientError) -> Bool {
             if !hasBegun {
                 hasBegun = true

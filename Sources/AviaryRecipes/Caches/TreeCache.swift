@@ -7,8 +7,8 @@ import Synchronization
 /// each reconnect, then one for each change. Notifications: one for each change, through one
 /// persistent recursive watch, which needs ZooKeeper 3.6.
 public final class TreeCache: Sendable {
-    /// The contents of the cache at one moment. While you hold one, the next change copies the
-    /// cache's index.
+    /// The contents of the cache at one moment. While you hold a snapshot, the next change copies
+    /// the cache's index.
     public struct Snapshot: Sendable {
         public internal(set) var nodes: [Path: CachedNode] = [:]
         /// Whether changes may be missing, because the connection is down or has just been
@@ -33,7 +33,7 @@ public final class TreeCache: Sendable {
         replica = Replica(zk)
     }
 
-    /// Reads everything, then runs `body`. Do not use the cache afterwards.
+    /// Loads the cache, then runs `body`. Do not use the cache afterwards.
     ///
     /// If the session ends, `body` continues with a cache that remains stale.
     public static func withCache<Result>(
@@ -74,8 +74,8 @@ public final class TreeCache: Sendable {
         }
     }
 
-    /// First the whole contents, then the changes since the reader's previous update. Also reports
-    /// when the cache becomes stale, and when it is up to date again.
+    /// Yields the whole contents first, then the changes since the reader's previous update. Also
+    /// reports when the cache becomes stale, and when it is up to date again.
     public var updates: Updates<Update> {
         Updates { [replica] in
             let reader = Replica.Reader(replica)

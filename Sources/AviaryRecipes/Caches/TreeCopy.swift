@@ -83,8 +83,8 @@ struct TreeCopy {
 
     /// Keeps the new events that the reads did not already reflect.
     ///
-    /// - Returns: whether all of them are known to be newer than the copy. That cannot be shown if
-    ///   the server sends no zxids (before 3.9) or the read found no node.
+    /// - Returns: whether all of these events are known to be newer than the copy. That cannot be
+    ///   shown if the server sends no zxids (before 3.9) or the read found no node.
     private mutating func settle(wasRead: (Path) -> Bool) -> Bool {
         (events.pending, events.needsReload) = ([], false)
         events.collect()

@@ -6,7 +6,7 @@ struct TreeEvents: Sendable {
     private let root: Path
     private let extent: CacheExtent
     private var watch: Watch?
-    /// In zxid order.
+    /// The events to apply, in zxid order.
     var pending: [WatchEvent] = []
     /// Whether events may have been missed, which requires a full reload.
     var needsReload = true
@@ -32,7 +32,8 @@ struct TreeEvents: Sendable {
         }
     }
 
-    /// Drains the buffered events. After a reply, they include every change that it reflects.
+    /// Drains the buffered events. Once a reply has arrived, the buffer has an event for every
+    /// change that the reply reflects.
     mutating func collect() { for event in watch?.drain() ?? [] { add(event) } }
 
     private mutating func add(_ event: WatchEvent) {

@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// The current value of something that changes, then the newest one after each change.
+/// The current value of something that changes, then the newest value after each change.
 ///
 /// A slow reader misses intermediate values, never the newest. Nothing runs in the background: the
 /// task that asks for the next value does the work. Each iterator starts from the beginning.

@@ -21,12 +21,12 @@ extension ZooKeeper {
         return zip(paths, names).flatMap { path, names in (names ?? []).map { path / $0 } }
     }
 
-    /// Nil for nodes that do not exist.
+    /// Returns the stat of each path; nil for nodes that do not exist.
     func stats(of paths: [Path]) async throws(ClientError) -> [Stat?] {
         try await read(paths, .request) { .exists($0) }.map { $0 ?? nil }
     }
 
-    /// Nil for nodes that do not exist.
+    /// Returns the reply for each path; nil for nodes that do not exist.
     private func read<Reply>(
         _ paths: [Path], _ scope: Retry.Scope, _ request: (Path) -> Request<Reply>
     ) async throws(ClientError) -> [Reply?] {
@@ -44,7 +44,8 @@ extension ZooKeeper {
 }
 
 extension [CachedNode] {
-    /// Swift treats canonically equivalent names as equal, and servers do not. The node that was written last wins.
+    /// The nodes' data by name. Swift treats canonically equivalent names as equal, but servers do
+    /// not. If two names collide, the node that was written last wins.
     var dataByName: [String: [UInt8]] {
         let nodes = sorted { ($0.stat.mzxid, $0.path) < ($1.stat.mzxid, $1.path) }
         return Dictionary(nodes.map { ($0.path.lastComponent, $0.data) }) { _, newer in newer }

@@ -7,7 +7,7 @@ final class Latest<Value: Sendable>: Sendable {
         var value: Value
         /// The revision, incremented on each change.
         var number: UInt64 = 1
-        /// Set once there will be no more changes.
+        /// How the updates ended; nil while more changes are possible.
         var ending: Result<Void, ClientError>?
         var waiters: [UInt64: CheckedContinuation<Void, Never>] = [:]
         var lastWaiter: UInt64 = 0

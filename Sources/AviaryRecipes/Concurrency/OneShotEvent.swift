@@ -21,7 +21,7 @@ final class OneShotEvent: Sendable {
         for waiter in waiters.values { waiter.resume() }
     }
 
-    /// Returns when it is signaled, or the task is cancelled.
+    /// Returns when the event is signaled or the task is cancelled.
     func wait() async {
         let number = lastWaiter.wrappingAdd(1, ordering: .relaxed).newValue
         await withTaskCancellationHandler {
@@ -31,7 +31,7 @@ final class OneShotEvent: Sendable {
         }
     }
 
-    /// Returns when it is signaled, even if the task is cancelled.
+    /// Returns only when the event is signaled, ignoring cancellation.
     func waitIgnoringCancellation() async {
         let number = lastWaiter.wrappingAdd(1, ordering: .relaxed).newValue
         await withCheckedContinuation { wait($0, number, ignoresCancellation: true) }

@@ -18,7 +18,8 @@ func outcome<Value>(of work: () async throws -> Value) async -> Result<Value, an
     }
 }
 
-/// The result of whichever ends first. The other is cancelled.
+/// Runs both closures concurrently, returns the result of the first to finish, and cancels the
+/// other.
 func race<Value: Sendable>(
     _ one: @escaping @Sendable () async throws -> Value,
     against other: @escaping @Sendable () async throws -> Value

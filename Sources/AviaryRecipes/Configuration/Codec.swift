@@ -33,7 +33,7 @@ public struct Codec<Value: Sendable>: Sendable {
 }
 
 extension Codec where Value == [UInt8] {
-    /// The data itself.
+    /// A codec that passes the bytes through unchanged.
     public static var bytes: Codec { Codec(encode: { $0 }, decode: { $0 }) }
 }
 

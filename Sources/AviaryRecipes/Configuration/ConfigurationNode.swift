@@ -70,9 +70,9 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
         try await zk.setData(path, try codec.encode(value), version: version)
     }
 
-    /// The current value, then the newest one after each change; nil while there is none.
-    /// Unreadable values are logged and skipped, so that a typo does not stop running programs: ``load()``
-    /// reports the error.
+    /// The current value, then the newest one after each change; nil while the node does not exist.
+    /// Unreadable values are logged and skipped, so that a typo does not stop running programs:
+    /// ``load()`` reports the error.
     public var updates: Updates<Versioned?> {
         Updates { [self] in
             var copy = NodeCopy(zk, path)
@@ -94,7 +94,7 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
 }
 
 extension ConfigurationNode where Value == String {
-    /// A node with text.
+    /// Creates a configuration node whose value is text.
     public init(_ zk: ZooKeeper, at path: Path) {
         self.init(zk, at: path, codec: .text)
     }

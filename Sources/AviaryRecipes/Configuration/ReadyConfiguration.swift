@@ -10,7 +10,8 @@ public struct ReadyConfiguration: Sendable {
     /// A complete configuration.
     public struct Snapshot: Hashable, Sendable {
         public var entries: [String: [UInt8]]
-        /// The transaction that completed the configuration. A later one has a higher number.
+        /// The transaction that completed the configuration. A later configuration has a higher
+        /// zxid.
         public var zxid: Zxid
     }
 
@@ -45,7 +46,7 @@ public struct ReadyConfiguration: Sendable {
         return nil
     }
 
-    /// The configuration as soon as it is complete, then each newer one.
+    /// Yields the configuration as soon as it is complete, then each newer configuration.
     public var updates: Updates<Snapshot> {
         Updates { [self] in
             var copy = NodeCopy(zk, ready)
@@ -71,8 +72,10 @@ public struct ReadyConfiguration: Sendable {
     /// After an incomplete change there is no configuration until somebody publishes again.
     ///
     /// - Parameters:
-    ///   - entries: the data by name. A name with a slash, or that of `ready`, is an `.invalidArgument`.
-    ///   - holding: the node that proves the caller's leadership. Writing stops once it is gone.
+    ///   - entries: the data by name. A name that contains a slash or equals the `ready` node's
+    ///     name causes `.invalidArgument`.
+    ///   - holding: the node that proves the caller's leadership. Writing stops once that node is
+    ///     gone.
     /// - Throws: `.refused(.noNode)` with that node's path, or the client's error.
     public func publish(
         _ entries: [String: [UInt8]], holding: Path? = nil
@@ -134,8 +137,8 @@ public struct ReadyConfiguration: Sendable {
     }
 
     /// The first transaction increments the root's version, which fences off earlier publishers.
-    /// The middle ones are then pipelined, and the last one, which creates `ready`, is sent after
-    /// they have succeeded.
+    /// The middle transactions are then pipelined. The last transaction, which creates `ready`, is
+    /// sent after all the others have succeeded.
     private func write(
         _ steps: [Step], _ rootNode: NodeData, _ holding: Path?
     ) async throws(ClientError) {

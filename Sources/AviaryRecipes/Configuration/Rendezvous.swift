@@ -1,11 +1,11 @@
 public import AviaryClient
 
 /// A node for information that is not known yet, such as the address of a master that a scheduler
-/// has still to place. All participants know the path. The master fills in the information, the
+/// has not placed yet. All participants know the path. The master fills in the information, the
 /// workers wait for it, and deleting the node tells everyone that the job is over.
 ///
 /// Layout: one node, empty until it is filled. Writes: one to open, one to fill, one to close.
-/// Notifications: one for each of these and each reader.
+/// Notifications: one per write for each reader.
 public struct Rendezvous<Info: Sendable>: Sendable {
     public let path: Path
     private let zk: ZooKeeper
@@ -89,7 +89,8 @@ public struct Rendezvous<Info: Sendable>: Sendable {
         }
     }
 
-    /// Returns when the current rendezvous is closed, or there is none, which is the signal to clean up.
+    /// Returns when the current rendezvous is closed, or immediately if none is open. This is the
+    /// signal to clean up.
     public func untilClosed() async throws(ClientError) {
         try await zk.untilGone(path)
     }

@@ -24,7 +24,7 @@ public final class IDBlocks: Sendable {
     public func next() async throws -> Int64 {
         if let number = take() { return number }
         // One task fetches a block for all waiters. Lock a child path, because the counter locks
-        // its own.
+        // its own path.
         return try await counter.zk.exclusively(on: counter.path / "block") {
             while true {
                 if let number = take() { return number }

@@ -2,8 +2,8 @@ public import AviaryClient
 
 /// Lets only one of many processes run a task in each period, such as once a day.
 ///
-/// Layout: a node whose modification time shows when a process last passed. Writes: one for each
-/// period, and one for each process and period to read the leader's clock. Notifications: none.
+/// Layout: a node whose modification time shows when a process last passed. Writes: one per period,
+/// plus one per process and period to read the leader's clock. Notifications: none.
 public struct PeriodicGate: Sendable {
     public let path: Path
     private let zk: ZooKeeper
@@ -17,7 +17,7 @@ public struct PeriodicGate: Sendable {
 
     /// The result of an attempt.
     public enum Passage: Hashable, Sendable {
-        /// This process may do the work. No other passes for one period.
+        /// This process may do the work. No other process passes for one period.
         case passed
         /// Another process has passed. The value is the time until the gate opens again.
         case closed(Duration)

@@ -5,15 +5,15 @@ public import AviaryClient
 /// Layout: the node's data, in one of the forms of ``Encoding``. Writes: one for each change, more
 /// under contention. Notifications: one for each value that a reader of ``updates`` takes.
 public struct SharedCounter: Sendable {
-    /// The encoding of the number in the node. All processes must use the same one: four digits of
-    /// text are also a valid ``int32``.
+    /// The encoding of the number in the node. All processes must use the same encoding: four
+    /// digits of text are also a valid ``int32``.
     public enum Encoding: Sendable {
-        /// Eight bytes, as Curator's `DistributedAtomicLong`.
+        /// Eight bytes, as in Curator's `DistributedAtomicLong`.
         case int64
-        /// Four bytes, as Curator's `SharedCount` and `DistributedAtomicInteger`, and kazoo's
+        /// Four bytes, as in Curator's `SharedCount` and `DistributedAtomicInteger`, and kazoo's
         /// `Counter(support_curator=True)`: the form that Swift, Java and Python share.
         case int32
-        /// Decimal text, as kazoo's `Counter`.
+        /// Decimal text, as in kazoo's `Counter`.
         case text
     }
 

@@ -4,36 +4,35 @@ import AviaryClient
 public struct ServiceInstance: Hashable, Identifiable, Sendable {
     /// How long an instance remains registered.
     public enum Kind: String, Hashable, Sendable {
-        /// As long as its session lives.
+        /// The instance stays registered as long as its session lives.
         case dynamic = "DYNAMIC"
-        /// As ``dynamic``, with a number that the server appends to the node's name.
+        /// Like ``dynamic``, but the server appends a sequence number to the node's name.
         case dynamicSequential = "DYNAMIC_SEQUENTIAL"
-        /// Until a client removes it.
+        /// The instance stays registered until a client removes it.
         case `static` = "STATIC"
-        /// As ``static``.
+        /// The same as ``static``.
         case permanent = "PERMANENT"
 
         var isEphemeral: Bool { self == .dynamic || self == .dynamicSequential }
     }
 
     public var name: String
-    /// Use a new id for each registration: Curator's caches do not notice new data under an old
-    /// one.
+    /// Use a new id for each registration: Curator's caches do not notice new data under an old id.
     public var id: String
     public var address: String?
     public var port: Int32?
     public var sslPort: Int32?
     /// Arbitrary data. Java's typed clients expect `@class`, with a class name, as the first member
-    /// of an object; here it is ordinary text.
+    /// of an object; this library treats that member as ordinary text.
     public var payload: JSON?
-    /// Milliseconds since 1970; 0 before the registration.
+    /// The registration time in milliseconds since 1970; 0 before registration.
     public var registrationTime: Int64 = 0
     public var kind: Kind = .dynamic
     public var uriSpec: URISpec?
     /// Whether providers return this instance.
     public var isEnabled = true
 
-    /// - Parameter id: nil for a new one.
+    /// - Parameter id: nil generates a new id.
     public init(
         _ name: String, id: String? = nil, address: String? = nil, port: Int32? = nil,
         sslPort: Int32? = nil, payload: JSON? = nil
@@ -80,7 +79,7 @@ public struct ServiceInstance: Hashable, Identifiable, Sendable {
         }
     }
 
-    /// The address that ``uriSpec`` describes, or nil without one.
+    /// The address that ``uriSpec`` describes, or nil if there is no template.
     public var uri: String? {
         uriSpec?.parts.map { part in
             part.isVariable ? variable(part.value) ?? "{\(part.value)}" : part.value
@@ -142,7 +141,7 @@ extension ServiceInstance {
         isEnabled = json["enabled"] != false
     }
 
-    /// A member is missing or has another type.
+    /// A member is missing or has the wrong type.
     public struct Unreadable: Error, Hashable, CustomStringConvertible {
         public let member: String
 

@@ -39,7 +39,7 @@ public final class ServiceProvider: Sendable {
         return candidates[Int(turn % UInt64(candidates.count))]
     }
 
-    /// The current instances, then those after each change.
+    /// Yields the current instances, then the updated instances after each change.
     public var updates: Updates<ServiceInstances> {
         Updates { [cache] in
             var updates = cache.updates.makeAsyncIterator()

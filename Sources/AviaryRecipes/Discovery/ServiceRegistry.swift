@@ -48,7 +48,8 @@ public struct ServiceRegistry: Sendable {
         let node: PersistentNode
         let time: Int64
 
-        /// Changes the payload or disables the instance, for example. Name and id stay.
+        /// Updates the registered instance, for example to change its payload or disable it. The
+        /// name and id do not change.
         public func update(_ instance: ServiceInstance) async throws(ClientError) {
             var instance = instance
             instance.registrationTime = time

@@ -18,7 +18,7 @@ public struct MemberGroup: Sendable {
         public let data: [UInt8]
         public let node: Path
         public let session: SessionID
-        /// The zxid at which it joined.
+        /// The zxid at which the member joined.
         public let joined: Zxid
 
         /// The data as UTF-8, with U+FFFD for invalid bytes.
@@ -41,11 +41,12 @@ public struct MemberGroup: Sendable {
 
     /// Joins, runs `body`, and leaves, even in a cancelled task.
     ///
-    /// The membership belongs to one session. When that ends, `body` is cancelled; start again with
-    /// another session. Within a session the node is created again if somebody deletes it.
+    /// The membership belongs to one session. When the session ends, `body` is cancelled; start
+    /// again with another session. Within a session the node is created again if somebody deletes
+    /// it.
     ///
     /// - Parameters:
-    ///   - id: nil for one that the server numbers: `member-0000000007`.
+    ///   - id: nil lets the server assign a sequential id, such as `member-0000000007`.
     ///   - data: information for others, such as an address.
     ///   - whenTaken: whether to wait while another member has the id, as after a quick restart.
     ///   - body: receives the member's node, to change its data.
@@ -60,7 +61,7 @@ public struct MemberGroup: Sendable {
             isSequential: isSequential, whenTaken: whenTaken, parents: parents, body)
     }
 
-    /// The same with text as data.
+    /// Joins with text as the member's data, runs `body`, and leaves.
     public func withMembership<Result: Sendable>(
         _ id: String? = nil, _ text: String, whenTaken: PersistentNode.WhenTaken = .fail,
         @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
@@ -74,7 +75,7 @@ public struct MemberGroup: Sendable {
         Self.members(try await zk.readNodes(try await zk.childPaths(of: [path])), names)
     }
 
-    /// The current members, then those after each change.
+    /// Yields the current members, then the updated members after each change.
     public var changes: Updates<[Member]> {
         Updates { [zk, path, names] in
             var copy = TreeCopy(zk, path, .children)

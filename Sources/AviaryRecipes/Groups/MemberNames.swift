@@ -2,11 +2,12 @@ import AviaryClient
 
 /// The names of the members' nodes.
 public enum MemberNames: Sendable {
-    /// `<id>`, as Curator's `GroupMember`. The data is the member's own.
+    /// `<id>`, as in Curator's `GroupMember`. The data is the member's own.
     case id
-    /// `<hex>-<id>`, as kazoo's `ShallowParty`. The data is the member's own; kazoo leaves it empty.
+    /// `<hex>-<id>`, as in kazoo's `ShallowParty`. The data is the member's own; kazoo leaves it
+    /// empty.
     case shallowParty
-    /// `<hex>__party__`, as kazoo's `Party`. The data is the id, so members cannot have data of
+    /// `<hex>__party__`, as in kazoo's `Party`. The data is the id, so members cannot have data of
     /// their own.
     case party
 
@@ -22,7 +23,7 @@ public enum MemberNames: Sendable {
         }
     }
 
-    /// Nil if the node is not a member.
+    /// The member id that a node represents; nil if the node is not a member.
     func id(of node: CachedNode) -> String? {
         let name = node.path.lastComponent
         return switch self {
@@ -37,7 +38,7 @@ public enum MemberNames: Sendable {
 }
 
 extension String {
-    /// Without the `_c_<id>-` prefix of a protected create.
+    /// The name without the `_c_<id>-` prefix of a protected create.
     var withoutProtection: String {
         let length = 3 + 36 + 1
         guard hasPrefix("_c_"), utf8.count > length, utf8.dropFirst(length - 1).first == 0x2d else {

@@ -4,8 +4,8 @@ import Synchronization
 /// An ephemeral node that exists while a closure runs: if somebody deletes it, this session creates
 /// it again.
 ///
-/// Layout: the node itself, ephemeral, as Curator's `PersistentNode`. Writes: one to create it, one
-/// to delete it. Notifications: one for each change of the node.
+/// Layout: the node itself, ephemeral, as in Curator's `PersistentNode`. Writes: one to create it,
+/// one to delete it. Notifications: one for each change of the node.
 public final class PersistentNode: Sendable {
     private struct State {
         var data: [UInt8]

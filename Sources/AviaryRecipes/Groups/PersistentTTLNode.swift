@@ -3,9 +3,9 @@ public import AviaryClient
 /// A node that outlives its owner for some time, for state that a quick restart should find again.
 ///
 /// Layout, as with Curator's `PersistentTtlNode`: the node with the data, and a child `touch` that
-/// is refreshed in its place. Both have the TTL. Writes: two, and one for each half of that time.
-/// Notifications: none; clients that watch the node see only changes to its data. Servers need
-/// `extendedTypesEnabled`.
+/// is refreshed instead of the node itself. Both have the TTL. Writes: two initially, then one
+/// every half TTL. Notifications: none; clients that watch the node see only changes to its data.
+/// Servers need `extendedTypesEnabled`.
 public struct PersistentTTLNode: Sendable {
     public let path: Path
     private let zk: ZooKeeper

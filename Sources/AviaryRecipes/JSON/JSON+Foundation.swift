@@ -15,7 +15,8 @@ extension JSON {
         }
     }
 
-    /// Nil for other types, and for the forms that these types decode themselves.
+    /// Converts the JSON to one of these Foundation types. Returns nil for other types, and for the
+    /// forms that the types decode themselves.
     func foundationValue(of type: Any.Type) -> Any? {
         switch self {
         case .string(let text) where type == URL.self: URL(string: text)

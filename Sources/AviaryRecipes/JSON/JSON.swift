@@ -43,7 +43,7 @@ public enum JSON: Hashable, Sendable {
         if case .string(let text) = self { text } else { nil }
     }
 
-    /// The whole number, or nil if this is not one or does not fit the type.
+    /// The value as an integer; nil if it is not an integer or does not fit the type.
     public func integer<Integer: FixedWidthInteger>(
         as type: Integer.Type = Integer.self
     ) -> Integer? {

@@ -14,10 +14,10 @@ public struct LeaderLatch: Sendable {
     /// The Curator or kazoo recipe to interoperate with. Use one layout per path: different layouts
     /// do not exclude each other.
     public enum Layout: Sendable {
-        /// `LeaderLatch`.
+        /// Curator's `LeaderLatch`.
         case latch
-        /// `LeaderSelector`, which is a mutex, so ``Lock`` and `InterProcessMutex` on this path
-        /// compete too.
+        /// Curator's `LeaderSelector`, which is a mutex, so ``Lock`` and `InterProcessMutex` on
+        /// this path compete too.
         case selector
         /// kazoo's `Election`.
         case kazoo
@@ -39,8 +39,8 @@ public struct LeaderLatch: Sendable {
             options)
     }
 
-    /// Waits for leadership, runs `body` while this process leads, and resigns. Another call joins
-    /// the end of the queue.
+    /// Waits for leadership, runs `body` while this process leads, and resigns. Calling the method
+    /// again joins the end of the queue.
     ///
     /// `body` is cancelled if leadership is lost, or cannot be confirmed in time, before another
     /// process leads.
@@ -63,10 +63,10 @@ public struct LeaderLatch: Sendable {
         try await queue.zk.contenders(at: path)
     }
 
-    /// The current leader, then each new one; nil while there is none. Processes that do not take
-    /// part can use it too.
+    /// The current leader, then each new leader; nil while there is no leader. Processes that do
+    /// not take part in the election can use this sequence too.
     ///
-    /// It only watches the leader's node, or the path while there is none.
+    /// It watches only the leader's node, or the latch's path while there is no leader.
     public var leaders: Updates<Contender?> {
         Updates { [zk = queue.zk, path] in
             var search = LeaderSearch(zk: zk, path: path)
@@ -87,7 +87,8 @@ private struct LeaderSearch {
         self.path = path
     }
 
-    /// Nil when the task is cancelled or the session closed.
+    /// Returns the next leader, or `.some(nil)` if there is no leader. Returns nil when the task is
+    /// cancelled or the session is closed.
     mutating func next() async throws -> Contender?? {
         while true {
             if let last {

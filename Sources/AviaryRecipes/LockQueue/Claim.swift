@@ -5,7 +5,7 @@ enum Claim: Sendable {
     case mutex
     case write
     case read
-    /// As Curator's `LeaderLatch`.
+    /// Leadership, with the node name that Curator's `LeaderLatch` uses.
     case latch
     /// A semaphore lease.
     case lease
@@ -40,7 +40,7 @@ enum Claim: Sendable {
 struct ContenderName: Hashable, Sendable {
     private enum Kind {
         case mutex
-        /// May downgrade, leaving a reader's node with the same number.
+        /// A writer may downgrade, which leaves a reader's node with the same sequence number.
         case writer
         case reader
     }
@@ -59,7 +59,7 @@ struct ContenderName: Hashable, Sendable {
         ("__WRIT__", .writer), ("__rlock__", .reader), ("__READ__", .reader),
     ]
 
-    /// Nil for a name that no known recipe writes.
+    /// Parses a node name. Returns nil if no known recipe writes such a name.
     init?(_ name: String) {
         let digits = name.utf8.reversed().prefix { (0x30...0x39).contains($0) }.count
         let start = name.utf8.index(name.endIndex, offsetBy: -digits)

@@ -2,7 +2,7 @@ public import AviaryClient
 
 /// A client that holds or waits for a lock or leadership.
 public struct Contender: Hashable, Identifiable, Sendable {
-    /// The client's node. Deleting it takes away its lock or its place in line.
+    /// The client's node. Deleting the node takes away the client's lock or its place in the queue.
     public let node: Path
     /// The client's description of itself: ``LockOptions/data``, or a leader's id.
     public let text: String

@@ -2,12 +2,12 @@ public import AviaryClient
 
 /// Proof that a lock, leadership or a lease is held.
 ///
-/// It is confirmed through the ensemble's leader every sixth of the session timeout. Half a timeout
-/// after the last confirmation the body is cancelled, which leaves it at least a quarter of the
-/// timeout to stop before another client can hold the lock.
+/// The grant is confirmed through the ensemble's leader every sixth of the session timeout. Half a
+/// timeout after the last confirmation the body is cancelled, which gives the body at least a
+/// quarter of the timeout to stop before another client can hold the lock.
 ///
 /// A paused process can resume work before any timer fires. If two writes must never overlap, the
-/// resource itself has to reject the stale one: see ``token`` and ``fence(_:)``.
+/// resource itself has to reject the stale write: see ``token`` and ``fence(_:)``.
 public struct Grant: Sendable {
     let hold: Hold
 
@@ -19,12 +19,13 @@ public struct Grant: Sendable {
     /// The node that represents the lock. Operators delete it to break the lock.
     public var node: Path { hold.nodes[0].path }
 
-    /// Whether it is still held, judged by the time since the last confirmation. Sends no request.
+    /// Whether the grant is still held, judged by the time since the last confirmation. Sends no
+    /// request.
     public var isValid: Bool { hold.isValid && !hold.zk.isClosing }
 
     /// Call this before each side effect. Sends no request.
     ///
-    /// - Throws: ``RecipeError/lockLost(_:)`` if it is no longer held.
+    /// - Throws: ``RecipeError/lockLost(_:)`` if the grant is no longer held.
     public func check() throws(RecipeError) {
         guard isValid else { throw .lockLost(hold.loss) }
     }
@@ -36,6 +37,6 @@ public struct Grant: Sendable {
     }
 
     /// Yields when another client asks for the lock, as Curator does by writing `__REVOKE__` to the
-    /// node. If you do not read it, nothing happens.
+    /// node. The request has no effect unless you consume this stream.
     public var revocations: AsyncStream<Void> { hold.revocations }
 }

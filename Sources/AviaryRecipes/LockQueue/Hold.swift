@@ -13,7 +13,8 @@ final class Hold: Sendable {
     private struct State {
         var confirmed: ContinuousClock.Instant
         var isLost = false
-        /// Why the hold was lost; nil also if it was not confirmed in time.
+        /// Why the hold was lost. Also nil if the hold was lost because it was not confirmed in
+        /// time.
         var loss: ClientError?
         var isRevoked = false
         var revocations: [AsyncStream<Void>.Continuation] = []
@@ -99,7 +100,7 @@ extension Hold {
         _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
         try Task.checkCancellation()
-        // The granting reply may have been delayed past the session's expiry.
+        // The reply that granted the lock may have been delayed until after the session expired.
         if !isValid { throw RecipeError.lockLost(loss) }
         let isCounted = enter()
         precondition(isCounted, "a hold is over only when its work is")
@@ -132,7 +133,7 @@ extension Hold {
     /// Runs a body registered with `enter`, and cancels it if the hold is lost.
     ///
     /// `isWatched`: whether `keep` already enforces the confirmation deadline. A reentrant body may
-    /// outlive it, and so needs its own timer.
+    /// outlive `keep`, and so needs its own timer.
     ///
     /// - Throws: ``RecipeError/lockLost(_:)`` once the body has ended, or what the body throws.
     func run<Result: Sendable>(

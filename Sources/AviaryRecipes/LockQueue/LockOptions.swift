@@ -4,9 +4,10 @@ public import AviaryClient
 public struct LockOptions: Sendable {
     /// What happens to a body when its session's connection is lost.
     public enum Suspension: Sendable {
-        /// It continues as long as the lock can be confirmed in time, across reconnects.
+        /// The body continues as long as the lock can be confirmed in time, across reconnects.
         case goOn
-        /// It is cancelled, as with Curator's latch: the lock is lost whenever a server restarts.
+        /// The body is cancelled, as with Curator's latch: the lock is lost whenever a server
+        /// restarts.
         case cancel
     }
 
@@ -15,7 +16,7 @@ public struct LockOptions: Sendable {
     public var whenSuspended: Suspension
     /// What others see of this client; nil for the host's name and the process id.
     public var data: String?
-    /// The ACL of the lock's nodes, and of the parents that it creates.
+    /// The ACL of the lock's nodes, and of the parents that the lock creates.
     public var acl: [ACL]
 
     public init(
@@ -33,11 +34,12 @@ public struct LockOptions: Sendable {
 ///
 /// Every layout waits for nodes with any of the known names.
 public enum LockLayout: Sendable {
-    /// Curator, go-zookeeper, ZooKeeper's own lock in C, and kazoo with a one-line subclass.
+    /// Compatible with Curator, go-zookeeper, ZooKeeper's own C lock, and kazoo (with a one-line
+    /// subclass).
     case curator
-    /// kazoo and go-zookeeper.
+    /// Compatible with kazoo and go-zookeeper.
     case kazoo
-    /// All of those clients, unmodified, by creating two nodes. Curator and kazoo still do not
-    /// exclude each other.
+    /// Creates two nodes, and so is compatible with all the clients of the other layouts,
+    /// unmodified. Curator and kazoo still do not exclude each other.
     case both
 }

@@ -29,7 +29,7 @@ extension LockQueue {
             if case .failure(RecipeError.timedOut) = result { hasTimedOut = true }
             return try result.get()
         } finally: {
-            // If an inner lock timed out, releasing this one must not delay that error.
+            // If an inner lock timed out, releasing this outer lock must not delay that error.
             try await zk.within(hasTimedOut ? .nanoseconds(1) : nil) { _ in try await leave(ticket)
             }
         }

@@ -3,13 +3,14 @@ import Synchronization
 
 /// Waits until the lock may be available.
 ///
-/// - Returns: true if it certainly is, provided that the caller's nodes still exist.
+/// - Returns: true if the lock is certainly available, provided that the caller's nodes still
+///   exist.
 typealias Obstacle = @Sendable () async throws -> Bool
 
 /// The holders and waiters under a path, ordered by sequence number.
 ///
 /// Each waiter watches its nearest conflicting predecessor, and lists the children again when that
-/// node is deleted, because its owner may only have stopped waiting. A waiter whose only
+/// node is deleted, because the predecessor may merely have stopped waiting. A waiter whose only
 /// predecessor was the holder can skip the listing.
 struct LockQueue: Sendable {
     let zk: ZooKeeper
@@ -191,7 +192,8 @@ extension LockQueue {
         }
     }
 
-    /// - Returns: the nearest conflicting predecessor, and whether its deletion leaves none.
+    /// - Returns: the nearest conflicting predecessor, and whether its deletion leaves no
+    ///   conflicting predecessor.
     private func nearest(
         among names: [String], before own: [String]
     ) -> (ContenderName, isLast: Bool)? {

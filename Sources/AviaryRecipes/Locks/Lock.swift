@@ -1,6 +1,6 @@
 public import AviaryClient
 
-/// A mutex for Swift, Java and Python, with one holder at a time, in the order of the requests.
+/// A mutex for Swift, Java and Python, with one holder at a time, granted in request order.
 ///
 /// ```swift
 /// try await Lock(zk, at: "/locks/report").withLock { grant in
@@ -27,10 +27,11 @@ public struct Lock: Sendable {
     ///
     /// `body` is cancelled if the lock is lost, or cannot be confirmed in time. The method returns
     /// or throws after `body` has ended and the lock's node is deleted or its session has ended,
-    /// even in a cancelled task. Only a timeout does not wait for an unreachable server.
+    /// even in a cancelled task. The exception is a timeout, after which the method does not wait
+    /// for an unreachable server.
     ///
     /// - Parameters:
-    ///   - timeout: the limit for the wait, not for `body`. With zero it takes the lock only if it
+    ///   - timeout: the limit for the wait, not for `body`. With zero, the lock is taken only if it
     ///     is free.
     ///   - body: receives the proof that the lock is held.
     /// - Throws: ``RecipeError/timedOut``, ``RecipeError/lockLost(_:)``,

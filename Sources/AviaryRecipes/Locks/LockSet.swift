@@ -2,8 +2,8 @@ public import AviaryClient
 
 /// Several locks at once, all or none.
 ///
-/// They are taken in the order of their paths, so that two sets with common locks never deadlock.
-/// See <doc:Locks>.
+/// The locks are acquired in path order, so that two overlapping sets never deadlock. See
+/// <doc:Locks>.
 public struct LockSet: Sendable {
     /// The paths, in the order in which they are locked.
     public let paths: [Path]
@@ -20,7 +20,7 @@ public struct LockSet: Sendable {
     /// Runs `body` while all locks are held, and cancels it if one of them is lost.
     ///
     /// - Parameters:
-    ///   - timeout: the limit for getting all of them.
+    ///   - timeout: the limit for acquiring all the locks.
     ///   - body: receives a grant for each path.
     /// - Throws: the errors of ``Lock/withLock(timeout:_:)``. In that case, no lock is held.
     public func withLocks<Result: Sendable>(

@@ -1,9 +1,9 @@
 public import AviaryClient
 
-/// A lock for any number of readers or a single writer, in the order of the requests.
+/// A lock for any number of readers or a single writer, granted in request order.
 ///
 /// Readers do not overtake a waiting writer. A writer may also read. A reader cannot become a
-/// writer: two that tried would deadlock.
+/// writer: two readers that tried would deadlock.
 ///
 /// <doc:Locks> describes its nodes, its writes, and the clients that it excludes.
 public struct ReadWriteLock: Sendable {
@@ -19,8 +19,8 @@ public struct ReadWriteLock: Sendable {
         writers = LockQueue(zk, path, .write, layout, options)
     }
 
-    /// Runs `body` together with other readers. Timeouts, cancellation and errors are those of
-    /// ``Lock/withLock(timeout:_:)``.
+    /// Runs `body` together with other readers. Timeouts, cancellation and errors are the same as
+    /// for ``Lock/withLock(timeout:_:)``.
     ///
     /// Readers' tokens are unordered among themselves. Compare them with the highest writer token,
     /// and do not store them.
@@ -31,7 +31,7 @@ public struct ReadWriteLock: Sendable {
         try await readers.hold(timeout, body)
     }
 
-    /// Runs `body` exclusively. Timeouts, cancellation and errors are those of
+    /// Runs `body` exclusively. Timeouts, cancellation and errors are the same as for
     /// ``Lock/withLock(timeout:_:)``.
     ///
     /// - Throws: also `.invalidArgument`, immediately, if called while holding the read lock.

@@ -9,7 +9,8 @@ public struct Semaphore: Sendable {
     /// limit wins.
     public enum Limit: Sendable {
         case fixed(Int)
-        /// The contents of a node, as Curator's `SharedCount` writes it: four bytes, big-endian.
+        /// A limit stored in a node, in the format of Curator's `SharedCount`: four bytes,
+        /// big-endian.
         case shared(Path)
     }
 
@@ -30,7 +31,7 @@ public struct Semaphore: Sendable {
     }
 
     /// Waits for a lease, runs `body` while it is held, and releases it. Timeouts, cancellation and
-    /// errors are those of ``Lock/withLock(timeout:_:)``.
+    /// errors are the same as for ``Lock/withLock(timeout:_:)``.
     ///
     /// Tokens are unordered among concurrent holders.
     ///
@@ -42,7 +43,8 @@ public struct Semaphore: Sendable {
     ) async throws -> Result {
         let ticket = try await zk.within(timeout) { mayBlock in
             try await refuseOtherRecipes()
-            // The inner lock keeps waiters in order, so that only the first one watches the leases.
+            // The inner lock keeps waiters in order, so that only the first waiter watches the
+            // leases.
             let turn = try await takeTurn(mayBlock: mayBlock)
             let lease = await outcome {
                 try await leases.take(mayBlock: mayBlock) { names, _ in
@@ -76,8 +78,8 @@ public struct Semaphore: Sendable {
         return all
     }
 
-    /// Takes the inner lock. Even a non-blocking call waits for it while leases are free, because
-    /// its holders then release it quickly.
+    /// Takes the inner lock. While leases are free, even a non-blocking call waits for the inner
+    /// lock, because its holders then release it quickly.
     private func takeTurn(mayBlock: Bool) async throws -> Ticket {
         try await turns.take(mayBlock: true) { names, own in
             guard let wait = turns.predecessor(among: names, of: own) else { return nil }
@@ -97,7 +99,7 @@ public struct Semaphore: Sendable {
     }
 
     /// kazoo's semaphore keeps its leases directly under the path, so neither implementation would
-    /// count the other's.
+    /// count the other's leases.
     private func refuseOtherRecipes() async throws {
         let names = try await zk.readIfExists(.getChildren(path)) ?? []
         if let stranger = names.first(where: { $0 != "locks" && $0 != "leases" }) {

@@ -1,13 +1,13 @@
 /// Two properties that refer to each other, such as a network's ports and a port's network. An
-/// ``ObjectStore`` updates one when the other changes.
+/// ``ObjectStore`` updates each property when the other changes.
 public struct ObjectBinding: Sendable {
-    /// What happens to the objects that a deleted one refers to.
+    /// What happens to the objects that a deleted object refers to.
     public enum OnDelete: Hashable, Sendable {
-        /// Their references to it are removed.
+        /// Their references to the deleted object are removed.
         case clear
-        /// They are deleted as well.
+        /// The referenced objects are deleted as well.
         case cascade
-        /// The object cannot be deleted while there are any.
+        /// The object cannot be deleted while it refers to other objects.
         case refuse
     }
 

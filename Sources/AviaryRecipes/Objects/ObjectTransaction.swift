@@ -2,14 +2,15 @@ import AviaryClient
 
 /// Changes that are applied together. Create it with ``ObjectStore/transaction(attempts:_:)``.
 ///
-/// It sees its own changes. Everything that it has read must be unchanged when it is applied.
+/// A transaction sees its own changes. It commits only if everything that it has read is still
+/// unchanged.
 public final class ObjectTransaction {
     private struct Entry {
         var type: any StoredObject.Type
         var id: String
         /// The node's version; nil if it did not exist.
         var version: Int32?
-        /// Nil if the object does not exist or was deleted.
+        /// The object's current value; nil if it does not exist or was deleted.
         var object: (any StoredObject)?
         var isChanged = false
     }
@@ -31,7 +32,7 @@ public final class ObjectTransaction {
         return object
     }
 
-    /// - Throws: ``ObjectStoreError/exists(type:id:)``, or as ``update(_:)``.
+    /// - Throws: ``ObjectStoreError/exists(type:id:)``, or the errors of ``update(_:)``.
     public func create<Object: StoredObject>(_ object: Object) async throws {
         let id = object.id.description
         _ = try (store.root / Object.typeName).child(validating: id)
@@ -41,8 +42,9 @@ public final class ObjectTransaction {
         try await put(object, id, replacing: nil)
     }
 
-    /// - Throws: ``ObjectStoreError/missing(type:id:)``, also for an object that it refers to;
-    ///   ``ObjectStoreError/taken(type:id:)`` if that belongs to another.
+    /// - Throws: ``ObjectStoreError/missing(type:id:)``, also if a referenced object is missing;
+    ///   ``ObjectStoreError/taken(type:id:)`` if a referenced object already belongs to another
+    ///   object.
     public func update<Object: StoredObject>(_ object: Object) async throws {
         let id = object.id.description
         guard let old = try await find(Object.self, id) else {

@@ -15,9 +15,9 @@ public enum ObjectStoreError: Error, Hashable {
     /// The object does not exist.
     case missing(type: String, id: String)
     case exists(type: String, id: String)
-    /// Another object still refers to the one to be deleted.
+    /// Another object still refers to the object to be deleted.
     case inUse(type: String, id: String)
-    /// The object belongs to another one, which would have to release it first.
+    /// The object belongs to another object, which must release it first.
     case taken(type: String, id: String)
     /// Other clients changed the same objects during every attempt.
     case conflict

@@ -1,8 +1,9 @@
 public import AviaryClient
 
 extension DistributedQueue {
-    /// Runs `body` with the first item, or waits for one. The item leaves the queue when `body`
-    /// returns. If this process fails before, or `body` throws, another one gets it.
+    /// Runs `body` with the first item, waiting for an item if the queue is empty. The item leaves
+    /// the queue when `body` returns. If this process fails before then, or `body` throws, another
+    /// consumer gets the item.
     ///
     /// ```swift
     /// let letters = DistributedQueue(zk, at: "/letters")

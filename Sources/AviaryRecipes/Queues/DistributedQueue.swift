@@ -1,11 +1,11 @@
 public import AviaryClient
 import Synchronization
 
-/// A queue to which many processes add items. One process takes each of them, the oldest first.
+/// A queue to which many processes add items. Each item is taken by one process, oldest first.
 ///
 /// An item may appear twice if the connection was lost while it was being added. Where that
-/// matters, include an id. ZooKeeper keeps all items in memory, and each new one wakes all waiting
-/// clients, so use it for a few thousand items, not for a stream of messages.
+/// matters, include an id. ZooKeeper keeps all items in memory, and each new item wakes all waiting
+/// clients, so use the queue for a few thousand items, not for a stream of messages.
 ///
 /// Layout: ``QueueLayout``. Writes: one to add an item, one to take it; with
 /// ``withNext(takenAt:_:)`` two to take it. Notifications: one for each item and each waiting
@@ -31,9 +31,10 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
         self.parents = parents
     }
 
-    /// Adds an item after all others, or after those of its priority.
+    /// Adds an item at the end of the queue, or after the other items with the same priority.
     ///
-    /// - Parameter priority: the lowest comes first. Either all items of a queue have one, or none.
+    /// - Parameter priority: the lowest comes first. Either all items of a queue have a priority,
+    ///   or none has.
     public func put(_ item: Item, priority: Int32? = nil) async throws {
         let data = layout.frame([try codec.encode(item)])
         let name = path / layout.name(priority: priority)
@@ -44,8 +45,8 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
         }
     }
 
-    /// Takes the first item, or waits for one. It is removed at once: if this process fails before
-    /// it has finished, no other gets the item. See ``withNext(takenAt:_:)``.
+    /// Takes the first item, or waits for one. The item is removed at once: if this process fails
+    /// while handling it, no other consumer gets it. See ``withNext(takenAt:_:)``.
     ///
     /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection was lost and the item may
     ///   have been removed.
@@ -80,11 +81,12 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
     struct Found {
         var item: Item
         var node: CachedNode
-        /// Nil if it was the node's only item.
+        /// The node's data without this item; nil if this was the node's only item.
         var rest: [UInt8]?
     }
 
-    /// Nil if the node cannot be decoded. It stays where it is.
+    /// Decodes the first item of a node. Returns nil if the node cannot be decoded, in which case
+    /// the node stays in the queue.
     func decode(_ node: CachedNode) -> Found? {
         guard let items = layout.items(in: node.data), let item = try? codec.decode(items[0]) else {
             return nil
@@ -134,7 +136,8 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
         }
     }
 
-    /// Nil if others have taken all items of the node.
+    /// Takes an item from the node. Returns nil if other consumers have taken all of the node's
+    /// items.
     private func take(_ first: Found) async throws -> Item? {
         var next: Found? = first
         while let found = next {
@@ -164,7 +167,7 @@ public struct DistributedQueue<Item: Sendable>: Sendable {
             } catch {
                 if error.refusal == .noNode || error.refusal == .badVersion { return false }
                 // If the node is unchanged after a sync, the lost request did not and will not
-                // remove it.
+                // remove the item.
                 if error.outcome == .unknown {
                     guard error.code == .connectionLost,
                         case .success(found.node.stat) = await outcome(of: {

@@ -1,15 +1,16 @@
 import AviaryClient
 import DequeModule
 
-/// The sorted items of a queue at its last listing, so that a consumer need not list them for each one.
+/// The sorted items of a queue at its last listing, so that a consumer need not list the children
+/// for every item.
 struct QueueBacklog: Sendable {
-    /// Reading one item that is gone costs about as much as listing this many.
+    /// Reading one item that is gone costs about as much as listing this many names.
     private static let namesPerRead = 100
 
     private(set) var items: Deque<Path> = []
     /// The parent's stat at the listing.
     private(set) var listed: Stat?
-    /// Whether items have priorities, so that a newer one can sort before these.
+    /// Whether items have priorities, so that a newer item can sort before the listed items.
     private(set) var hasPriorities = false
 
     /// How many items may turn out to be gone before a new listing is cheaper.

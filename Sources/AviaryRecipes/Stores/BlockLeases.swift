@@ -2,8 +2,8 @@ public import AviaryClient
 
 /// Numbered blocks of a scarce resource, such as ranges of ports, each leased by one session.
 ///
-/// Unused blocks are leased first, in no particular order, then the one that has been free for the
-/// longest time, so that leftovers of its previous use have time to expire.
+/// Unused blocks are leased first, in no particular order, then the block that has been free for
+/// the longest time, so that leftovers of its previous use have time to expire.
 ///
 /// A lease ends with the session, without a notification. A process that must stop in time takes
 /// blocks within an ``ExclusiveClaim`` of the same session: while its ``Grant`` is valid, the
@@ -12,7 +12,7 @@ public import AviaryClient
 /// Layout, as in MidoNet: `<path>/<block>`, persistent, and below it `taken` while it is leased.
 /// Writes: one to take a block, two for a new one, one to return it. Notifications: none.
 public struct BlockLeases: Sendable {
-    /// A block that belongs to this session until it returns it or ends.
+    /// A block that belongs to this session until the block is released or the session ends.
     public struct Lease: Hashable, Sendable {
         public let block: Int
         /// The node of the lease. Deleting it frees the block.
@@ -71,10 +71,10 @@ public struct BlockLeases: Sendable {
         return oldest.0
     }
 
-    /// Removes all blocks, and the order in which they were used, if none is leased. Call it in a
-    /// ``PeriodicGate``, so that nodes of unused addresses do not accumulate.
+    /// Removes all blocks, and the order in which they were used, if no block is leased. Call this
+    /// method in a ``PeriodicGate``, so that nodes of unused addresses do not accumulate.
     ///
-    /// - Returns: whether they were removed.
+    /// - Returns: whether the blocks were removed.
     public func removeIfUnused() async throws -> Bool {
         var multi = Multi()
         for block in try await zk.childPaths(of: [path]) { multi.delete(block) }

@@ -3,8 +3,8 @@ public import AviaryClient
 /// A resource with one owner at a time, the first to claim it: which of many controllers is
 /// responsible for a switch, for example.
 ///
-/// It is a lock that wakes all waiting clients when it becomes free, and whose single node names
-/// the owner. If many clients wait for one resource, use a ``Lock``.
+/// The claim is a lock that wakes all waiting clients when it becomes free, and whose single node
+/// names the owner. If many clients wait for one resource, use a ``Lock``.
 ///
 /// Layout: one ephemeral node, with the owner's data. Writes: two for each owner. Notifications:
 /// one for each waiting client, whenever the owner changes.
@@ -17,7 +17,7 @@ public struct ExclusiveClaim: Sendable {
         self.path = path
     }
 
-    /// Waits until the resource is free, runs `body`, and releases it.
+    /// Waits until the resource is free, runs `body`, and releases the resource.
     ///
     /// - Parameters:
     ///   - data: what others see of the owner.
@@ -33,7 +33,7 @@ public struct ExclusiveClaim: Sendable {
         return try await zk.whileHolding(node, body) { _ in try await zk.release(node) }
     }
 
-    /// The current owner's data, then that of each new owner; nil while there is none.
+    /// The current owner's data, then each new owner's data; nil while there is no owner.
     public var owners: Updates<String?> {
         Updates { [zk, path] in
             var copy = NodeCopy(zk, path)

@@ -8,10 +8,11 @@ struct MapEntry<Key: MapText, Value: MapText>: Hashable, Sendable {
     let number: Int32
 
     static var persistentNumber: String { "\(Int32.max)" }
-    /// The highest number for a learned entry, leaving a margin below that of persistent entries.
+    /// The highest number for a learned entry, leaving a margin below the number used by persistent
+    /// entries.
     private static var lastNumber: Int32 { .max - (1 << 20) }
 
-    /// Nil if the name is not a valid entry.
+    /// Parses a node name. Returns nil if the name is not a valid entry.
     init?(_ name: String) {
         let parts = name.unicodeScalars.split(separator: ",", omittingEmptySubsequences: false).map(
             String.init)
@@ -71,7 +72,7 @@ struct MapRows<Key: MapText, Value: MapText>: Sendable {
         rows[key]?.lazy.filter(\.isLearned).max { $0.number < $1.number }
     }
 
-    /// The newest learned value, or else the persistent one. Concurrent writers can leave several
+    /// The newest learned value, or else the persistent value. Concurrent writers can leave several
     /// persistent entries, so the choice must be deterministic.
     func value(of key: Key) -> Value? {
         (newest(of: key) ?? rows[key]?.max { $0.name < $1.name })?.value

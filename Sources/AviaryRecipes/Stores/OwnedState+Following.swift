@@ -7,7 +7,8 @@ extension OwnedState {
     ///
     /// - Parameters:
     ///   - key: a key with a single value.
-    ///   - binding: the node that names the namespace. Without it there is no state.
+    ///   - binding: the node that names the namespace. If this node does not exist, there is no
+    ///     state.
     ///   - namespace: derives the namespace from the node's text; nil for none.
     public func updates(
         _ key: StateKey, of type: String, _ id: String, boundBy binding: Path,
@@ -39,10 +40,10 @@ private struct FollowedCopy {
         self.binding = NodeCopy(zk, binding)
     }
 
-    /// Nil if the target does not exist or the binding names none.
+    /// The target node; nil if it does not exist or the binding names no target.
     var node: CachedNode? { target?.node }
 
-    /// As ``NodeCopy/next()``.
+    /// Behaves like ``NodeCopy/next()``.
     mutating func next() async throws -> Bool {
         if !isRead {
             isRead = true

@@ -64,7 +64,7 @@ public struct OwnedState: Sendable {
 
     /// Sets or changes the state of an object.
     ///
-    /// - Throws: ``RecipeError/nameTaken(_:)`` if another session was first,
+    /// - Throws: ``RecipeError/nameTaken(_:)`` if another session set the state first,
     ///   ``RecipeError/gone(_:)`` if there is no such object, or the client's error.
     public func set(_ key: StateKey, of type: String, _ id: String, to value: String) async throws {
         var path = path(key, type, id, nil)
@@ -113,7 +113,7 @@ public struct OwnedState: Sendable {
 
     /// Removes the state that this session has set, if there is any.
     ///
-    /// - Parameter value: the value to remove, for a key with several.
+    /// - Parameter value: the value to remove, for a key with several values.
     /// - Throws: ``RecipeError/nameTaken(_:)`` if another session has set it, or the client's
     ///   error.
     public func remove(
@@ -138,7 +138,7 @@ public struct OwnedState: Sendable {
         try await zk.first(of: updates(key, of: type, id, in: space))
     }
 
-    /// The current state of an object, then the newest after each change.
+    /// The current state of an object, then the newest state after each change.
     public func updates(
         _ key: StateKey, of type: String, _ id: String, in space: String? = nil
     ) -> Updates<Value> {

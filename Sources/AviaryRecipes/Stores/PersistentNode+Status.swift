@@ -5,9 +5,9 @@ extension PersistentNode {
     /// per period. Runs until the task is cancelled.
     ///
     /// The node disappears with the session, so its existence already shows that the status is
-    /// current, and an unchanged one costs nothing.
+    /// current, and an unchanged status costs nothing.
     ///
-    /// - Parameter read: returns the status; called at first, then once per period.
+    /// - Parameter read: returns the status; called immediately, then once per period.
     public func publish(
         every period: Duration = .seconds(5), _ read: () async throws -> String
     ) async throws {

@@ -4,8 +4,8 @@ import Synchronization
 /// A key or value of a ``ReplicatedMap``: text without commas and slashes.
 public typealias MapText = Hashable & LosslessStringConvertible & Sendable
 
-/// A map that many processes keep in memory, and to which each adds what it learns: where a MAC
-/// address was seen, for example.
+/// A map that many processes keep in memory, and to which each process adds what it learns: where a
+/// MAC address was seen, for example.
 ///
 /// If a key has several values, the newest wins. Learned entries are deleted with the session that
 /// added them. Persistent entries remain, and apply only if the key has no learned entry.
@@ -88,7 +88,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     /// Whether changes may be missing in this copy.
     public var isStale: Bool { replica.state.read(\.isStale) }
 
-    /// First all entries, then the changes since the reader's previous update.
+    /// Yields all entries first, then the changes since the reader's previous update.
     public var updates: Updates<[Change]> {
         Updates { [replica] in
             let reader = Replica.Reader(replica)
@@ -128,8 +128,8 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         removeOutdated([key])
     }
 
-    /// Whether the entry is its key's newest. The replica may lag, so it is trusted only if it has
-    /// seen every sequence number that the leader has assigned.
+    /// Whether the entry is its key's newest. The replica may lag, so the replica is trusted only
+    /// if it has seen every sequence number that the leader has assigned.
     private func isNewest(_ entry: MapEntry<Key, Value>) async throws(ClientError) -> Bool {
         try await zk.sync(path)
         let stats = try await zk.stats(of: [path, path / entry.name])
@@ -172,7 +172,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
     /// Removes an entry that this process has learned. An older value from another process may
     /// become visible.
     ///
-    /// - Parameter value: only if the entry has this value; nil for any.
+    /// - Parameter value: removes the entry only if it has this value; nil matches any value.
     /// - Returns: the removed value; nil if the entry does not belong to this process.
     @discardableResult
     public func remove(_ key: Key, ifValue value: Value? = nil) async throws(ClientError) -> Value?
@@ -237,7 +237,7 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         removeOutdated(names.hasReloaded ? own.withLock { Array($0.keys) } : changed.map(\.key))
     }
 
-    /// Each process removes its own entries that a newer one has replaced.
+    /// Each process removes its own entries that a newer entry has replaced.
     private func removeOutdated(_ keys: [Key]) {
         let newest = rows.withLock { rows in keys.map { ($0, rows.newestNumber(of: $0) ?? -1) } }
         let outdated = own.withLock { own in

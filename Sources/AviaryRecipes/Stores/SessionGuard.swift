@@ -22,8 +22,8 @@ public struct SessionGuard: Sendable {
 
     /// Runs `body`, and cancels it if the session is lost.
     ///
-    /// `body` releases its locks and nodes before it ends, and waits for a server to do so. To end
-    /// without a server, close the session when `body` is cancelled.
+    /// `body` releases its locks and nodes before it ends, which requires a reachable server. To
+    /// end without a server, close the session when `body` is cancelled.
     ///
     /// - Throws: ``Loss`` after `body` has ended, or the error of `body`.
     public func run<Result: Sendable>(
@@ -45,7 +45,7 @@ public struct SessionGuard: Sendable {
         var session = zk.sessionID
         for await state in zk.states {
             if state.isConnected {
-                // A different session has none of the first one's nodes.
+                // A different session has none of the original session's nodes.
                 let isOther = session != .none && zk.sessionID != session
                 if isOther { throw Loss.sessionOver(ClientError(.sessionExpired)) }
                 session = zk.sessionID

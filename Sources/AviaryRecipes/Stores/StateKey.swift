@@ -4,9 +4,9 @@ public struct StateKey: Hashable, Sendable {
     public enum Policy: Hashable, Sendable {
         /// The first session keeps the key until it removes the state or ends.
         case first
-        /// The newest value replaces the previous one, without a gap.
+        /// The newest value replaces the previous value, without a gap.
         case last
-        /// Each session sets its own value, and the key has all of them.
+        /// Each session sets its own value, and the key holds all these values.
         case multiple
     }
 

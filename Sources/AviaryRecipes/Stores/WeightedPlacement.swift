@@ -11,7 +11,7 @@ public struct WeightedPlacement<Place: Hashable & Sendable>: Sendable {
     }
 
     /// - Parameter current: the present place, which is kept if it is still available.
-    /// - Returns: nil if no place has a weight.
+    /// - Returns: nil if no place has a positive weight.
     public func choose(keeping current: Place? = nil) -> Place? {
         var generator = SystemRandomNumberGenerator()
         return choose(keeping: current, using: &generator)

@@ -1,7 +1,8 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// The children, and a watch for their next change. For a missing node: nil, and a watch for its creation.
+    /// Returns the children, and a watch for their next change. If the node is missing, returns nil
+    /// and a watch for its creation.
     func childrenAndWatch(_ path: Path) async throws(ClientError) -> (
         children: NodeChildren?, watch: Watch
     ) {

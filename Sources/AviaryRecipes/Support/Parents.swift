@@ -2,10 +2,11 @@ import AviaryClient
 
 /// How a recipe creates missing parents.
 public enum Parents: Sendable {
-    /// As containers, which the server removes some time after their last child is deleted.
+    /// Creates them as containers, which the server removes some time after their last child is
+    /// deleted.
     case container
-    /// As persistent nodes, for paths that kazoo uses too, since it does not create missing parents
-    /// again.
+    /// Creates them as persistent nodes. Use this for paths shared with kazoo, which does not
+    /// recreate missing parents.
     case persistent
 
     var mode: CreateMode {
@@ -17,8 +18,8 @@ public enum Parents: Sendable {
 }
 
 extension ZooKeeper {
-    /// Runs `body`, creating the missing parents of `path` whenever it fails with `noNode`. Loops,
-    /// because the server may remove containers again.
+    /// Runs `body`, creating the missing parents of `path` whenever `body` fails with `noNode`.
+    /// Loops, because the server may remove containers again.
     func withParents<Result: Sendable>(
         of path: Path, _ parents: Parents, acl: [ACL] = ACL.clientDefault,
         _ body: () async throws(ClientError) -> Result
@@ -35,7 +36,7 @@ extension ZooKeeper {
         }
     }
 
-    /// Creates an empty node and its parents, unless it exists.
+    /// Creates an empty node and its parents, unless the node exists.
     func make(_ path: Path, _ parents: Parents, acl: [ACL] = ACL.clientDefault)
         async throws(ClientError)
     {
@@ -52,8 +53,8 @@ extension ZooKeeper {
 }
 
 extension [ACL] {
-    /// The ACL for parents. A node is protected only if its parent has the same ACL, but one that
-    /// lets nobody read, create and delete would make the parent unusable.
+    /// The ACL for parents. A node is protected only if its parent has the same ACL, but an ACL in
+    /// which no entry grants read, create and delete together would make the parent unusable.
     fileprivate var forParents: [ACL] {
         contains { $0.permissions.contains([.read, .create, .delete]) } ? self : ACL.clientDefault
     }

@@ -2,8 +2,8 @@ public import AviaryClient
 public import Logging
 
 extension ZooKeeper {
-    /// Keeps a service running across session expiries: runs `body` with a session, and again with a new one
-    /// whenever it has lost the session or a lock.
+    /// Keeps a service running across session expiries: runs `body` with a session, and again with
+    /// a new session whenever `body` has lost its session or a lock.
     ///
     /// `body` is cancelled when its session expires, and always ends before it starts again. Restarts are logged,
     /// and back off by `ClientConfiguration.backoff`.
@@ -61,7 +61,7 @@ extension ZooKeeper {
     }
 
     /// Whether a new session can fix the error. If a node still belongs to an earlier session,
-    /// which an outage can extend by one timeout, this waits for its deletion.
+    /// whose life an outage can extend by one timeout, this method waits until the node is deleted.
     private func isCuredByRenewal(_ error: any Error, predecessors: [SessionID]) async -> Bool {
         switch error {
         case RecipeError.lockLost, is SessionGuard.Loss:

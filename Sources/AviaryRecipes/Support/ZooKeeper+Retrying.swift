@@ -13,7 +13,7 @@ extension ZooKeeper {
         }
     }
 
-    /// The same, with nil for a node that does not exist.
+    /// Like `readRetrying`, but returns nil if the node does not exist.
     func readIfExists<Reply>(
         _ request: Request<Reply>, _ first: Pending<Reply>? = nil, scope: Retry.Scope = .background
     ) async throws(ClientError) -> Reply? {
@@ -29,7 +29,7 @@ extension ZooKeeper {
         submit(request, timeout: scope == .request ? nil : .unlimited)
     }
 
-    /// `serialized(on:_:)` for a body that throws any error.
+    /// A variant of `serialized(on:_:)` for a body that can throw any error.
     func exclusively<Value>(on path: Path, _ body: () async throws -> Value) async throws -> Value {
         try await serialized(on: path) { await outcome(of: body) }.get()
     }
