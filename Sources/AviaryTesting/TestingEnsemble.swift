@@ -105,7 +105,7 @@ public final class TestingEnsemble: Sendable {
         members.map(\.connectString).joined(separator: ",")
     }
 
-    /// The member that leads and serves clients; nil while there is none.
+    /// The member that leads and serves clients; nil while there is no such member.
     public var leader: TestingServer? {
         members.first { $0.isLeader && $0.isServing }
     }

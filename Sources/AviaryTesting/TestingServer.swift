@@ -31,7 +31,7 @@ public final class TestingServer: Sendable {
     /// The client port, which stays the same across restarts.
     public let port: Int
     private let configuration: ServerConfiguration
-    /// Nil if the ensemble owns the directory.
+    /// The server's own temporary directory; nil if the ensemble owns the directory.
     private let directory: TestingDirectory?
     private let ports: [ReservedPort]
     private let logger: Logger
