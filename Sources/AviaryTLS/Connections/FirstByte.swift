@@ -7,14 +7,15 @@ package final class FirstByte: ChannelInboundHandler, RemovableChannelHandler {
 
     package static let ofTLS: UInt8 = 0x16
 
-    /// Nil once it has been called.
+    /// The callback for the first byte; nil once it has been called.
     private var decide: ((UInt8, any Channel) throws -> Bool)?
     /// Whether further input is discarded.
     private var isOver = false
     private let readsItself: Bool
 
     /// - Parameters:
-    ///   - readsItself: auto-read is off and no other handler reads yet, so this one must.
+    ///   - readsItself: auto-read is off and no other handler reads yet, so this handler must issue
+    ///     the reads.
     ///   - decide: may add handlers after this one, which receive all input including the first
     ///     byte. Returning false abandons the connection, and nothing is forwarded.
     package init(

@@ -129,8 +129,8 @@ package final class TLSContext: Sendable {
         return !verifier.isRevoked(chain)
     }
 
-    /// Returned as a pair, because a session that the context resumes was verified by that
-    /// verifier.
+    /// Returns the context together with its verifier, because any session that the context resumes
+    /// was verified by that verifier.
     func context(for role: TLSRole) -> (NIOSSLContext, CertificateVerifier) {
         material.withLock {
             guard let context = $0.contexts[role] else {
@@ -210,8 +210,8 @@ package final class TLSContext: Sendable {
     /// Clients limit the size of a certificate request.
     private static let maximumCANameBytes = 8192
 
-    /// Clients choose their certificate by these names, and send none if its issuer is not listed. So the list has
-    /// every issuer or none.
+    /// Clients choose their certificate by these names, and send none if its issuer is not listed.
+    /// The list must therefore contain either every issuer or no names at all.
     private static func announcedCAs(in trust: TrustStore) -> [TLSCertificate] {
         let all = trust.certificates
         let isComplete = all.allSatisfy { $0.fields.is_ca || !trust.issuers(of: $0).isEmpty }

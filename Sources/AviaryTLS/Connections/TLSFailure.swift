@@ -26,7 +26,7 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
     package let description: String
     package let cause: Cause
 
-    /// Whether we rejected the peer's certificate, or its lack of one.
+    /// Whether we rejected the peer's certificate, or rejected the peer for presenting none.
     package var isRefusal: Bool { [.hosts, .roles, .issuer, .certificate].contains(cause) }
 
     package init(_ description: String, cause: Cause = .other) {
@@ -57,7 +57,7 @@ package struct TLSFailure: Error, Hashable, CustomStringConvertible {
         return reasons.isEmpty ? text : reasons.joined(separator: ", ")
     }
 
-    /// Nil unless the error is a TLS alert from the peer.
+    /// Converts a TLS alert from the peer. Returns nil for any other error.
     package init?(explaining error: any Error) {
         guard error is BoringSSLError, "\(error)".contains("ALERT") else { return nil }
         self.init(error, refusal: nil)

@@ -15,12 +15,12 @@ package struct TLSPeer: Sendable {
         name = certificate.name
     }
 
-    /// The host names and addresses in its certificate, for messages.
+    /// The host names and addresses in the peer's certificate, for messages.
     package var hosts: [String] { certificate.hosts }
 
     package func allows(_ role: TLSRole) -> Bool { isPinned || certificate.allows(role) }
 
-    /// Whether its certificate matches one of these hosts or addresses.
+    /// Whether the peer's certificate matches one of these hosts or addresses.
     package func isFor(oneOf names: [String]) -> Bool { certificate.isFor(oneOf: names) }
 }
 
@@ -43,8 +43,8 @@ package struct TLSExpectation: Sendable {
 extension TLSContext {
     package typealias Finished = (Result<TLSPeer?, TLSFailure>) -> Void
 
-    /// Starts TLS on an accepted connection. Call it on the channel's event loop, and add the
-    /// application's handlers after these, at the latest in `finished`.
+    /// Starts TLS on an accepted connection. Call this on the channel's event loop, and add the
+    /// application's handlers after the TLS handlers, at the latest in `finished`.
     ///
     /// - Parameters:
     ///   - position: where to insert the handlers in the pipeline.
@@ -98,7 +98,7 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
 
     private let tls: NIOSSLHandler
-    /// Nil if the peer's certificate is only inspected, not verified.
+    /// The verification of the peer; nil if its certificate is only inspected, not verified.
     private let verification: PeerVerification?
     private let limit: TimeAmount
     private let readsItself: Bool
@@ -172,7 +172,8 @@ final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler {
         context.fireChannelInactive()
     }
 
-    /// The only event for a handler that was added just after its channel closed.
+    /// Fails the handshake. A handler that was added just after its channel closed receives no
+    /// other event.
     func handlerRemoved(context: ChannelHandlerContext) { failAsClosed(context.channel) }
 
     private func failAsClosed(_ channel: any Channel) {

@@ -16,7 +16,7 @@ package struct TLSSettings: Sendable, Hashable {
     }
 
     package var keyStore: StoreFile?
-    /// Nil selects the system's CAs, or no CAs in a server-only context.
+    /// The trusted CAs. Nil selects the system's CAs, or no CAs in a server-only context.
     package var trustStore: StoreFile?
     package var revocationFile: String?
     /// A file with an earlier run's `TLSContext.revocationRecord`. It need not exist.

@@ -2,19 +2,19 @@ import SwiftASN1
 
 /// Helpers for extracting a few fields from an ASN.1 structure.
 extension ASN1Node {
-    /// Empty for a primitive node.
+    /// The child nodes; empty for a primitive node.
     var children: [ASN1Node] {
         guard case .constructed(let nodes) = content else { return [] }
         return Array(nodes)
     }
 
-    /// Empty for a constructed node.
+    /// The content bytes; empty for a constructed node.
     var value: ArraySlice<UInt8> {
         guard case .primitive(let bytes) = content else { return [] }
         return bytes
     }
 
-    /// The bytes of an octet string, which in BER may come in pieces.
+    /// The bytes of an octet string, which BER may split into several pieces.
     var octets: [UInt8] {
         if case .primitive(let bytes) = content { return Array(bytes) }
         return children.flatMap(\.octets)

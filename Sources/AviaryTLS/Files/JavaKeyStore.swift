@@ -7,7 +7,7 @@ struct JavaKeyStore {
     enum Failure: Error {
         /// Wrong password or corrupt file; the two are indistinguishable.
         case mismatch
-        /// A key has a password other than the store's.
+        /// A key has a password that differs from the store's password.
         case keyPassword
         case damaged
     }

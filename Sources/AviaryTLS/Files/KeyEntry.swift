@@ -10,7 +10,7 @@ struct KeyEntry: Sendable {
 
     var certificate: TLSCertificate { chain[0] }
 
-    /// Nil if no certificate matches the key.
+    /// Builds the key's chain from the certificates. Returns nil if no certificate matches the key.
     init?(_ key: NIOSSLPrivateKey, among certificates: [TLSCertificate]) {
         guard let own = certificates.first(where: key.fits) else { return nil }
         var chain = [own]
@@ -27,8 +27,8 @@ struct KeyEntry: Sendable {
 }
 
 extension NIOSSLPrivateKey {
-    /// Nil if the password is wrong, or the key is damaged. NIOSSL's own reader traps on a password
-    /// outside ASCII.
+    /// Parses a PEM key. Returns nil if the password is wrong or the key is corrupt. NIOSSL's own
+    /// reader traps on a non-ASCII password.
     static func read(pem: String, password: String) -> NIOSSLPrivateKey? {
         var der = [UInt8](repeating: 0, count: pem.utf8.count + 1024)
         let count = unsafe aviary_decode_key(pem, password, &der, der.count)

@@ -31,8 +31,8 @@ struct KeyStore: Sendable {
         }
     }
 
-    /// The key to present: the first whose certificate is currently valid for the role, or else the
-    /// first.
+    /// The key to present: the first key whose certificate is currently valid for the role, or else
+    /// the first key in the file.
     func entry(for role: TLSRole) -> KeyEntry {
         let now = Date()
         let good = entries.first { entry in

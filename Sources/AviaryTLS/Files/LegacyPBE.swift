@@ -13,7 +13,7 @@ struct LegacyPBE {
         [1, 2, 840, 113_549, 1, 12, 1, 3]: 24, [1, 2, 840, 113_549, 1, 12, 1, 6]: 5,
     ]
 
-    /// Nil for any other cipher.
+    /// Parses the cipher's parameters. Returns nil for any other cipher.
     init?(_ algorithm: ASN1Node) {
         let parameters = algorithm.children.last?.children ?? []
         guard let cipher = algorithm.children.first?.objectIdentifier,
@@ -26,7 +26,7 @@ struct LegacyPBE {
         self.keyLength = keyLength
     }
 
-    /// Nil if the password is wrong, or the bytes are damaged.
+    /// Returns the plaintext, or nil if the password is wrong or the bytes are corrupt.
     func decrypt(_ bytes: [UInt8], _ password: String) -> [UInt8]? {
         let key = derive(keyLength, purpose: 1, password)
         let vector = derive(8, purpose: 2, password)

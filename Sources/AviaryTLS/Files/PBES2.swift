@@ -13,7 +13,7 @@ struct PBES2 {
     /// `keytool` uses 10,000 iterations and openssl 2,048; the strictest advice is 1,300,000.
     static let mostRounds = 2_000_000
 
-    /// Nil for any other algorithm.
+    /// Parses the algorithm's parameters. Returns nil for any other algorithm.
     init?(_ algorithm: ASN1Node) {
         let parts = algorithm.children
         guard parts.count == 2, parts[0].objectIdentifier == .pbes2, parts[1].children.count == 2
@@ -36,7 +36,7 @@ struct PBES2 {
         initialVector = scheme[1].octets
     }
 
-    /// Nil if the password is wrong, or the bytes are damaged.
+    /// Returns the plaintext, or nil if the password is wrong or the bytes are corrupt.
     func decrypt(_ bytes: [UInt8], _ password: String) -> [UInt8]? {
         do {
             let key = try KDF.Insecure.PBKDF2.deriveKey(

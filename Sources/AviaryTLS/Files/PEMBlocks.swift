@@ -6,7 +6,7 @@
 
 /// One block of a PEM file, from its `BEGIN` to its `END`.
 struct PEMBlock {
-    /// `CERTIFICATE`, `PRIVATE KEY` and the like.
+    /// The block's type, such as `CERTIFICATE` or `PRIVATE KEY`.
     let label: String
     /// The block normalized for the libraries, without whitespace added by editors or mail
     /// programs.
@@ -14,7 +14,7 @@ struct PEMBlock {
 
     var bytes: [UInt8] { Array(text.utf8) }
 
-    /// Empty if the content is not base64.
+    /// The decoded content; empty if the content is not base64.
     var der: [UInt8] {
         let content = text.split(separator: "\n").dropFirst().dropLast().joined()
         return Data(base64Encoded: content).map { Array($0) } ?? []
@@ -22,7 +22,7 @@ struct PEMBlock {
 
     var isCertificate: Bool { label == "CERTIFICATE" || label == "X509 CERTIFICATE" }
     var isPrivateKey: Bool { label.hasSuffix("PRIVATE KEY") }
-    /// A key in PKCS #8, plain or encrypted: what Java reads.
+    /// Whether the block is a PKCS #8 key, plain or encrypted, which is the format that Java reads.
     var isPKCS8: Bool { label == "PRIVATE KEY" || label == "ENCRYPTED PRIVATE KEY" }
     var isEncrypted: Bool {
         label.hasPrefix("ENCRYPTED") || text.contains("Proc-Type: 4,ENCRYPTED")
@@ -43,11 +43,12 @@ struct PEMBlock {
     private static let begin = "-----BEGIN "
     private static let end = "-----END "
 
-    /// Whether there is a block in a file, after any text.
+    /// Whether the file contains a PEM block, possibly after other text.
     static func begins(in bytes: [UInt8]) -> Bool { text(of: bytes).contains(begin) }
 
-    /// All blocks of a file, in order. Text around them is left out. A block without an end has no content, so
-    /// that a truncated file is not taken for a shorter one.
+    /// All blocks of a file, in order. Text outside the blocks is ignored. An unterminated block is
+    /// returned without content, so that a truncated file is not mistaken for a file with fewer
+    /// blocks.
     static func all(in bytes: [UInt8]) -> [PEMBlock] {
         text(of: bytes).split(separator: begin, omittingEmptySubsequences: false).dropFirst().map {
             part in

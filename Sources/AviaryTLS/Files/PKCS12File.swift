@@ -12,7 +12,7 @@ struct PKCS12File {
 
     struct TrustedCertificate {
         let certificate: TLSCertificate
-        /// Whether it has Java's trusted-certificate attribute.
+        /// Whether the certificate has Java's trusted-certificate attribute.
         let isMarked: Bool
     }
 
@@ -55,7 +55,8 @@ struct PKCS12File {
         }
     }
 
-    /// Decrypts the keys by wrapping each as PEM, where the library supports all ciphers.
+    /// Decrypts the keys by wrapping each in PEM, a format for which the library supports all
+    /// ciphers.
     func keys() throws(Failure) -> [NIOSSLPrivateKey] {
         var keys: [NIOSSLPrivateKey] = []
         for bag in keyBags {

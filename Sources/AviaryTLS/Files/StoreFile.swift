@@ -99,7 +99,7 @@ enum FileBytes {
         }
     }
 
-    /// Nil if the file does not exist or is inaccessible.
+    /// The file's stamp; nil if the file does not exist or is inaccessible.
     static func stamp(_ path: String) -> FileStamp? {
         var status = stat()
         guard unsafe stat(path, &status) == 0 else { return nil }

@@ -2,7 +2,7 @@ import CCertificates
 
 /// The trusted certificates: CAs, and pinned peer certificates.
 struct TrustStore: Sendable {
-    /// Sorted by expiry, latest first.
+    /// The certificates, sorted by expiry, latest first.
     let certificates: [TLSCertificate]
     /// Notices about the file, for the operator.
     let notices: [String]
@@ -61,7 +61,7 @@ struct TrustStore: Sendable {
         bySubject[certificate.fields.subject_hash]?.contains(certificate) ?? false
     }
 
-    /// Matches by name and key identifier.
+    /// The possible issuers of a certificate, matched by name and key identifier.
     func issuers(of certificate: TLSCertificate) -> [TLSCertificate] {
         bySubject[certificate.fields.issuer_hash]?.filter(certificate.names) ?? []
     }
@@ -83,8 +83,8 @@ struct TrustStore: Sendable {
     ) throws(TLSFileError) -> TrustStore {
         do throws(JavaKeyStore.Failure) {
             let trusted = try JavaKeyStore(bytes, password: secret).trusted
-            // Skip unreadable certificates, so that they do not lock out peers that the others
-            // certify.
+            // Skip unreadable certificates, so that they do not lock out peers that the other
+            // certificates vouch for.
             let found = trusted.compactMap(TLSCertificate.init)
             let notice =
                 "\(path): \(trusted.count - found.count) certificates cannot be read, and are ignored"

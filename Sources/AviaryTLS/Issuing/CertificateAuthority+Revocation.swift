@@ -12,14 +12,15 @@ extension CertificateAuthority {
     private static let label = "X509 CRL"
     private static let ecdsaWithSHA256: ASN1ObjectIdentifier = [1, 2, 840, 10_045, 4, 3, 2]
     private static let listNumber: ASN1ObjectIdentifier = [2, 5, 29, 20]
-    /// RFC 5280 writes earlier times with two digits for the year.
+    /// RFC 5280 encodes times before this year with a two-digit year.
     private static let firstGeneralizedYear = 2050
 
-    /// This CA's revocation list, in PEM. It is valid as long as the CA, so nobody has to refresh it.
+    /// This CA's revocation list, in PEM. The list is valid for as long as the CA is, so nobody has
+    /// to refresh it.
     ///
     /// - Parameters:
     ///   - previous: PEM text with the current lists of any CAs. This CA's entries are kept.
-    ///   - certificates: to revoke; those of other CAs are ignored.
+    ///   - certificates: the certificates to revoke; certificates of other CAs are ignored.
     /// - Returns: the previous list itself if there is nothing to add.
     package func revocationList(
         after previous: String, revoking certificates: [IssuedCertificate] = []
@@ -45,7 +46,8 @@ extension CertificateAuthority {
 
     private func ownList(in text: String) throws -> (text: String, entries: [ASN1Node])? {
         for block in PEMBlock.all(in: Array(text.utf8)) where block.label == Self.label {
-            // Version, algorithm, issuer, two times, and the entries if there are any.
+            // The fields are the version, algorithm, issuer, two times, and the entries if there
+            // are any.
             let fields = try DER.parse(block.der).children.first?.children ?? []
             guard fields.count > 2,
                 try DistinguishedName(derEncoded: fields[2]) == certificate.subject

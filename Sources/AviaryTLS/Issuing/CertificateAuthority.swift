@@ -12,7 +12,7 @@ import X509
 package struct CertificateRequest: Sendable, Hashable {
     /// The common name.
     package var name: String
-    /// The hosts and addresses that the certificate is for; none for a client.
+    /// The hosts and addresses that the certificate is for; empty for a client.
     package var hosts: [String]
     package var roles: [TLSRole]
 
@@ -95,7 +95,7 @@ package struct CertificateAuthority: Sendable {
     /// The subject, for messages.
     package var name: String { "\(certificate.subject)" }
 
-    /// As in `LoadedCertificates`.
+    /// The CA certificate's fingerprint, computed as in `LoadedCertificates`.
     package var fingerprint: String {
         get throws { LoadedCertificates.fingerprint(of: try certificate.serializeAsPEM().derBytes) }
     }
@@ -108,7 +108,7 @@ package struct CertificateAuthority: Sendable {
 
     /// Generates a key and issues a certificate for it.
     ///
-    /// - Returns: both, as one PEM file.
+    /// - Returns: the key and the certificate, as one PEM file.
     package func issue(_ request: CertificateRequest) throws -> String {
         let subject = try DistinguishedName {
             OrganizationName(organization)
@@ -124,9 +124,9 @@ package struct CertificateAuthority: Sendable {
     }
 
     /// Generates a key and issues a certificate with the subject, hosts and purposes of an existing
-    /// one. The caller must check that it should be renewed.
+    /// certificate. The caller must check that the old certificate should be renewed.
     ///
-    /// - Returns: both, as one PEM file.
+    /// - Returns: the key and the certificate, as one PEM file.
     package func renewal(of issued: IssuedCertificate) throws -> String {
         let old = issued.certificate
         let hosts = try old.extensions.subjectAlternativeNames.map { Array($0) } ?? []

@@ -5,12 +5,12 @@ import X509
 package struct IssuedCertificate: Sendable, Hashable {
     let certificate: Certificate
     package let facts: CertificateFacts
-    /// In PEM.
+    /// The certificate in PEM.
     package let text: String
-    /// As in `LoadedCertificates`.
+    /// The fingerprint, computed as in `LoadedCertificates`.
     package let fingerprint: String
 
-    /// All certificates of a PEM file, in order. A file without any is an error.
+    /// All certificates of a PEM file, in order. A file without certificates is an error.
     package static func all(in path: String) throws(TLSFileError) -> [IssuedCertificate] {
         let blocks = PEMBlock.all(in: try FileBytes.read(path)).filter(\.isCertificate)
         if blocks.isEmpty { throw TLSFileError(path, "has no certificate in PEM") }
@@ -29,13 +29,13 @@ package struct IssuedCertificate: Sendable, Hashable {
         try all(in: path)[0]
     }
 
-    /// Whether a file of revocation lists has it. Signatures are not checked.
+    /// Whether a file of revocation lists lists this certificate. Signatures are not checked.
     package func isListed(in path: String) throws(TLSFileError) -> Bool {
         try RevocationList(path, issuers: []).entries.contains {
             $0.serial == serialNumber && $0.issuer == facts.issuer
         }
     }
 
-    /// In hexadecimal.
+    /// The serial number in hexadecimal.
     package var serialNumber: String { certificate.serialNumber.bytes.hexadecimal(separator: ":") }
 }

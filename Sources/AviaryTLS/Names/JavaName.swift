@@ -2,7 +2,7 @@ import SwiftASN1
 
 /// A certificate's subject in Java's format, which is the form stored in ACLs.
 ///
-/// Source: X500Principal.getName, Java 17 and 25: RFC 2253 with differences of its own.
+/// Source: X500Principal.getName, Java 17 and 25: RFC 2253 with Java's deviations.
 enum JavaName {
     /// The most specific common name.
     static func commonName(ofDER bytes: [UInt8]) -> String? {
@@ -32,7 +32,7 @@ enum JavaName {
         return "\(keyword ?? "\(type)")=#\(digits.joined())"
     }
 
-    /// Nil for string types that Java prints in hexadecimal.
+    /// Decodes an ASN.1 string. Returns nil for string types that Java prints in hexadecimal.
     private static func string(_ value: ASN1Node) -> String? {
         let bytes = value.value
         return switch value.identifier {

@@ -15,7 +15,7 @@ package struct CertificateFacts: Sendable, Hashable {
     /// The subject, in the form used in ACLs.
     package let name: String
     package let issuer: String
-    /// The hosts and addresses that it is for.
+    /// The host names and addresses that the certificate is valid for.
     package let hosts: [String]
     /// The expiry date, as in 2027-03-01.
     package let lastDay: String
@@ -44,6 +44,6 @@ extension [String] {
 }
 
 extension Date {
-    /// As in 2027-03-01, in UTC.
+    /// The date in UTC, as in 2027-03-01.
     var day: String { formatted(.iso8601.year().month().day()) }
 }

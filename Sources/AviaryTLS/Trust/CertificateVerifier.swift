@@ -100,7 +100,8 @@ final class CertificateVerifier: Sendable {
 
     // MARK: Paths
 
-    /// A valid path from the first certificate to one in the trust store, shortest first.
+    /// A valid path from the first certificate to a certificate in the trust store. Shorter paths
+    /// are tried first.
     func path(from chain: [TLSCertificate]) throws(CertificateRefusal) -> [TLSCertificate] {
         let leaf = chain[0]
         if let revoked = firstRevoked(in: [leaf]) { throw refusal(of: leaf, revoked, "is revoked") }
@@ -169,7 +170,8 @@ final class CertificateVerifier: Sendable {
         }
     }
 
-    /// A trusted certificate also counts as revoked if one of its issuers in the trust store is.
+    /// A trusted certificate also counts as revoked if one of its issuers in the trust store is
+    /// revoked.
     private func firstRevoked(in path: [TLSCertificate]) -> TLSCertificate? {
         guard let revocations else { return nil }
         var path = path

@@ -7,7 +7,7 @@ enum HostPattern: CustomStringConvertible {
     /// The first label may have a wildcard, as in `*.example.com` or `zk*.example.com` (RFC 6125, 6.4.3).
     case name(String)
 
-    /// Nil for other kinds of GeneralName.
+    /// Parses a DNS name or IP address. Returns nil for other kinds of GeneralName.
     init?(generalName node: ASN1Node) {
         if node.isTagged(2) {
             self = .name(String(decoding: node.value, as: UTF8.self))
@@ -53,7 +53,7 @@ enum HostPattern: CustomStringConvertible {
                 }
         case (.name(let name), .name(let domain)):
             let (own, wanted) = (Self.labels(name), Self.labels(domain))
-            // A leading period leaves out the domain itself.
+            // A leading period excludes the domain itself.
             return own.count >= wanted.count
                 && own.reversed().starts(with: wanted.drop(while: \.isEmpty).reversed())
         case (.address, .name), (.name, .address): return false
@@ -83,14 +83,15 @@ extension TLSCertificate {
         return hosts.isEmpty ? [.address(address)] : hosts
     }
 
-    /// For messages.
+    /// The host patterns as text, for messages.
     var hosts: [String] { hostPatterns.map(\.description) }
 
     func isFor(oneOf names: [String]) -> Bool {
         hostPatterns.contains { names.contains(where: $0.matches) }
     }
 
-    /// A host that this CA's name constraints rule out. BoringSSL checks neither addresses nor common names.
+    /// A host that this CA's name constraints rule out. BoringSSL applies the constraints neither
+    /// to addresses nor to common names.
     func forbiddenHost(among hosts: @autoclosure () -> [HostPattern]) -> HostPattern? {
         let encoded = self[AVIARY_NAME_CONSTRAINTS]
         if encoded.isEmpty { return nil }

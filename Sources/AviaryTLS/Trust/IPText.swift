@@ -8,7 +8,7 @@
 
 /// Converts IP addresses between text and the bytes in a certificate.
 package enum IPText {
-    /// Nil if there are neither 4 nor 16 bytes.
+    /// Formats an address. Returns nil unless there are 4 or 16 bytes.
     package static func text(of bytes: [UInt8]) -> String? {
         guard bytes.count == 4 || bytes.count == 16 else { return nil }
         let family = bytes.count == 4 ? AF_INET : AF_INET6
@@ -20,7 +20,7 @@ package enum IPText {
             decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    /// Nil if the text is a name.
+    /// Parses an address. Returns nil if the text is a host name.
     package static func bytes(of text: String) -> [UInt8]? {
         for (family, count) in [(AF_INET, 4), (AF_INET6, 16)] {
             var bytes = [UInt8](repeating: 0, count: count)

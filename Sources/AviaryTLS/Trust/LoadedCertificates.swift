@@ -1,16 +1,16 @@
 import Crypto
 
 /// Fingerprints of the files that an endpoint uses, so that tools can tell whether a server has
-/// loaded a copy.
+/// loaded a copy of the same files.
 package struct LoadedCertificates: Hashable, Sendable {
-    /// The endpoint's own certificate.
+    /// The fingerprint of the endpoint's own certificate.
     package let certificate: String
-    /// Sorted; empty if the system's CAs are used.
+    /// The fingerprints of the trusted certificates, sorted; empty if the system's CAs are used.
     package let trusted: [String]
-    /// Covers the entries of the revocation lists.
+    /// A fingerprint of the entries of the revocation lists.
     package let revocations: String
 
-    /// - Parameter prefix: that of the side's keys in `zoo.cfg`, such as `ssl.`.
+    /// - Parameter prefix: the prefix of this side's keys in `zoo.cfg`, such as `ssl.`.
     package func text(prefix: String) -> String {
         """
         \(prefix)loaded.certificate=\(certificate)

@@ -2,11 +2,11 @@ import SwiftASN1
 
 /// An entry of a certificate revocation list.
 struct Revocation: Hashable, Sendable {
-    /// In hexadecimal, as in `IssuedCertificate.serialNumber`.
+    /// The serial number in hexadecimal, as in `IssuedCertificate.serialNumber`.
     let serial: String
     let issuer: String
 
-    /// The form in which a server stores it.
+    /// The form in which a server stores the entry.
     var line: String { "\(serial) \(issuer)" }
 
     init?(line: Substring) {
@@ -36,14 +36,15 @@ struct Revocation: Hashable, Sendable {
 
     private init(serial integer: ArraySlice<UInt8>?, _ issuer: String) {
         let bytes = DER.content(of: integer ?? [])
-        // Without the byte that keeps the number positive.
+        // Drop the leading zero byte that keeps the number positive.
         serial = (bytes.count > 1 && bytes.first == 0 ? bytes.dropFirst() : bytes).hexadecimal(
             separator: ":")
         self.issuer = String(issuer.map { $0.isNewline ? " " : $0 })
     }
 }
 
-/// `DER.parse` limits the number of nodes, which a long list exceeds.
+/// Minimal DER parsing for revocation lists, because a long list exceeds the node limit of
+/// `DER.parse`.
 extension DER {
     fileprivate static let integerTag: UInt8 = 0x02
     fileprivate static let sequenceTag: UInt8 = 0x30

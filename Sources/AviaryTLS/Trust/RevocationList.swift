@@ -26,9 +26,9 @@ struct RevocationList: Sendable {
 
     private var lists: [List] = []
     private(set) var entries: Set<Revocation> = []
-    /// Entries of earlier lists that these lack. They stay in force.
+    /// Entries of earlier lists that the current lists lack. They stay in force.
     private(set) var retained: Set<Revocation> = []
-    /// How many of those should still be listed, since their CA is still in use.
+    /// How many retained entries should still be listed, since their CA is still in use.
     private(set) var missingCount = 0
     private var issuerNames: Set<String> = []
     /// The total size of the lists in DER.

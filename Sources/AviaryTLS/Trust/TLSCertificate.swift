@@ -7,7 +7,8 @@ import SwiftASN1
     import Foundation
 #endif
 
-/// An X.509 certificate as BoringSSL reads it. Threads may share one, since nothing changes it after parsing.
+/// An X.509 certificate as BoringSSL reads it. It is thread-safe, because it is immutable after
+/// parsing.
 @safe final class TLSCertificate: @unchecked Sendable {
     let der: [UInt8]
     let fields: aviary_certificate_fields
@@ -29,7 +30,7 @@ import SwiftASN1
 
     deinit { unsafe aviary_certificate_free(handle) }
 
-    /// In DER; empty if it is absent.
+    /// A part of the certificate in DER; empty if the part is absent.
     subscript(part: aviary_certificate_part) -> [UInt8] {
         withExtendedLifetime(self) { unsafe [UInt8](aviary_certificate_get(handle, part)) }
     }
@@ -49,12 +50,14 @@ import SwiftASN1
         return text.isEmpty ? "without a name" : text
     }
 
-    /// Matches by name and key identifier; no signature is checked.
+    /// Whether this certificate names the given issuer, by name and key identifier. No signature is
+    /// checked.
     func names(issuer: TLSCertificate) -> Bool {
         unsafe aviary_certificate_names_issuer(handle, issuer.handle)
     }
 
-    /// An empty subject needs critical alternative names (RFC 5280, 4.1.2.6).
+    /// Whether the subject is empty without the critical alternative names that an empty subject
+    /// requires (RFC 5280, 4.1.2.6).
     var isAnonymous: Bool {
         unsafe subject.count <= 2 && !aviary_certificate_has_critical_names(handle)
     }
@@ -73,7 +76,7 @@ import SwiftASN1
             return "\(prefix): its key usage lacks digitalSignature"
         }
         let type = self[AVIARY_NETSCAPE_TYPE]
-        // After the tag, the length and the number of unused bits.
+        // The bits follow the tag, the length and the count of unused bits.
         let bits = type.isEmpty ? 0xFF : type.dropFirst(3).first ?? 0
         return bits & (role == .client ? 0x80 : 0x40) == 0 ? "\(prefix), by its nsCertType" : nil
     }
@@ -92,7 +95,8 @@ import SwiftASN1
         return "has an RSA key of \(fields.rsa_bits) bits; the minimum is \(Self.minimumRSABits)"
     }
 
-    /// Version 1 has no basic constraints, so only a trusted root may be that old (RFC 5280, 6.1.4 (k)).
+    /// Why this certificate cannot be an issuer; nil if it can. Version 1 has no basic constraints,
+    /// so only a trusted root may be a version 1 certificate (RFC 5280, 6.1.4 (k)).
     func problemAsIssuer(isTrusted: Bool) -> String? {
         if fields.is_version_1 {
             return isTrusted && fields.is_self_issued

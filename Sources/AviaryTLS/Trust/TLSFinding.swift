@@ -10,9 +10,9 @@ import CCertificates
 package struct TLSFinding: Sendable, Hashable {
     package enum Weight: String, Sendable, Hashable, CaseIterable {
         case right
-        /// It works, but the operator should know about it.
+        /// The setup works, but the operator should know about the finding.
         case note
-        /// It works with Aviary only.
+        /// The setup works with Aviary, but not with Apache ZooKeeper.
         case apache
         /// Legitimate peers are rejected, or illegitimate ones accepted.
         case wrong
@@ -46,7 +46,7 @@ extension TLSContext {
         }
     }
 
-    /// Days until `firstToExpire` expires; negative once it has.
+    /// Days until `firstToExpire` expires; negative once it has expired.
     package var daysLeft: Int? { firstToExpire.map { CertificateFacts($0.certificate).daysLeft } }
 
     /// A finding if `firstToExpire` has expired or will soon; otherwise nil.
@@ -67,7 +67,7 @@ extension TLSContext {
     /// Verifies our own certificates as a peer would, and checks their expiry.
     ///
     /// - Parameters:
-    ///   - roles: the roles in which this process uses them.
+    ///   - roles: the roles in which this process uses the certificates.
     ///   - names: the hosts and addresses that peers use to connect to this process.
     ///   - areEqual: the peers are servers with the same settings, so their trust store and the
     ///     names they connect to are known.
