@@ -4,7 +4,7 @@ import Synchronization
 final class GSSContext<State: Sendable>: Sendable {
     private let library: GSSLibrary
     private let threads: KerberosThreads
-    /// The state is nil after an error.
+    /// The context's handle and the login's state. The state is nil after an error.
     private let stored: Mutex<(handle: GSSLibrary.Handle, state: State?)>
 
     init(_ state: State, _ library: GSSLibrary, on threads: KerberosThreads) {
@@ -20,7 +20,7 @@ final class GSSContext<State: Sendable>: Sendable {
 
     /// - Parameters:
     ///   - body: sets the state to nil when the login is over, which frees the context.
-    ///   - completion: called on one of the threads, or at once if their queue is full.
+    ///   - completion: called on a pool thread, or immediately if the pool's queue is full.
     func step<Value>(
         _ body:
             @escaping @Sendable (inout GSSLibrary.Handle, inout State?) throws(KerberosError) ->
@@ -44,7 +44,7 @@ final class GSSContext<State: Sendable>: Sendable {
     }
 }
 
-/// The security layers of RFC 4752, section 3.3. ZooKeeper uses none.
+/// The security layers of RFC 4752, section 3.3. ZooKeeper uses no security layer.
 enum SecurityLayer {
     static let none: UInt8 = 1
     /// The layer's byte, and three bytes of buffer size.

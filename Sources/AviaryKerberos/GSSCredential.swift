@@ -4,7 +4,7 @@ final class GSSCredential: Sendable {
     let handle: GSSLibrary.Handle
     private let memoryCache: String?
 
-    /// Blocks.
+    /// Acquires the credential. This call blocks.
     ///
     /// - Parameter memoryCache: a ticket cache to create for this credential, and to destroy with it.
     init(

@@ -30,8 +30,8 @@ extension GSSLibrary {
         return credential
     }
 
-    /// - Returns: the initiator's principal, and the token for mutual authentication if it asked
-    ///   for one.
+    /// - Returns: the initiator's principal, and the token for mutual authentication if the
+    ///   initiator requested it.
     func accept(
         _ token: [UInt8], as credential: Handle, context: inout Handle
     ) throws(KerberosError) -> (principal: String, reply: [UInt8]) {
@@ -114,7 +114,7 @@ extension GSSLibrary {
         }
     }
 
-    /// The realm that `[domain_realm]` gives a host; nil if it does not.
+    /// The realm that `[domain_realm]` maps a host to; nil if there is no mapping.
     func realm(ofHost host: String) throws(KerberosError) -> String? {
         try withKerberos { kerberos in
             var realms: UnsafePointer<UnsafePointer<CChar>?>?
@@ -125,7 +125,7 @@ extension GSSLibrary {
         }
     }
 
-    /// A memory cache outlives the credentials that use it.
+    /// Destroys a ticket cache. A memory cache would otherwise outlive the credentials that use it.
     func destroy(cache name: String) throws(KerberosError) {
         try withKerberos { kerberos in
             var cache: Handle = 0

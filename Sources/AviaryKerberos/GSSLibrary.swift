@@ -36,7 +36,7 @@ struct GSSLibrary: Sendable {
     let releaseCredential: @convention(c) (Out, Out) -> UInt32
     let deleteContext: @convention(c) (Out, Out, Out) -> UInt32
 
-    // From libkrb5, which the library loads.
+    // Functions from libkrb5, which the GSS-API library loads.
     let openKerberos: @convention(c) (Out) -> Int32
     let closeKerberos: @convention(c) (Handle) -> Void
     let errorMessage: @convention(c) (Handle, Int32) -> UnsafePointer<CChar>?
@@ -48,9 +48,9 @@ struct GSSLibrary: Sendable {
     let resolveCache: @convention(c) (Handle, In, Out) -> Int32
     let destroyCache: @convention(c) (Handle, Handle) -> Int32
 
-    /// The OID of Kerberos 5. Naming it keeps out SPNEGO and whatever else is installed.
+    /// The OID of Kerberos 5. Specifying it excludes SPNEGO and any other installed mechanism.
     let mechanism: Handle
-    /// A set with only that OID.
+    /// An OID set that contains only `mechanism`.
     let mechanisms: Handle
     /// The name type whose text is used as written, without DNS lookups.
     let principalNameType: Handle
@@ -107,7 +107,7 @@ struct GSSLibrary: Sendable {
         mechanism = try variable("gss_mech_krb5")
         mechanisms = try variable("gss_mech_set_krb5")
         principalNameType = try variable("GSS_KRB5_NT_PRINCIPAL_NAME")
-        // The library's destructors abort the process if another thread is inside it.
+        // The library's destructors abort the process if another thread is inside a library call.
         atexit {
             for _ in 0..<200 where !KerberosThreads.drainForExit() { usleep(1000) }
         }
@@ -116,11 +116,11 @@ struct GSSLibrary: Sendable {
 
 /// Settings of the library that hold for the whole process.
 package enum KerberosLibrary {
-    /// Loads the library, to report a missing one early.
+    /// Loads the library, so that its absence is reported early.
     package static func load() throws(KerberosError) { _ = try GSSLibrary.shared }
 
     /// Selects the `krb5.conf`. The library reads its path only from the environment, so call this
-    /// before other threads use that.
+    /// before other threads use the environment.
     package static func useConfiguration(file: String) {
         unsafe setenv("KRB5_CONFIG", file, 1)
     }

@@ -1,12 +1,12 @@
 /// The server's side of SASL GSSAPI (RFC 4752), for one service principal. It never needs the KDC, and
 /// sees new keys in the keytab without a restart.
 package struct KerberosAcceptor: Sendable {
-    /// Tickets from Active Directory carry the user's groups, and can come close to this.
+    /// Tickets from Active Directory carry the user's groups, and can come close to this size.
     package static let maximumTokenBytes = 64 << 10
 
     private let principal: String
     private let credential: GSSCredential
-    /// Has no name, so that the library tries every key of the keytab.
+    /// A credential without a name, so that the library tries every key of the keytab.
     private let anyKey: GSSCredential
 
     /// Reads the keytab, and so blocks.
@@ -39,7 +39,7 @@ package struct KerberosAcceptor: Sendable {
         }
     }
 
-    /// Does not call the library.
+    /// Starts a login, without calling the library.
     package func begin(on threads: KerberosThreads) -> Exchange {
         Exchange(acceptor: self, context: GSSContext(.new, credential.library, on: threads))
     }
@@ -65,7 +65,7 @@ package struct KerberosAcceptor: Sendable {
         fileprivate let acceptor: KerberosAcceptor
         fileprivate let context: GSSContext<State>
 
-        /// No security layer, and Java's buffer size.
+        /// The server's offer: no security layer, and Java's buffer size.
         private static let offer: [UInt8] = [SecurityLayer.none, 1, 0, 0]
 
         /// Processes the initiator's next token. `completion` may run on any thread.

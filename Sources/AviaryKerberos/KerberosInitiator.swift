@@ -4,7 +4,8 @@ import Synchronization
 package final class KerberosInitiator: Sendable {
     package struct Step: Hashable, Sendable {
         package let token: [UInt8]
-        /// The server has proven its identity, and only has to confirm the login.
+        /// Whether this is the last token: the server has proven its identity, and only has to
+        /// confirm the login.
         package let isLast: Bool
     }
 
@@ -26,8 +27,8 @@ package final class KerberosInitiator: Sendable {
         self.tickets = tickets
     }
 
-    /// Generates the next token; pass an empty challenge for the first. `completion` may run on any
-    /// thread.
+    /// Generates the next token; pass an empty challenge for the first token. `completion` may run
+    /// on any thread.
     package func step(_ challenge: [UInt8], then completion: @escaping Completion) {
         guard let (ticket, context) = started.withLock({ $0 }) else {
             return start(then: completion)
@@ -42,7 +43,8 @@ package final class KerberosInitiator: Sendable {
             })
     }
 
-    /// The server's key may have been replaced, so the ticket is fetched again.
+    /// Schedules a new ticket fetch after a rejected login, because the server's key may have been
+    /// replaced.
     package func reportRefusal() { tickets.renewSoon(service) }
 
     private func start(then completion: @escaping Completion) {

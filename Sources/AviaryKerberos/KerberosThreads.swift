@@ -39,7 +39,8 @@ package final class KerberosThreads: Sendable {
         return true
     }
 
-    /// For work that frees what earlier work allocated, and so must not be dropped.
+    /// Submits work regardless of the queue limit. Use this for work that frees what earlier work
+    /// allocated, and so must not be dropped.
     func release(_ work: @escaping @Sendable () -> Void) {
         pool.submit { _ in
             let mayRun = Self.running.withLock { running in

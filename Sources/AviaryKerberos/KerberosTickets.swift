@@ -2,11 +2,12 @@ import Synchronization
 
 /// The service tickets of one initiator.
 ///
-/// Each ticket has a credential of its own, and is replaced only once its successor has arrived. A login
-/// with a valid ticket therefore never waits for the KDC, nor for a thread that does.
+/// Each ticket has a credential of its own, and is replaced only once its successor has arrived. A
+/// login with a valid ticket therefore never waits for the KDC, nor for a thread that is waiting
+/// for the KDC.
 package final class KerberosTickets: Sendable {
-    /// Where the initiator's keys or tickets are. A nil principal is the first or default one
-    /// there.
+    /// Where the initiator's keys or tickets are. A nil principal selects the source's first or
+    /// default principal.
     package enum Source: Hashable, Sendable {
         case keytab(String, principal: String?)
         /// A nil name selects the cache of `kinit`.
@@ -15,7 +16,7 @@ package final class KerberosTickets: Sendable {
 
     struct Ticket: Sendable {
         let credential: GSSCredential
-        /// With its realm, if `krb5.conf` maps the host to one.
+        /// The service principal, including its realm if `krb5.conf` maps the host to a realm.
         let service: String
         let expiry: ContinuousClock.Instant
     }
@@ -27,7 +28,7 @@ package final class KerberosTickets: Sendable {
         var nextFetch: ContinuousClock.Instant
         /// The last fetch's error.
         var failure: KerberosError?
-        /// Nil unless a fetch is running.
+        /// The callers that wait for the running fetch; nil if no fetch is running.
         var waiters: [Waiter]?
     }
 
@@ -64,7 +65,7 @@ package final class KerberosTickets: Sendable {
 
     /// Starts to fetch a ticket if there is none, or half of its lifetime has passed.
     ///
-    /// - Returns: why the last fetch failed, if it did.
+    /// - Returns: why the last fetch failed, if it failed.
     package func prefetch(_ service: String) -> KerberosError? {
         if case .failure(let error)? = lookUp(service, waiter: nil) { return error }
         return entries.withLock { $0[service]?.failure }
@@ -138,7 +139,8 @@ package final class KerberosTickets: Sendable {
         {
             service += "@\(realm)"
         }
-        // The library fetches a service ticket only to begin a context, and keeps it in the cache.
+        // The library fetches a service ticket only to begin a context, and keeps the ticket in the
+        // cache.
         var context: GSSLibrary.Handle = 0
         defer { library.release(context: context) }
         let lifetime = try library.initiate(
