@@ -9,7 +9,7 @@ package enum Clock {
             wallMilliseconds: wallMilliseconds)
     }
 
-    /// Since 1970.
+    /// The wall-clock time in milliseconds since 1970.
     package static var wallMilliseconds: Int64 { read(CLOCK_REALTIME) / 1_000_000 }
 
     /// The CPU time used by the calling thread.
@@ -20,7 +20,7 @@ package enum Clock {
     /// Blocks the thread.
     package static func sleep(milliseconds: Int64) { usleep(UInt32(milliseconds * 1000)) }
 
-    /// Nanoseconds.
+    /// Reads a clock, in nanoseconds.
     private static func read(_ clock: clockid_t) -> Int64 {
         var time = timespec()
         unsafe clock_gettime(clock, &time)

@@ -10,7 +10,7 @@ package enum Environment {
         unsafe getpwuid(getuid()).map { unsafe String(cString: $0.pointee.pw_name) }
     }
 
-    /// As uname(2) reports it.
+    /// The host name, operating system and architecture, as uname(2) reports them.
     package static var machine:
         (host: String, system: String, release: String, architecture: String)
     {

@@ -1,6 +1,6 @@
 import Glibc
 
-/// The error of a system call. Its description is the system's own.
+/// The error of a system call. Its description is the system's error message.
 package struct Errno: Error, Hashable, CustomStringConvertible {
     package let code: CInt
 

@@ -4,22 +4,22 @@ import Glibc
 
 /// Formats local times as ZooKeeper's own programs print them.
 package enum LocalTime {
-    /// As Java's `Date.toString`: `Sat Nov 21 02:00:38 UTC 2026`.
+    /// Formats like Java's `Date.toString`: `Sat Nov 21 02:00:38 UTC 2026`.
     package static func java(milliseconds: Int64) -> String {
         text(milliseconds, "%a %b %d %H:%M:%S %Z %Y")
     }
 
-    /// As C's `ctime`: `Sat Nov 21 02:00:38 2026`.
+    /// Formats like C's `ctime`: `Sat Nov 21 02:00:38 2026`.
     package static func c(milliseconds: Int64) -> String {
         text(milliseconds, "%a %b %e %H:%M:%S %Y")
     }
 
-    /// `2026-11-21 02:00:38`.
+    /// Formats as `2026-11-21 02:00:38`.
     package static func short(milliseconds: Int64) -> String {
         text(milliseconds, "%Y-%m-%d %H:%M:%S")
     }
 
-    /// As in ZooKeeper's log: `2026-12-17T19:24:20,185`.
+    /// Formats as in ZooKeeper's log: `2026-12-17T19:24:20,185`.
     package static func logback(milliseconds: Int64) -> String {
         text(milliseconds, "%Y-%m-%dT%H:%M:%S,") + (milliseconds % 1000).digits(3)
     }
@@ -45,7 +45,8 @@ package enum LocalTime {
     ///   any.
     package static func offset(whenShowing time: Timestamp, in name: String? = nil) -> Int64? {
         let day: Int64 = 86_400_000
-        // Try both sides, in case of a daylight saving transition.
+        // Try the offsets of the day before and the day after, in case of a daylight saving
+        // transition.
         for near in [time.milliseconds - day, time.milliseconds + day] {
             guard let offset = offset(at: near) else { continue }
             let moment = time.milliseconds - offset

@@ -14,20 +14,20 @@ package struct Memory: Sendable {
     private static let longLooks = 1
     /// A check walks every free chunk of the heap (a million after a million nodes are deleted) and
     /// blocks allocation meanwhile. The next check therefore waits this many times as long as the
-    /// last one took.
+    /// last check took.
     private static let restPerLook: Int64 = 5000
 
     /// The idle bytes that remained after the last trim.
     private var restingBytes = 0
     private var looks = 0
-    /// In milliseconds of the monotonic clock.
+    /// The time of the next heap check, in milliseconds of the monotonic clock.
     private var nextLook: Int64 = 0
 
     package init() {}
 
     /// Call before any threads start. Limits the number of arenas, because memory freed in one
-    /// cannot be reused by another. Also sets how much to keep, because by default glibc keeps up
-    /// to 64 MiB at the top of each arena, which no trim releases.
+    /// arena cannot be reused by another. Also sets how much free memory to keep, because by
+    /// default glibc keeps up to 64 MiB at the top of each arena, which no trim releases.
     package static func tune(loops: Int) {
         let loopsPerHeap = 4
         aviary_malloc_tune(Int32((loops + loopsPerHeap - 1) / loopsPerHeap), keptBytes)
@@ -60,7 +60,7 @@ package struct Memory: Sendable {
         return idle
     }
 
-    /// Bytes that are allocated, and resident bytes that are not.
+    /// The resident bytes that are not allocated (`idle`), and the allocated bytes (`used`).
     package static var idle: (idle: Int, used: Int)? {
         let used = aviary_malloc_used()
         return processBytes.map { (max(0, $0.resident - used), used) }

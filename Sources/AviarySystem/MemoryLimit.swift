@@ -14,7 +14,8 @@ package struct MemoryLimit: Sendable {
     ///   - mounts: the text of `/proc/self/mountinfo`.
     package init(groups: String, mounts: String) {
         for group in groups.split(separator: "\n") {
-            // Hierarchy, controllers and path. Version 2 names no controllers.
+            // The fields are the hierarchy, the controllers and the path. Version 2 names no
+            // controllers.
             let fields = group.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
             guard fields.count == 3 else { continue }
             let isVersion2 = fields[1].isEmpty
@@ -28,8 +29,8 @@ package struct MemoryLimit: Sendable {
     }
 
     package var bytes: Int {
-        // Without a limit, version 2 says "max", and version 1 a number larger than any machine's
-        // memory.
+        // Without a limit, version 2 reports "max", and version 1 reports a number larger than any
+        // machine's memory.
         files.compactMap { (try? readTextFile($0)).flatMap { Int($0.prefix(while: \.isNumber)) } }
             .reduce(Memory.machineBytes, min)
     }

@@ -18,7 +18,7 @@ package struct Descriptor: Sendable {
     package static let standardOutput = Descriptor(rawValue: STDOUT_FILENO)
     package static let standardError = Descriptor(rawValue: STDERR_FILENO)
 
-    /// - Parameter permissions: of a new file, before the umask.
+    /// - Parameter permissions: the mode of a new file, before the umask.
     package static func open(_ path: String, _ mode: Mode, permissions: UInt32 = 0o666)
         throws(Errno) -> Descriptor
     {
@@ -42,14 +42,14 @@ package struct Descriptor: Sendable {
         return unsafe poll(&request, 1, time) == 1
     }
 
-    /// One read; empty at the end of the file.
+    /// Performs one read. Returns no bytes at EOF.
     package func read(upTo count: Int) throws(Errno) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
         bytes.removeLast(count - (try Errno.check { unsafe Glibc.read(rawValue, &bytes, count) }))
         return bytes
     }
 
-    /// - Throws: `fileTooLarge` past `limit` bytes.
+    /// - Throws: `fileTooLarge` if there are more than `limit` bytes.
     package func readToEnd(limit: Int) throws(Errno) -> [UInt8] {
         var bytes: [UInt8] = []
         while case let piece = try read(upTo: 16 << 10), !piece.isEmpty {

@@ -1,7 +1,7 @@
 package import AviaryStorage
 import Glibc
 
-/// An exclusive lock that keeps other servers out of a directory until it is destroyed.
+/// An exclusive lock that keeps other servers out of a directory until the lock is destroyed.
 package struct DirectoryLock: ~Copyable, Sendable {
     private let descriptor: CInt
 

@@ -4,7 +4,7 @@ import Glibc
 package struct FileStatus: Sendable {
     package let inode: UInt64
     package let size: Int
-    /// In seconds since 1970.
+    /// The modification time in seconds since 1970.
     package let modified: Int64
     package let mode: UInt32
     package let owner: UInt32
@@ -38,7 +38,7 @@ package enum Files {
             owner: file.owner, group: file.group, isDirectory: file.is_directory != 0)
     }
 
-    /// Sorted; nil if the directory cannot be read.
+    /// The sorted names of a directory's entries; nil if the directory cannot be read.
     package static func names(in directory: String) -> [String]? {
         guard let handle = unsafe opendir(directory) else { return nil }
         defer { unsafe closedir(handle) }
@@ -68,7 +68,7 @@ package enum Files {
         return (Int(system.f_bavail * system.f_frsize), Int(system.f_blocks * system.f_frsize))
     }
 
-    /// Absolute and without symbolic links; nil if the path cannot be resolved.
+    /// The absolute path without symbolic links; nil if the path cannot be resolved.
     package static func canonical(_ path: String) -> String? {
         guard let real = unsafe realpath(path, nil) else { return nil }
         defer { unsafe free(real) }

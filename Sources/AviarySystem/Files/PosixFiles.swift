@@ -5,7 +5,7 @@ import Glibc
 
 /// A `FileSystem` backed by one real directory.
 package struct PosixFiles: FileSystem, ~Copyable, Sendable {
-    /// Absolute, and without symbolic links.
+    /// The directory's absolute path, without symbolic links.
     package let directory: String
     /// The mode of new files, before the umask.
     package var creationMode: UInt32 = 0o666
@@ -41,7 +41,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
             let name = unsafe Files.name(of: entry)
             var file = aviary_file()
             if unsafe aviary_look(dirfd(handle), name, 0, &file) != 0 {
-                // Removed since it was listed.
+                // The file was removed after it was listed.
                 if errno == ENOENT { continue }
                 throw failed("look at", name)
             }
@@ -143,7 +143,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
             written[file]?.synced()
             return
         }
-        // Any descriptor of the file will do, so it need not be writable.
+        // Any descriptor of the file will do, so this descriptor need not be writable.
         let descriptor = unsafe open(path(file), O_RDONLY | O_CLOEXEC)
         if descriptor < 0 { throw failed("open", file) }
         defer { Glibc.close(descriptor) }
@@ -182,7 +182,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
     }
 
     /// Atomically replaces a file that the operator manages. A symbolic link to it is preserved.
-    /// The new file gets the mode of `model`, and its owner if this process may set it.
+    /// The new file gets the mode of `model`, and also the owner of `model` if this process may set
+    /// the owner.
     package static func replace(_ path: String, with text: String, like model: String)
         throws(StorageError)
     {
@@ -241,7 +242,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
 
     /// Makes the directory's entries durable.
     ///
-    /// - Returns: false if the file system cannot do it.
+    /// - Returns: false if the file system cannot fsync a directory.
     private static func syncDirectory(_ path: String) throws(StorageError) -> Bool {
         let descriptor = unsafe open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         if descriptor < 0 { throw StorageError(errno, "cannot open \(path)", "check its rights") }

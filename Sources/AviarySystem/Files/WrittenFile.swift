@@ -29,7 +29,7 @@ struct WrittenFile {
     mutating func synced() {
         let limit = (end / Self.chunk - 1) * Self.chunk
         guard limit > dropped else { return }
-        // Only advice: it is harmless if ignored, as on tmpfs.
+        // This call is only advisory, and it is harmless if the kernel ignores it, as on tmpfs.
         _ = posix_fadvise(descriptor, off_t(dropped), off_t(limit - dropped), POSIX_FADV_DONTNEED)
         dropped = limit
     }

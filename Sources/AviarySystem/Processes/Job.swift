@@ -21,7 +21,7 @@ package final class Job: Sendable {
 
     package struct Signal: Sendable {
         package let number: CInt
-        /// This whole process group has received it already.
+        /// Whether the whole process group has already received the signal.
         var isGroupWide = false
 
         package var isSuspension: Bool { number == SIGTSTP }
@@ -33,7 +33,7 @@ package final class Job: Sendable {
 
     /// Children that this process had before its exec, such as the reader of `> >(tee log)`.
     private let outsiders = Set(ProcessTree.descendants())
-    /// Set while processes of the job may exist.
+    /// The job's lease; non-nil while processes of the job may exist.
     private let running = Mutex<Lease?>(nil)
     private let isAborted = Atomic(false)
     private let witness = Mutex(SignalWitness())
@@ -44,10 +44,11 @@ package final class Job: Sendable {
 
     package init() {}
 
-    /// Set once the job has ended by itself.
+    /// The exit status; nil until the job has ended by itself.
     package var status: Int32? { exitStatus.withLock { $0 } }
 
-    /// Dies of SIGINT if the job did, so that a calling script stops too.
+    /// Terminates this process with SIGINT if SIGINT ended the job, so that a calling script stops
+    /// too.
     package static func reraiseInterrupt(after status: Int32) {
         if status == 128 + SIGINT { aviary_job_reraise_interrupt() }
     }
@@ -81,7 +82,7 @@ package final class Job: Sendable {
         try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
                 // The command is killed when the thread that spawned it exits, so that thread also
-                // waits for it.
+                // waits for the command.
                 Self.onOwnThread { [self] in
                     continuation.resume(
                         with: Result { wait(for: try spawn(count, lease), allowsDaemons) })
@@ -141,7 +142,7 @@ package final class Job: Sendable {
         return result ?? Self.lostStatus
     }
 
-    /// Sends a signal that this process has received to every process of the job that has not.
+    /// Forwards a signal to every process of the job that has not already received it.
     ///
     /// - Returns: false if the job has not started, or has ended.
     package func forward(_ signal: Signal) -> Bool {

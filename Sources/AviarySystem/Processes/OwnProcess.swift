@@ -6,7 +6,7 @@ package enum OwnProcess {
 
     package static func exit(_ status: CInt) -> Never { Glibc.exit(status) }
 
-    /// Excludes the descriptor used for counting.
+    /// The number of open file descriptors, excluding the descriptor used for counting.
     package static var openFileCount: Int {
         Files.names(in: "/proc/self/fd").map { $0.count - 1 } ?? 0
     }
@@ -18,7 +18,8 @@ package enum OwnProcess {
         return unsafe getrlimit(openFiles, &limit) == 0 ? Int(clamping: limit.rlim_cur) : .max
     }
 
-    /// Each client takes a descriptor, and the soft limit is often 1024.
+    /// Raises the soft limit on open files, because each client takes a descriptor and the limit is
+    /// often 1024.
     package static func raiseFileLimit() {
         var limit = rlimit()
         guard unsafe getrlimit(openFiles, &limit) == 0 else { return }
@@ -26,7 +27,7 @@ package enum OwnProcess {
         unsafe setrlimit(openFiles, &limit)
     }
 
-    /// Read once: it does not change.
+    /// The process's start time. It is read only once, because it does not change.
     package static let startSeconds: Double? = {
         guard let text = try? readTextFile("/proc/self/stat"),
             let uptime = try? readTextFile("/proc/uptime"), let end = text.lastIndex(of: ")"),

@@ -2,14 +2,15 @@ package import Glibc
 
 /// Other processes, as /proc shows them.
 package enum ProcessTree {
-    /// False if /proc is missing, or belongs to another pid namespace.
+    /// Whether /proc is usable. False if it is missing or belongs to another pid namespace.
     package static var isAvailable: Bool {
         var target = [CChar](repeating: 0, count: 32)
         let count = unsafe readlink("/proc/self", &target, target.count)
         return target.prefix(max(count, 0)).elementsEqual("\(getpid())".utf8CString.dropLast())
     }
 
-    /// Parents come before their children. Zombies are included, since their other threads may still run.
+    /// The descendants of this process. Parents come before their children. Zombies are included,
+    /// since their other threads may still run.
     package static func descendants(except outsiders: Set<pid_t> = []) -> [pid_t] {
         var byParent = Dictionary(
             grouping: parents().filter { !outsiders.contains($0.process) }, by: \.parent)
@@ -32,7 +33,7 @@ package enum ProcessTree {
     /// The pid of another process that has a file under the directory open for writing. Other
     /// users' processes may be invisible.
     ///
-    /// - Parameter directory: its canonical path.
+    /// - Parameter directory: the directory's canonical path.
     package static func writer(below directory: String) -> Int? {
         let own = OwnProcess.id
         return (Files.names(in: "/proc") ?? []).compactMap { Int($0) }.first { process in
@@ -63,7 +64,7 @@ package enum ProcessTree {
         (try? Files.read(path, limit: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// Nil if the process has ended.
+    /// The parent's pid; nil if the process has exited.
     private static func parent(of process: String) -> pid_t? {
         // The fields are pid, name in parentheses, state and parent. The name may contain any
         // character.

@@ -2,7 +2,7 @@ import Glibc
 
 /// The service manager that started this process. Source: sd_notify(3).
 package enum ServiceManager {
-    /// Sends a state such as `READY=1` to `NOTIFY_SOCKET`. Does nothing if that is not set.
+    /// Sends a state such as `READY=1` to `NOTIFY_SOCKET`. Does nothing if the variable is not set.
     package static func notify(_ state: String) throws(Errno) {
         guard var name = Environment["NOTIFY_SOCKET"].map({ Array($0.utf8) }), !name.isEmpty else {
             return
@@ -12,7 +12,7 @@ package enum ServiceManager {
         guard name.count < MemoryLayout.size(ofValue: address.sun_path) else {
             throw .invalidArgument
         }
-        // An abstract name begins with a zero byte, and has none at its end.
+        // An abstract socket name begins with a zero byte, and has no terminating zero.
         if name[0] == UInt8(ascii: "@") { name[0] = 0 }
         unsafe withUnsafeMutableBytes(of: &address.sun_path) { unsafe $0.copyBytes(from: name) }
         let length = socklen_t(MemoryLayout<sa_family_t>.size + name.count)

@@ -5,9 +5,11 @@ import Glibc
 /// received, as from systemd or `kill -- -PGID`. Forwarding the latter would interrupt the job's
 /// cleanup.
 ///
-/// The kernel does not say who else got a signal, so an idle child with all signals blocked collects them.
+/// The kernel does not say who else got a signal, so an idle child with all signals blocked
+/// collects the signals that the whole job receives.
 struct SignalWitness {
-    /// How long to allow a sender to signal the job's other processes after this one.
+    /// How long to allow a sender to signal the job's other processes after it has signalled this
+    /// process.
     static let delayMicroseconds: UInt32 = 50_000
 
     private(set) var process: pid_t?
@@ -19,7 +21,8 @@ struct SignalWitness {
         process = child > 0 ? child : nil
     }
 
-    /// A pending signal cannot be cleared, so this is true only once for each.
+    /// Whether the witness has received the signal. A pending signal cannot be cleared, so this
+    /// returns true only once per signal number.
     mutating func take(_ signal: CInt) -> Bool {
         refresh()
         let bit = UInt64(1) << (signal - 1) & pending & ~reported

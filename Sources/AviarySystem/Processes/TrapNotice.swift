@@ -8,7 +8,8 @@ package enum TrapNotice {
 
     package static func set(_ line: String) { unsafe text = Array("\n\(line)\n".utf8) }
 
-    /// The handler prints the line, and then defers to the previous one, which prints Swift's backtrace.
+    /// The handler prints the line, and then defers to the previous handler, which prints Swift's
+    /// backtrace.
     package static func install() {
         var action = sigaction()
         unsafe action.__sigaction_handler.sa_handler = { signal in

@@ -15,7 +15,7 @@ package func drawOnTerminal(_ text: String, to descriptor: Descriptor = .standar
 }
 
 extension Descriptor {
-    /// True only for a terminal, and only if `NO_COLOR` is not set.
+    /// Whether to use colour: true only for a terminal, and only if `NO_COLOR` is not set.
     package var isColored: Bool { isTerminal && Environment["NO_COLOR"] == nil }
 
     /// Escapes control characters for a terminal. Pipes and files get the bytes unchanged.
