@@ -6,7 +6,7 @@ package enum ACLText {
         ("c", .create), ("d", .delete), ("r", .read), ("w", .write), ("a", .admin),
     ]
 
-    /// In zkCli.sh's order.
+    /// The permissions as letters, in zkCli.sh's order.
     package static func letters(_ set: Permissions) -> String {
         String(permissions.filter { set.contains($0.permission) }.map(\.letter))
     }
@@ -21,8 +21,8 @@ package enum ACLText {
     ///
     /// A comma in an id, as in `x509:CN=app,O=orders:r`, does not end the entry.
     ///
-    /// Source: org.apache.zookeeper.cli.AclParser.parse, 3.9.5. Deviation: that splits at every comma
-    /// and applies the entries it could read, which can lock the caller out.
+    /// Source: org.apache.zookeeper.cli.AclParser.parse, 3.9.5. Deviation: Apache's parser splits
+    /// at every comma and applies the entries it could read, which can lock the caller out.
     package static func parse(_ text: String, complain: (String) -> Void) -> [ACL] {
         var items: [String] = []
         for piece in text.split(separator: ",") {
@@ -50,7 +50,7 @@ package enum ACLText {
         }
     }
 
-    /// One entry, whose id may have commas, as the names in certificates do.
+    /// Parses one entry. Its id may contain commas, as certificate subjects do.
     package static func entry(_ item: Substring, complain: (String) -> Void) -> ACL? {
         guard let first = item.firstIndex(of: ":"), let last = item.lastIndex(of: ":"),
             first != last

@@ -41,7 +41,7 @@ extension String {
 }
 
 extension BinaryInteger {
-    /// With leading zeros up to `count` digits.
+    /// The number, padded with leading zeros to `count` digits.
     package func digits(_ count: Int, radix: Int = 10) -> String {
         let text = String(self, radix: radix)
         return String(repeating: "0", count: Swift.max(0, count - text.count)) + text

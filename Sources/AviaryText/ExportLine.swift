@@ -11,13 +11,13 @@ package struct ExportLine: Sendable {
         case ttl
     }
 
-    /// Relative to the exported node, which is "/".
+    /// The path relative to the exported node, which is "/".
     package let path: String
     package let kind: Kind
     package let data: [UInt8]?
     package let acl: [ACL]
     package let ttlMilliseconds: Int64?
-    /// Includes deleted children; 0 if it is unknown.
+    /// The number of children ever created, including deleted children; 0 if it is unknown.
     package let createdChildren: Int64
 
     private static let format = 2
@@ -36,7 +36,8 @@ package struct ExportLine: Sendable {
     }
 
     /// - Parameters:
-    ///   - inBase64: use the format of version 0.1, which has no `format`, and base64 in `data`.
+    ///   - inBase64: use the format of version 0.1, which has no `format` member and puts base64 in
+    ///     `data`.
     ///   - annotate: adds members that `import` ignores.
     package func json(
         inBase64: Bool = false, annotate: (inout JSONWriter) -> Void = { _ in }

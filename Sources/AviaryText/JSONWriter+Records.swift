@@ -36,7 +36,7 @@ extension JSONWriter {
         }
     }
 
-    /// As a string if the bytes are text, and always in base64.
+    /// Adds the data in base64, and also as a string if it is valid UTF-8.
     package mutating func add(textOf data: [UInt8]?) {
         guard let data else {
             addNull("data")

@@ -6,7 +6,7 @@ import AviaryWire
 package struct JSONWriter {
     package enum Layout {
         case oneLine
-        /// As Apache's admin server lays it out.
+        /// The layout of Apache's admin server.
         case indented
     }
 
@@ -63,7 +63,7 @@ package struct JSONWriter {
         addString(text)
     }
 
-    /// A zxid, a session or a digest.
+    /// Adds a zxid, a session id or a digest as a hexadecimal string.
     package mutating func add(_ key: StaticString? = nil, hexadecimal value: UInt64) {
         add(key, "0x" + String(value, radix: 16))
     }

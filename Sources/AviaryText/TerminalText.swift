@@ -1,10 +1,10 @@
 import AviaryWire
 
 /// Escapes control characters in untrusted text, from nodes, servers or certificates, before it
-/// reaches a terminal. Pipes and files get it unchanged.
+/// reaches a terminal. Pipes and files get the text unchanged.
 package enum TerminalText {
     /// A random placeholder for ESC in this program's own colour codes. Untrusted text cannot know
-    /// it, and could only select a colour if it did.
+    /// the placeholder, and even with it could only select a colour.
     package static let styleMark =
         Unicode.Scalar(UInt32.random(in: 0x100000..<0x10FFFE)) ?? "\u{10FFFD}"
 

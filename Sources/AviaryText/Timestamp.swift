@@ -8,21 +8,21 @@ package struct Timestamp: Hashable, Sendable {
 
     private static let dayMilliseconds: Int64 = 86_400_000
 
-    /// As in `2026-11-21T04:46:12.345Z`.
+    /// The time in ISO 8601, as in `2026-11-21T04:46:12.345Z`.
     package var text: String {
         let (date, time, rest) = parts
         return
             "\(date.year.digits(4))-\(date.month.digits(2))-\(date.day.digits(2))T\(time).\(rest.digits(3))Z"
     }
 
-    /// As Java's `Date.toString`: `Sat Nov 21 01:44:06 UTC 2026`.
+    /// The time in the format of Java's `Date.toString`: `Sat Nov 21 01:44:06 UTC 2026`.
     package var javaText: String {
         let (date, time, _) = parts
         return
             "\(weekday) \(Self.months[Int(date.month) - 1]) \(date.day.digits(2)) \(time) UTC \(date.year)"
     }
 
-    /// As in HTTP's headers: `Sat, 21 Nov 2026 01:44:06 GMT`.
+    /// The time in the format of HTTP headers: `Sat, 21 Nov 2026 01:44:06 GMT`.
     package var httpText: String {
         let (date, time, _) = parts
         return
@@ -50,8 +50,8 @@ package struct Timestamp: Hashable, Sendable {
         case named(String)
     }
 
-    /// Smaller numbers are seconds since 1970 (up to the year 5138), and the rest are milliseconds
-    /// (from 1973).
+    /// Numbers below this are read as seconds since 1970 (up to the year 5138), and all others as
+    /// milliseconds (from 1973).
     private static let leastMilliseconds: Int64 = 100_000_000_000
 
     /// Accepts the formats of `parse`. The default zone is UTC; other named zones are rejected.
@@ -99,7 +99,7 @@ package struct Timestamp: Hashable, Sendable {
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
 
-    /// Rewrites a date that has a month name in ISO 8601 order; nil if it has none.
+    /// Rewrites a date that has a month name in ISO 8601 order; nil if it has no month name.
     private static func rearranged(_ text: String) -> String? {
         var words = text.split { $0 == " " || $0 == "," }[...]
 
@@ -118,7 +118,7 @@ package struct Timestamp: Hashable, Sendable {
     }
 
     // MARK: The calendar
-    // Years are counted from March on, so that a leap day is the last of its year.
+    // Years are counted from March on, so that a leap day is the last day of its year.
 
     private static func day(year: Int64, month: Int64, ofMonth: Int64) -> Int64 {
         let shifted = month <= 2 ? year - 1 : year

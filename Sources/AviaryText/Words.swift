@@ -19,7 +19,7 @@ package enum Words {
         data.map { count($0.count, "byte") } ?? "no data"
     }
 
-    /// Text in quotes, or hexadecimal.
+    /// Formats data as quoted text, or in hexadecimal if it is not valid UTF-8.
     package static func data(_ bytes: [UInt8]) -> String {
         guard let text = String(validating: bytes, as: UTF8.self) else {
             return "0x\(Hexadecimal.encode(bytes))"
@@ -38,7 +38,7 @@ package enum Words {
 }
 
 extension Path {
-    /// For display, with control characters escaped.
+    /// The path for display, with control characters escaped.
     package var shown: String { Self.shown(bytes.isEmpty ? Path.root.bytes : bytes) }
 
     package static func shown(_ bytes: [UInt8]) -> String {
