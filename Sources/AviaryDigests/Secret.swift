@@ -1,6 +1,6 @@
 /// A password or key. Interpolation, `dump` and loggers show a placeholder.
 package struct Secret<Value: Hashable & Sendable>: Hashable, Sendable {
-    /// Only for the code that checks or uses it.
+    /// The secret value. Only code that checks or uses the secret should read it.
     package let exposed: Value
 
     package init(_ value: Value) { exposed = value }
