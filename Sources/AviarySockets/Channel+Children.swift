@@ -9,8 +9,8 @@ package import NIOCore
 #endif
 
 extension Channel {
-    /// Sets close-on-exec, which NIO does not. Child processes would otherwise keep the port bound
-    /// or the connection open for as long as they run.
+    /// Sets close-on-exec, which NIO does not set. Child processes would otherwise keep the port
+    /// bound or the connection open for as long as they run.
     ///
     /// Call on the channel's event loop. Does nothing if the channel is not backed by a socket.
     package func keepFromChildren() throws {
@@ -27,7 +27,8 @@ extension Channel {
             .whenFailure { _ in self.close(promise: nil) }
     }
 
-    /// What the kernel holds and the peer has not acknowledged; 0 if that is not known. Call on the event loop.
+    /// The number of bytes in the kernel's send queue that the peer has not acknowledged; 0 if
+    /// unknown. Call on the event loop.
     package var unacknowledgedByteCount: Int {
         var count: CInt = 0
         #if os(Linux)
@@ -40,7 +41,7 @@ extension Channel {
         return Int(count)
     }
 
-    /// Makes any close a TCP reset, also the one at the end of the process.
+    /// Makes every close send a TCP reset, including the implicit close when the process exits.
     @discardableResult
     package func resetOnClose() -> EventLoopFuture<Void> {
         (self as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
@@ -48,14 +49,15 @@ extension Channel {
     }
 }
 
-/// Closes the socket from below TLS, which would send its backlog while it waits for a close_notify.
+/// Closes the socket below the TLS handler, which would otherwise keep sending its backlog while it
+/// waits for a close_notify.
 private final class SocketCloser: ChannelOutboundHandler, Sendable {
     typealias OutboundIn = ByteBuffer
 
     func handlerAdded(context: ChannelHandlerContext) { context.close(promise: nil) }
 }
 
-/// `keepFromChildren` for a bootstrap.
+/// A channel initializer for bootstraps that calls `keepFromChildren`.
 @Sendable
 package func keptFromChildren(_ channel: any Channel) -> EventLoopFuture<Void> {
     channel.eventLoop.makeCompletedFuture { try channel.keepFromChildren() }

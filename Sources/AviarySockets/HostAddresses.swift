@@ -11,7 +11,8 @@ package import NIOCore
 /// A host name that does not resolve.
 package struct UnknownHost: Error, CustomStringConvertible {
     package let description: String
-    /// No name server gave an answer, as opposed to one saying that the name does not exist.
+    /// Whether no name server answered, as opposed to a server answering that the name does not
+    /// exist.
     package var isTemporary = false
 }
 
@@ -45,7 +46,7 @@ extension SocketAddress {
         return addresses
     }
 
-    /// Nil if the address is neither IPv4 nor IPv6.
+    /// Converts a resolver result. Returns nil if the address is neither IPv4 nor IPv6.
     private init?(_ info: addrinfo) {
         guard let raw = unsafe UnsafeRawPointer(info.ai_addr) else { return nil }
         switch unsafe info.ai_family {
