@@ -14,7 +14,7 @@ package struct AuthenticatedServers: ParsableArguments {
 
     package init() {}
 
-    /// The servers, with the login.
+    /// The server options, including the login credentials.
     package func options() throws -> ServerOptions {
         var options = servers
         options.credentials = try credentials()

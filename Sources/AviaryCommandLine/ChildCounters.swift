@@ -5,7 +5,8 @@ import AviaryText
 /// collide with the copies.
 ///
 /// A sequential node's number is how many nodes were ever created below its parent. No request sets
-/// that count: it grows by one with each node that is created, even if it is deleted at once.
+/// that count: the count grows by one with each node that is created, even if the node is deleted
+/// at once.
 package struct ChildCounters: Sendable {
     /// The server has refused the creations and deletions that advance a counter.
     package struct Failure: Error {
@@ -14,11 +15,12 @@ package struct ChildCounters: Sendable {
         package let cause: ClientError
     }
 
-    /// The limit for all parents together. More steps would take many minutes and fill the servers' logs.
+    /// The maximum number of steps for all parents together. More steps would take many minutes and
+    /// fill the servers' logs.
     private static let maximumSteps: Int64 = 10_000_000
-    /// Well below the servers' default request limit of 1 MB.
+    /// The size limit of one request, well below the servers' default limit of 1 MB.
     private static let requestByteCount = 64 << 10
-    /// Requests in flight.
+    /// The maximum number of requests in flight.
     private static let window = 16
 
     private var wanted: [Path: Int64] = [:]
@@ -44,7 +46,7 @@ package struct ChildCounters: Sendable {
         /// One line for each parent whose counter is advanced, or is too far behind.
         package fileprivate(set) var notes: [String] = []
 
-        /// To be called once the nodes exist. Shows its progress on a terminal.
+        /// Advances the counters. Call this once the nodes exist. Shows progress on a terminal.
         package func apply(_ zk: ZooKeeper) async throws(Failure) {
             let progress = Progress()
             defer { progress.finish() }
@@ -132,7 +134,8 @@ extension Stat {
 }
 
 extension Path {
-    /// The ten digits that the name of a sequential node ends with; nil if there are more or fewer.
+    /// The ten digits that the name of a sequential node ends with; nil if there are more or fewer
+    /// digits.
     fileprivate var sequenceNumber: Int64? {
         let digits = name.reversed().prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
         guard digits.count == 10 else { return nil }

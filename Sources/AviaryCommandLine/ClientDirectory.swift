@@ -8,8 +8,8 @@ struct ClientDirectory {
 
     /// The connect string; nil if the directory does not record one.
     ///
-    /// Earlier releases wrote `servers.txt` only beside the directory. A copy of such a directory has
-    /// the servers in the zkCli.sh example at the top of its properties.
+    /// Earlier releases wrote `servers.txt` only next to the directory, not inside it. A copy of
+    /// such a directory has the servers in the zkCli.sh example at the top of its properties.
     var servers: String? {
         for file in ["\(path)/servers.txt", "\(path)/../servers.txt"] {
             if let servers = words(in: file).first { return String(servers) }

@@ -60,8 +60,9 @@ package struct ClientEncryption: ParsableArguments {
 
     // MARK: Servers
 
-    /// The connect string: the one given, or else that of `AVIARY_SERVER`, the client directory or
-    /// `host`. With a client directory, hosts without a port get its secure one.
+    /// The connect string: `given`, or else `AVIARY_SERVER`, the client directory's servers or
+    /// `host`, in that order. With a client directory, hosts without a port get the directory's
+    /// secure port.
     package func servers(_ given: String?, defaultHost host: String = "localhost") -> String {
         let recorded = directory?.servers
         let text = given ?? variable("AVIARY_SERVER") ?? recorded
@@ -87,7 +88,7 @@ package struct ClientEncryption: ParsableArguments {
 
     // MARK: TLS
 
-    /// Nil if connections are not encrypted.
+    /// The TLS settings; nil if connections are not encrypted.
     ///
     /// - Throws: an exit code, after printing the reason, if a file cannot be used.
     package func tls() throws -> ClientTLS? {
@@ -170,7 +171,7 @@ package struct ClientEncryption: ParsableArguments {
 }
 
 extension Environment {
-    /// A variable's value; an empty one counts as not set.
+    /// A variable's value; an empty value counts as not set.
     static subscript(setting name: String) -> String? {
         self[name].flatMap { $0.isEmpty ? nil : $0 }
     }

@@ -27,7 +27,7 @@ package struct KerberosOptions: ParsableArguments {
 
     package init() {}
 
-    /// Nil if the command does not use Kerberos.
+    /// The Kerberos credential; nil if the command does not use Kerberos.
     ///
     /// - Throws: an exit code, after printing the reason, if a file cannot be used.
     package func credential() throws -> KerberosCredential? {
@@ -88,7 +88,7 @@ package struct KerberosOptions: ParsableArguments {
         }
     }
 
-    /// Checked here, because the library does not report a missing file.
+    /// Checks that the file exists, because the library does not report a missing file.
     private func existing(_ file: String) throws -> String {
         guard Files.exists(file) else { throw ToolExit.unusable("\(file): there is no such file") }
         return file

@@ -21,7 +21,7 @@ package struct ServerOptions: ParsableArguments {
     @OptionGroup package var encryption: ClientEncryption
     @OptionGroup package var kerberos: KerberosOptions
 
-    /// The login, in a command that has `--auth`.
+    /// The login credentials, for a command that has `--auth`.
     package var credentials: [AuthCredential] = []
 
     package init() {}

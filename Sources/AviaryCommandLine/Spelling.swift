@@ -1,6 +1,7 @@
 /// Finds the word that a user probably meant.
 package enum Spelling {
-    /// The candidate with the fewest edits, if they are few enough for a typo. Case is ignored.
+    /// The candidate with the fewest edits, if the edit distance is small enough to be a typo. Case
+    /// is ignored.
     package static func closest(to word: String, in candidates: [String]) -> String? {
         let typed = Array(word.lowercased())
         let limit = typed.count < 6 ? 1 : 2
