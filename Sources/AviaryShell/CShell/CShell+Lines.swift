@@ -56,7 +56,7 @@ extension CShell {
         say("logging level set to \(isVerbose ? "DEBUG" : "WARN")")
     }
 
-    /// Parses the text as a path; prints an error and returns nil if it is not one.
+    /// Parses the text as a path; prints an error and returns nil if it is not a valid path.
     private func path(_ text: String) -> Path? {
         if text.hasPrefix("/") { return Path(text) }
         say("Path must start with /, found: \(text)")
@@ -202,7 +202,7 @@ extension CShell {
     }
 }
 
-/// `+es`, `+c`, `+st=1000`.
+/// The options of `create`, such as `+es`, `+c` or `+st=1000`.
 struct CShellCreateOptions {
     private var isEphemeral = false
     private var isSequential = false
@@ -228,7 +228,7 @@ struct CShellCreateOptions {
         return nil
     }
 
-    /// Nil if the combination of options is invalid.
+    /// The create mode; nil if the combination of options is invalid.
     var mode: CreateMode? {
         switch (isEphemeral, isSequential, isContainer, ttl != nil) {
         case (false, false, false, false): .persistent

@@ -11,7 +11,7 @@ final class CShell {
     let watches: ShellWatches
     let printsModes: Bool
     /// The timer that `get` and `ls` report. As in cli_mt, `ls` resets it but `get` does not. In
-    /// cli_mt it starts at 1970; here it starts with the shell.
+    /// cli_mt the timer starts at 1970; here it starts when the shell does.
     var clock = ContinuousClock.now
     var isVerbose = false
     private(set) var isOver = false

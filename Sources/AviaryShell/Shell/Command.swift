@@ -5,7 +5,7 @@ struct Command: Sendable {
     let name: String
     /// The argument synopsis, which matches zkCli.sh's for the commands that both have.
     let usage: String
-    /// One sentence.
+    /// A one-sentence description.
     let help: String
     let options: [CommandOption]
     let minimumArguments: Int
@@ -25,7 +25,7 @@ struct Command: Sendable {
         self.run = run
     }
 
-    /// Sorted by name, ignoring case.
+    /// All commands, sorted by name, ignoring case.
     static let all: [Command] = [
         nodeCommands, readCommands, treeCommands, transferCommands, aclCommands, quotaCommands,
         watchCommands, ensembleCommands, sessionCommands,

@@ -36,7 +36,7 @@ enum CommandWords {
 
 /// An option of a command: `-s`, `-v version`, `--depth count`.
 struct CommandOption: Sendable {
-    /// Without the hyphens; one letter, or a word.
+    /// The option's name without the hyphens: one letter, or a word.
     let name: String
     /// The value's placeholder name; nil for a flag.
     let value: String?
@@ -149,7 +149,8 @@ struct Invocation: Sendable {
         options[option.name] = rest.removeFirst()
     }
 
-    /// A negative number is a value, another option is not.
+    /// Whether a word is an option's value. A negative number is a value, but another option is
+    /// not.
     private func isValue(_ word: String) -> Bool {
         if !word.hasPrefix("-") || Double(word) != nil { return true }
         let name = word.drop { $0 == "-" }

@@ -4,7 +4,7 @@ import NIOPosix
 /// Where the shell's lines come from.
 @ShellActor
 protocol LineSource {
-    /// The next line; nil at the end.
+    /// The next line; nil at EOF.
     /// - Parameter prompt: called again each time the line is redrawn.
     func next(prompt: @escaping () -> String) async -> String?
 }

@@ -3,7 +3,7 @@ import AviaryClient
 /// Pipelines one request per item, with a bounded window, and returns the replies in order.
 @ShellActor
 struct Pipelined<Item: Sendable, Reply: Sendable> {
-    /// Enough to hide network latency without overloading the server.
+    /// The window is large enough to hide network latency without overloading the server.
     private static var window: Int { 256 }
 
     private let submit: (Item) -> Pending<Reply>

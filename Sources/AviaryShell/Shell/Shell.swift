@@ -57,7 +57,7 @@ final class Shell {
         }
     }
 
-    /// Runs commands until there are no more, and returns the exit code of the last.
+    /// Runs commands until there are no more, and returns the exit code of the last command.
     func run(lines: some LineSource) async -> Int32 {
         await jobs.run { [self] in
             do throws(ShellError) {
@@ -246,7 +246,7 @@ struct ShellHistory {
         number >= 0 && number < count ? lines[number] : nil
     }
 
-    /// As zkCli.sh lists them: the last eleven.
+    /// The last eleven lines, formatted as zkCli.sh lists them.
     var recent: [String] {
         lines.indices.suffix(11).map { "\($0) - \(lines[$0])" }
     }

@@ -78,7 +78,7 @@ package struct ShellCommand: AsyncParsableCommand {
 
     private static let helpWords: Set<String> = ["--help", "-h", "-help"]
     /// Options that may also follow the command. Each takes a value, and none clashes with a
-    /// command's own.
+    /// command's own options.
     private static let connectionOptions: Set<Substring> = [
         "--server", "--client-dir", "--ca", "--cert", "--key", "--key-password-file", "--auth",
         "--client-configuration", "--session-timeout", "--keytab", "--principal",
@@ -90,7 +90,8 @@ package struct ShellCommand: AsyncParsableCommand {
         return Int((named ?? SecondsArgument(30)).nanoseconds / 1_000_000)
     }
 
-    /// The command line with the connection options moved to the front; nil if they already are.
+    /// The command line with the connection options moved to the front; nil if they are already
+    /// there.
     private func reorderedArguments() -> [String]? {
         var (options, command) = ([String](), [String]())
         var rest = words[...]

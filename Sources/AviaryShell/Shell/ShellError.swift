@@ -17,7 +17,7 @@ struct ShellError: Error {
         ShellError("\(command.name) \(command.usage)")
     }
 
-    /// Uses zkCli.sh's messages for server errors, and the client's own for the rest.
+    /// Uses zkCli.sh's messages for server errors, and the client's messages for all other errors.
     init(_ error: ClientError) {
         switch error.code {
         case .refused(let reason):

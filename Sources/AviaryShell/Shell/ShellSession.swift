@@ -10,7 +10,7 @@ final class ShellSession {
     private(set) var state = SessionState.connecting
     /// Tasks waiting for the next state change.
     private var waiters: [CheckedContinuation<Void, Never>] = []
-    /// Set when no other state follows.
+    /// Whether the session has reported its last state.
     private var isAtEnd = false
     private let shell: Shell
 
@@ -118,7 +118,8 @@ final class ShellSession {
 }
 
 extension SessionState {
-    /// The state name in ZooKeeper's `WatchedEvent`; nil if it reports none.
+    /// The state name in ZooKeeper's `WatchedEvent`; nil if ZooKeeper reports no event for this
+    /// state.
     var zooKeeperName: String? {
         switch self {
         case .connecting: nil

@@ -21,7 +21,8 @@ final class ShellWatches {
 
     private struct Printed {
         let event: WatchEvent
-        /// The next watch number at the time, and the watches that have reported the event.
+        /// The next unassigned watch number when the event was printed. `tellers` holds the watches
+        /// that have reported the event.
         let newest: Int
         var tellers: Set<Int>
     }
@@ -51,7 +52,7 @@ final class ShellWatches {
     }
 
     func add(_ kind: Kind, _ watch: Watch) {
-        // The server keeps one watch per kind and path, and so does ZooKeeper's shell.
+        // The server keeps one watch per kind and path, and ZooKeeper's shell does the same.
         if has(kind, watch.path) { return }
         let number = nextNumber
         nextNumber += 1
@@ -73,7 +74,8 @@ final class ShellWatches {
         tell(News(type: event.kind, removed: nil, path: event.path, zxid: event.zxid))
     }
 
-    /// False if another watch has already reported this event: one change can trigger several.
+    /// Whether no other watch has already reported this event. One change can trigger several
+    /// watches.
     private func isNew(_ event: WatchEvent, from number: Int) -> Bool {
         let key = WatchEvent(kind: event.kind, path: event.path)
         if var last = printed[key], number < last.newest, !last.tellers.contains(number),
@@ -115,7 +117,7 @@ extension ShellWatches.Kind {
 }
 
 extension WatchEvent.Kind {
-    /// The type of ZooKeeper's `WatchedEvent`; nil for one that it does not have.
+    /// The type of ZooKeeper's `WatchedEvent`; nil for a kind that ZooKeeper does not have.
     fileprivate var zooKeeperName: String? {
         switch self {
         case .created: "NodeCreated"

@@ -1,6 +1,6 @@
 import AviarySystem
 
-/// Lines that were typed in this session and earlier ones.
+/// Lines that were typed in this session and in earlier sessions.
 @ShellActor
 final class HistoryFile {
     private static let limit = 1000

@@ -27,7 +27,8 @@ final class LineEditor: LineSource, ScreenLine {
     private var keys: ArraySlice<Key> = []
     private var buffer = EditBuffer()
     private var search: Search?
-    /// The index of the history line shown; the history's count for the new line.
+    /// The index of the history line shown; equal to the history's count while the new line is
+    /// shown.
     private var historyIndex = 0
     private var newLine = ""
     private var lastKeyWasTab = false

@@ -7,7 +7,7 @@ struct OpenTree {
     static let pageCount = 100
 
     struct Node {
-        /// Nil if the node is not readable.
+        /// The node's stat; nil if the node is not readable.
         var stat: Stat?
         /// The first children by name; empty if they have not been read or the node is closed.
         var children: [String] = []
@@ -24,7 +24,7 @@ struct OpenTree {
             case more(Int)
         }
 
-        /// The node's path; for `more`, the parent's.
+        /// The node's path; for `more`, the parent's path.
         let path: Path
         /// The depth below the top.
         let level: Int
@@ -72,7 +72,7 @@ struct OpenTree {
 
     /// - Parameter stat: nil if the node is not readable.
     mutating func setNode(_ path: Path, _ stat: Stat?) {
-        // Its parent may have been closed since the request was sent.
+        // The node's parent may have been closed since the request was sent.
         if isListed(path) { nodes[path, default: Node()].stat = stat }
     }
 
@@ -141,7 +141,7 @@ struct OpenTree {
         return lines
     }
 
-    /// Nil if the node was deleted after its parent was listed.
+    /// The display line of a node; nil if the node was deleted after its parent was listed.
     private func line(_ path: Path, level: Int) -> Line? {
         nodes[path].map {
             Line(path: path, level: level, content: .node($0, isOpen: isOpen(path)))
@@ -160,7 +160,7 @@ extension OpenTree.Line {
         }
     }
 
-    /// - Parameter top: is shown with its whole path.
+    /// - Parameter top: the top node, which is shown with its full path.
     func name(below top: Path) -> String {
         switch content {
         case .more(let count): "… \(count) more"
@@ -186,7 +186,8 @@ extension OpenTree.Line {
 }
 
 extension [String] {
-    /// The first index at which the predicate holds. It must hold for all later elements too.
+    /// The first index at which the predicate holds. The predicate must hold for all later elements
+    /// too.
     fileprivate func partitioningIndex(where holds: (String) -> Bool) -> Int {
         var range = startIndex..<endIndex
         while !range.isEmpty {

@@ -20,7 +20,7 @@ final class TreeReader {
         self.tree = tree
     }
 
-    /// Reads the nodes and, recursively, the children of those that are open.
+    /// Reads the nodes and, recursively, the children of the open nodes.
     func read(_ paths: [Path], _ zk: ZooKeeper) async throws(ClientError) {
         var level = paths
         while !level.isEmpty {

@@ -25,7 +25,7 @@ final class TreeView {
 
     private var lines: [OpenTree.Line] = []
     private var selected = 0
-    /// The line at the top of the screen.
+    /// The index of the line at the top of the screen.
     private var first = 0
 
     init(_ servers: ServerOptions, _ reader: TreeReader) {
@@ -34,7 +34,7 @@ final class TreeView {
     }
 
     /// Returns when the user quits.
-    /// - Parameter zk: the first session. New ones are opened if it expires.
+    /// - Parameter zk: the first session. New sessions are opened if it expires.
     func run(_ zk: ZooKeeper) async {
         // Trap signals before changing the terminal, so that it is always restored.
         let signals = await UnixSignalsSequence(trapping: .sigwinch, .sigint, .sigterm, .sighup)
@@ -105,7 +105,8 @@ final class TreeView {
                 watches.mark(due)
             }
             draw()
-            // Listing many children is expensive for the server, so read only a fifth of the time.
+            // Listing many children is expensive for the server, so spend only a fifth of the time
+            // reading.
             let pause = (ContinuousClock.now - start) * 4
             do {
                 try await Task.sleep(for: min(max(pause, Self.shortestPause), Self.longestPause))
@@ -170,7 +171,7 @@ final class TreeView {
         case .node: reader.tree.open(line.path)
         case .more:
             reader.tree.extend(line.path)
-            // Select the last shown child; the new ones appear below it.
+            // Select the last shown child; the newly shown children appear below it.
             select(selected - 1)
         }
         reader.watches?.mark([line.path])

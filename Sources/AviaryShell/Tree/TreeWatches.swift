@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// Watches each visible node, and tracks which ones must be read again.
+/// Watches each visible node, and tracks which nodes must be read again.
 @ShellActor
 final class TreeWatches {
     private let jobs: BackgroundJobs

@@ -65,7 +65,7 @@ extension Command {
         return (isSequential ? .persistentSequential : .persistent, nil)
     }
 
-    /// zkCli.sh prints this error twice.
+    /// The error for an invalid ACL, which zkCli.sh prints twice.
     @ShellActor
     private static func invalidACL(_ path: Path?, _ shell: Shell) -> ShellError {
         shell.console.error(ShellError.text(of: .invalidACL, path))

@@ -152,7 +152,7 @@ extension Shell {
             do throws(ShellError) {
                 try await listBelow(path / name, watched: watched)
             } catch {
-                // Deleted since it was listed.
+                // Ignore a node that was deleted after it was listed.
                 if error.message != "Node does not exist: \(path / name)" { throw error }
             }
         }

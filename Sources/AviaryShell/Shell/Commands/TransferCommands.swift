@@ -104,7 +104,7 @@ extension Shell {
                 "message"))
     }
 
-    /// Each new node must be listed once, and after its parent unless that exists.
+    /// Each new node must be listed once, and after its parent unless the parent already exists.
     private func checkParents(of targets: [Path], existing: Set<Path>) async throws(ShellError) {
         var known = existing
         for target in targets where !existing.contains(target) {

@@ -2,7 +2,7 @@ import AviaryClient
 
 /// The output format.
 enum Form: Sendable {
-    /// As zkCli.sh prints them.
+    /// The format that zkCli.sh prints.
     case plain
     /// One JSON object per line.
     case json
@@ -24,7 +24,7 @@ enum Answer {
     /// Success, with nothing to print.
     case done
     case created(Path)
-    /// - stat: whether zkCli.sh would print it.
+    /// A node's data. `stat` is whether zkCli.sh would print the stat too.
     case data(Path, NodeData, stat: Bool, DataForm)
     case children(Path, NodeChildren, stat: Bool)
     /// Children with their stats, for a table.

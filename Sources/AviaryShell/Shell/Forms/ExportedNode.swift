@@ -5,15 +5,15 @@ import FoundationEssentials
 
 /// A node as `import` reads it from an `ExportLine`.
 ///
-/// Lines written by hand need only `path` and `data`. Exports of version 0.1 have no `format`, and base64 in
-/// `data`.
+/// Lines written by hand need only `path` and `data`. Exports of version 0.1 have no `format`
+/// member and put base64 in `data`.
 struct ExportedNode {
     let path: String
     let kind: Kind
     let data: [UInt8]?
     let acl: [ACL]
     let ttl: Int64?
-    /// 0 if it is not known.
+    /// The number of children ever created; 0 if it is unknown.
     let createdChildren: Int64
     /// Whether `data` was decoded as base64 but the result is not UTF-8, so it may have been plain
     /// text.
@@ -109,7 +109,7 @@ private struct Members: Decodable {
     var acl = ACL.openToAll
     let ttl: Int64?
     let createdChildren: Int64
-    /// Whether it has the keys that every line of version 0.1 had.
+    /// Whether the line has the keys that every line of version 0.1 had.
     let hasOldKeys: Bool
     private let text: String?
     private let base64: String?
