@@ -16,7 +16,7 @@ package struct AdminServer: AdminService {
     private let worker: NIOThreadPool
     private let channels: [any Channel]
     private let pendingAnswers: ConnectionCount?
-    /// Log messages that say where it listens, or why it does not.
+    /// Log messages that say where the server listens, or why it is not listening.
     private let notes: [Logger.Message]
     private let logger: Logger
 
@@ -151,7 +151,8 @@ package struct AdminServer: AdminService {
                     if let tls {
                         try pipeline.addHandler(tls.detector(for: handler, routes.monitor))
                     }
-                    // A request head between the two limits gets an explanatory error response.
+                    // Let the decoder accept twice the head limit, so that a moderately oversized
+                    // request head gets an explanatory error response.
                     var decoding = NIOHTTPDecoderLimitConfiguration()
                     decoding.maxHeaderListSize = 2 * AdminRoutes.maximumHeadBytes
                     try pipeline.configureHTTPServerPipeline(

@@ -43,7 +43,8 @@ struct HealthProbes: Sendable {
 }
 
 extension ServerCore {
-    /// Whether this member is looking for a leader and has no data, without having lost any.
+    /// Whether this member is looking for a leader and is empty because it never had data, not
+    /// because it lost data.
     fileprivate var isEmptyMember: Bool {
         role == .looking && dataCondition.standing != .damaged && tree.lastProcessedZxid <= .zero
     }

@@ -30,7 +30,8 @@ extension Monitor {
         return { mayListRoot || !$0.name.hasSuffix("_per_namespace") }
     }
 
-    /// Takes the lock for each path, so that clients do not wait for a long list.
+    /// Takes the lock separately for each path, so that filtering a long list does not block
+    /// clients.
     func isVisible(_ path: Path, to principal: AdminPrincipal) -> Bool {
         if principal.isAdministrator || settings.admin.exposesPaths { return true }
         let identities = principal.identities

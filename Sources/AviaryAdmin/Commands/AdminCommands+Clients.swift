@@ -5,7 +5,8 @@ import Zab
 
 /// Connections, sessions and watches.
 extension AdminCommands {
-    /// - Parameter brief: whether to use the short form of `stat` instead of that of `cons`.
+    /// - Parameter brief: whether to use the short form of `stat` instead of the long form of
+    ///   `cons`.
     func connections(brief: Bool) -> Members {
         let views = monitor.read { $0.connectionViews }
         let list = { (isEncrypted: Bool) in

@@ -40,7 +40,7 @@ struct AdminCommands: Sendable {
     }
 
     let monitor: Monitor
-    /// `admin.commandURL`.
+    /// The path prefix of the commands (`admin.commandURL`).
     let root: String
 
     static let notServing = "This ZooKeeper instance is not currently serving requests"
@@ -118,7 +118,7 @@ struct AdminCommands: Sendable {
         return AdminResponse(contentType: "text/html; charset=utf-8", body: lines.joined())
     }
 
-    /// - Parameter name: as written in the URL; case-sensitive.
+    /// - Parameter name: the command's name, as written in the URL; case-sensitive.
     private func answer(to name: String, _ request: AdminRequest) -> AdminResponse {
         guard let command = Self.byName[name] else {
             return .command(name, error: "Unknown command: \(name)")
@@ -168,7 +168,7 @@ extension AdminCommands {
             monitor.configuration.environmentValues(version: version).map { ($0, .string($1)) })
     }
 
-    /// The keys of `mntr`, without its prefix.
+    /// The values of `mntr`, under its keys without their prefix.
     private func values(for principal: AdminPrincipal) -> Answer {
         let members = MonitorText(monitor.metrics.filter(monitor.metricFilter(for: principal)))
             .values

@@ -14,7 +14,7 @@ final class SnapshotDownload {
         self.channel = channel
     }
 
-    /// Sends the next chunk and schedules the rest. Closes the connection after the last one.
+    /// Sends the next chunk and schedules the rest. Closes the connection after the last chunk.
     func goOn() {
         var piece = ByteBuffer()
         piece.reserveCapacity(Self.pieceByteCount + 4096)

@@ -17,7 +17,7 @@ final class Comparisons: Sendable {
     private struct Question: Hashable, Sendable {
         /// A zxid such as `0x1f`, or a time.
         let from: String
-        /// Empty for the current tree.
+        /// The point to compare with; empty for the current tree.
         let to: String
     }
 
@@ -30,7 +30,8 @@ final class Comparisons: Sendable {
     /// How long a result is kept. A page polls again immediately, and later the same query may have
     /// a different result.
     private static let longestWait: Int64 = 10_000
-    /// Up to two trees are loaded at once, so larger ones would take memory that clients need.
+    /// The size limit of a compared tree. Up to two trees are loaded at once, so larger trees would
+    /// take memory that clients need.
     private static let maximumTreeBytes = 96 << 20
     private static let bytesPerSecond = 64 << 20
 
@@ -121,7 +122,7 @@ final class Comparisons: Sendable {
             of: other, at: last, and: try tree(at: .zxid(last)))
     }
 
-    /// Fails early; recovery would enforce the same limit.
+    /// Checks the tree's size in order to fail early; recovery would enforce the same limit.
     private func checkSize() throws(StorageError) {
         let bytes = monitor.read { $0.tree.estimatedMemoryBytes }
         if bytes > Self.maximumTreeBytes { throw .treeTooLarge }
@@ -199,12 +200,12 @@ private struct DifferenceList {
     private var items: [Item] = []
     private var counts: [Kind: Int] = [:]
 
-    /// Compares a node in the two trees; nil means that it is absent from that tree.
+    /// Compares a node in the two trees; nil means that the node is absent from that tree.
     mutating func add(
         _ path: Path, _ one: TreeSnapshot.Node?, _ acls: ACLTable, _ other: TreeSnapshot.Node?,
         _ otherACLs: ACLTable
     ) {
-        // Skip nodes where only the children changed, since those are listed themselves.
+        // Skip nodes where only the children changed, since the children are listed separately.
         let isAlike =
             one.map { [$0.stat.czxid, $0.stat.mzxid] }
             == other.map { [$0.stat.czxid, $0.stat.mzxid] }

@@ -20,7 +20,8 @@ struct ConsoleAPI: Sendable {
 
     let monitor: Monitor
     private let lists = ChildLists()
-    /// Reading a log or walking a tree takes a thread of the shared pool, so one runs at a time.
+    /// Reading a log or walking a tree takes a thread of the shared pool, so only one such request
+    /// runs at a time.
     private let longRequests = ConnectionCount(limit: 1)
     private let subscribers: EventSubscribers
     private let authenticator: Authenticator
@@ -355,7 +356,8 @@ private final class ChildLists: Sendable {
 }
 
 extension Array {
-    /// The first index at which the predicate holds. It must hold for all later elements too.
+    /// The first index at which the predicate holds. The predicate must hold for all later elements
+    /// too.
     fileprivate func partitioningIndex(where holds: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {

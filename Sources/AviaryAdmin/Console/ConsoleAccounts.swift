@@ -8,7 +8,7 @@ import NIOCore
 import NIOHTTP1
 import Zab
 
-/// Logging in to the console, and unlocking it to write.
+/// Handles console login, and unlocking a login for writing.
 struct ConsoleAccounts: Sendable {
     let monitor: Monitor
     let logins: ConsoleLogins

@@ -12,10 +12,10 @@ final class ConsoleLogins: Sendable {
         let identities: [Identity]
         /// The subject of the certificate used to log in; nil for a password login.
         let certificate: String?
-        /// Whether the credentials are verified or named in an ACL. Any password is enough to log
-        /// in.
+        /// Whether the credentials are verified or named in an ACL. Logging in proves nothing by
+        /// itself, because any password is accepted.
         let isProven: Bool
-        /// In monotonic milliseconds, like all times here.
+        /// When the login was last used, in monotonic milliseconds like all times here.
         fileprivate(set) var usedAt: Int64
         fileprivate(set) var unlockedUntil: Int64 = 0
 
@@ -34,8 +34,9 @@ final class ConsoleLogins: Sendable {
         }
     }
 
-    /// More than a server has operators. At the limit, a new login evicts another: unproven ones
-    /// first, then those of the user with the most logins, then the least recently used.
+    /// The login limit, which exceeds any server's number of operators. At the limit, a new login
+    /// evicts another: unproven logins first, then the logins of the user with the most logins,
+    /// then the least recently used.
     static let mostLogins = 100
     static let idleMilliseconds: Int64 = 3_600_000
     static let unlockedMilliseconds: Int64 = 600_000
@@ -110,8 +111,8 @@ final class ConsoleLogins: Sendable {
 
     // MARK: The cookie
 
-    /// Includes the port, because browsers share cookies across a host's ports, and tunnels to
-    /// several servers are ports of one host.
+    /// The cookie's name includes the port, because browsers share cookies across a host's ports,
+    /// and tunnels to several servers are ports of one host.
     static func cookieName(of request: AdminRequest) -> String {
         let host = request.headers.first(name: "Host") ?? ""
         let port = host.split(separator: ":", omittingEmptySubsequences: false).last ?? ""

@@ -13,7 +13,7 @@ struct ConsoleWriting: Sendable {
 
     let monitor: Monitor
 
-    /// - Parameter action: returns nil if the request lacks something.
+    /// - Parameter action: returns nil if the request lacks a required field.
     static func decoding(
         _ action: @escaping @Sendable (Request) -> AdminResponse?
     ) -> @Sendable (AdminRequest) -> AdminResponse {

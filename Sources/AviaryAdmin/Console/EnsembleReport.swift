@@ -21,7 +21,8 @@ struct EnsembleReport: Sendable {
             common + [
                 ("quorum", .string(view.quorumText)),
                 ("voters", .number(configuration.voters.count)),
-                // With groups and weights it depends on which voters fail.
+                // With groups and weights, the number of tolerated failures depends on which voters
+                // fail.
                 (
                     "mayFail",
                     configuration.groups.isEmpty ? .number(max(0, view.spareVoters)) : .null

@@ -9,12 +9,12 @@ import Synchronization
 final class EventSubscribers: TreeObserver {
     /// The maximum number of concurrent streams. Browsers open one per tab.
     private static let mostStreams = 32
-    /// The maximum number of distinct changes per message; further ones are only counted.
+    /// The maximum number of distinct changes per message; further changes are only counted.
     private static let mostChanges = 200
     /// A change with a longer path is only counted.
     private static let maximumPathBytes = 4096
     private static let gathering = TimeAmount.milliseconds(100)
-    /// The longer batching interval after changes were skipped: nobody reads that many
+    /// The longer batching interval after changes were skipped: nobody reads that many changes
     /// individually.
     private static let longGathering = TimeAmount.milliseconds(500)
     private static let stateInterval = TimeAmount.seconds(1)
@@ -44,11 +44,11 @@ final class EventSubscribers: TreeObserver {
         let channel: any Channel
         /// Checked before each message, because a login may expire while its stream is open.
         let currentAccess: @Sendable () -> Access
-        /// As of the last message.
+        /// The subscriber's access as of the last message.
         var access: Access
-        /// The number of its changes that did not fit into the next message.
+        /// The number of this subscriber's changes that did not fit into the next message.
         var skipped = 0
-        /// Whether it missed a message of changes because it was not reading.
+        /// Whether the subscriber missed a message of changes because it was not reading.
         var isBehind = false
     }
 
@@ -71,7 +71,7 @@ final class EventSubscribers: TreeObserver {
     /// Turns a connection into an event stream.
     ///
     /// - Parameter current: the server's state as one line of JSON, called once per second.
-    /// - Returns: false if there are too many.
+    /// - Returns: false if there are too many streams.
     func add(
         _ channel: any Channel, access: @escaping @Sendable () -> Access,
         current: @escaping @Sendable () -> String
@@ -99,7 +99,8 @@ final class EventSubscribers: TreeObserver {
         return true
     }
 
-    /// Drops events while a browser is not reading, and afterwards tells it that it missed changes.
+    /// Drops events while a browser is not reading, and afterwards notifies the browser that it
+    /// missed changes.
     private func send(_ event: Event, to channel: any Channel) {
         let id = ObjectIdentifier(channel)
         guard channel.isWritable else {
@@ -118,7 +119,7 @@ final class EventSubscribers: TreeObserver {
 
     private struct Event: Sendable {
         let text: ByteBuffer
-        /// Whether the event is not superseded by later ones.
+        /// Whether the event must be delivered, because later events do not supersede it.
         let isNeeded: Bool
 
         init(_ name: String, _ data: String, isNeeded: Bool = false) {

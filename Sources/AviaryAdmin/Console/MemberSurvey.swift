@@ -15,7 +15,7 @@ final class MemberSurvey: Sendable {
         let facts: EnsembleFacts
         /// The names of the serving members that answered every four-letter word.
         let examined: [String]
-        /// When it was completed, in monotonic milliseconds.
+        /// When the survey was completed, in monotonic milliseconds.
         let time: Int64
     }
 
@@ -29,7 +29,8 @@ final class MemberSurvey: Sendable {
     private static let intervalMilliseconds: Int64 = 1000
     /// An older survey is not used as a baseline for rates.
     private static let maximumAgeMilliseconds: Int64 = 60_000
-    /// Apache's servers log an error for each request, so after a few they are asked less often.
+    /// Apache's servers log an error for each request, so after this many rejections they are
+    /// queried less often.
     private static let rejectionsBeforeBackoff = 3
     private static let backoffMilliseconds: Int64 = 30_000
 
@@ -45,7 +46,7 @@ final class MemberSurvey: Sendable {
         }
     }
 
-    /// Always called on the same loop.
+    /// Returns the current survey. Always called on the same event loop.
     private func current(on loop: any EventLoop) -> EventLoopFuture<Result> {
         let (last, pending) = state.withLock { ($0.last, $0.pending) }
         if let pending { return pending }

@@ -6,7 +6,7 @@ import AviaryWire
 struct NodeHistory {
     enum Kind: String, Sendable {
         case created, deleted, written, secured
-        /// Deleted with the session that owned it.
+        /// The node was deleted when its owning session ended.
         case ended
     }
 

@@ -37,7 +37,8 @@ struct SettingsReport {
         ])
     }
 
-    /// Null if the entry is not in the file: it comes from `source`, or is not set.
+    /// The entry's line number. Null if the entry is not in the file, because it comes from
+    /// `source`, or is not set.
     private func line(of entry: PropertiesText.Entry?) -> JSON {
         guard let entry, entry.source == nil, configuration.file != nil else { return .null }
         return .number(entry.line)
@@ -71,7 +72,8 @@ struct SettingsReport {
         }
     }
 
-    /// Keys that are set but have no effect. Their values are hidden, since one may be a secret.
+    /// Keys that are set but have no effect. Their values are hidden, since a value may be a
+    /// secret.
     private var ineffective: [JSON] {
         configuration.origins.entries.compactMap { entry in
             guard let reason = Self.reason(for: entry.key) else { return nil }
@@ -82,7 +84,7 @@ struct SettingsReport {
         }
     }
 
-    /// Why a key has no effect; nil if it has one.
+    /// Why a key has no effect; nil if the key has an effect.
     private static func reason(for name: String) -> String? {
         guard let key = ConfigurationKey.named(name) else { return "it is not a key of zoo.cfg" }
         switch key.use {

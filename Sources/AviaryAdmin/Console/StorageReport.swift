@@ -8,7 +8,7 @@ import Zab
 
 /// The console's Storage page: disk latency, and the stored files.
 struct StorageReport {
-    /// The newest files; the others are only counted.
+    /// How many of the newest files are listed; the others are only counted.
     private static let mostFiles = 100
     /// The number of histogram buckets, with upper bounds of 1 ms, 2 ms, 4 ms and so on.
     private static let barCount = 14
@@ -72,7 +72,8 @@ struct StorageReport {
         let paths = [configuration.snapshotDirectory, configuration.logDirectory]
         let purges = configuration.autopurgeIntervalMilliseconds > 0
         let kept = configuration.autopurgeSnapRetainCount
-        // A purge runs after a new snapshot, which counts towards those retained.
+        // A purge runs after a new snapshot, and that snapshot counts towards the retained
+        // snapshots.
         let all = try StoredFile.all(
             snapshots: try PosixFiles(reading: paths[0]), logs: try PosixFiles(reading: paths[1]),
             keeping: purges ? kept - 1 : kept)
@@ -92,7 +93,7 @@ struct StorageReport {
         ]
     }
 
-    /// In milliseconds since 1970; nil if the file no longer exists.
+    /// A file's modification time in milliseconds since 1970; nil if the file no longer exists.
     private static func modified(_ name: String, in directories: [String]) -> Int64? {
         directories.lazy.compactMap { try? Files.status(of: "\($0)/\(name)").modified * 1000 }.first
     }

@@ -9,13 +9,13 @@ struct TreeExport {
     private static let maximumBytes = 16 << 20
 
     private let branch: ServerCore.Branch
-    /// Written last, when the counts are known.
+    /// The export's first line, which is serialized last, once the counts are known.
     private var first: ExportLine?
     private var rest: [UInt8] = []
     private var ephemeral = 0
     private var maskedACLs = 0
 
-    /// Slow, but holds no lock.
+    /// Builds the export. This is slow, but holds no lock.
     static func response(of branch: ServerCore.Branch) -> AdminResponse {
         var export = TreeExport(branch: branch)
         let unreadable = branch.walk { export.add($1, at: $0) }

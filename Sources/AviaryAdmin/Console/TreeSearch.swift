@@ -20,7 +20,7 @@ struct TreeSearch: Sendable {
         wanted = text.utf8.map(Self.lowercased)
     }
 
-    /// Slow, but holds no lock.
+    /// Runs the search. This is slow, but holds no lock.
     func response(in branch: ServerCore.Branch) -> AdminResponse {
         let deadline = Clock.now.monotonicMilliseconds + Self.maximumMilliseconds
         var matches: [(path: Path, excerpt: String?)] = []

@@ -184,7 +184,7 @@ final class AdminHandler: ChannelDuplexHandler {
             answer.assumeIsolated().whenSuccess(send)
         case _ where !channel.isActive: break
         case nil:
-            // End the upload first: the client may send the next one as soon as it has the
+            // End the upload first: the client may send the next upload as soon as it has the
             // response.
             request?.upload?.end()
             request?.body = []

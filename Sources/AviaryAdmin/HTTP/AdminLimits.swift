@@ -7,7 +7,8 @@ import NIOPosix
 final class AdminLimits {
     /// At the limit, a new connection evicts another, so that a health check always gets in.
     static let maximumConnections = 128
-    /// The total size of large request and response bodies. A single body may exceed it.
+    /// The limit on the total size of large request and response bodies. A single body may exceed
+    /// the limit.
     private static let maximumBufferedBytes = 64 << 20
     /// A body up to this size is always allowed.
     private static let smallBytes = 512 << 10
@@ -15,9 +16,9 @@ final class AdminLimits {
     let timeout: TimeAmount
     let downloads = ConnectionCount(limit: SnapshotCommands.mostDownloads)
     private let worker: NIOThreadPool
-    /// Ordered by last request, oldest first.
+    /// The open connections, ordered by last request, oldest first.
     private var connections: [AdminHandler] = []
-    /// Requests that wait for the worker, one for each connection at most.
+    /// Requests that wait for the worker, at most one per connection.
     private var waiting: [(owner: AdminHandler, start: () -> EventLoopFuture<Void>)] = []
     private var isWorking = false
 

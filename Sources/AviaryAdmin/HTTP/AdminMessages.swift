@@ -18,9 +18,9 @@ struct AdminRequest: Sendable {
     var isEncrypted = false
     /// The subject of the client's certificate.
     var certificate: String?
-    /// Empty if the route expects no body.
+    /// The request body; empty if the route expects no body.
     var body: [UInt8] = []
-    /// A body that is a snapshot.
+    /// The request body, if it is an uploaded snapshot.
     var upload: Upload?
     /// The requester, as authenticated by `AdminRoutes`.
     var principal: AdminPrincipal
@@ -46,7 +46,7 @@ struct AdminRequest: Sendable {
     /// The Content-Length; 0 if it is absent.
     var announcedBytes: Int { headers.first(name: "Content-Length").map { Int($0) ?? .max } ?? 0 }
 
-    /// Nil if the body is not JSON of this form.
+    /// Decodes the body. Returns nil if it is not JSON of the given type.
     func decodedBody<Body: Decodable>(as type: Body.Type) -> Body? {
         try? JSONDecoder().decode(type, from: Data(body))
     }
@@ -75,7 +75,8 @@ struct AdminRequest: Sendable {
 struct AdminResponse: Error {
     /// Alternatives to a text body.
     enum Stream: Sendable {
-        /// Server-sent events, as long as the connection lasts; the closure takes it over.
+        /// Server-sent events for as long as the connection lasts. The closure takes over the
+        /// connection.
         case events(@Sendable (any Channel) -> Void)
         case snapshot(SnapshotContent, byteCount: Int)
         /// A deferred response.
@@ -138,7 +139,8 @@ struct AdminResponse: Error {
         all.add(name: "Date", value: Timestamp(milliseconds: Clock.wallMilliseconds).httpText)
         if let byteCount { all.add(name: "Content-Length", value: "\(byteCount)") }
         if !isKeptAlive { all.add(name: "Connection", value: "close") }
-        // Not "digest", which browsers would mistake for HTTP's own scheme.
+        // The scheme is not called "digest", which browsers would mistake for HTTP Digest
+        // authentication.
         if status == .unauthorized { all.add(name: "WWW-Authenticate", value: "ZooKeeper") }
         return HTTPResponseHead(
             version: byteCount == nil ? version : .http1_1, status: status, headers: all)

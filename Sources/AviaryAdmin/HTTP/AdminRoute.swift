@@ -2,9 +2,10 @@ import NIOHTTP1
 
 /// One entry of the admin server's routing table.
 struct AdminRoute: Sendable {
-    /// Who may call it.
+    /// Who may call the route.
     enum Role: String, Sendable {
-        /// Anybody. It is answered on the event loop, so that no other request can delay it.
+        /// Anybody may call the route. It is answered on the event loop, so that no other request
+        /// can delay it.
         case probe
         case anyone
         /// Anyone who could send requests on the client port. ACLs apply.
@@ -21,7 +22,7 @@ struct AdminRoute: Sendable {
         /// Any body that is sent is discarded.
         case none
         case json(maximumBytes: Int)
-        /// Streamed to a file.
+        /// The body is a snapshot, which is streamed to a file.
         case snapshot
 
         /// Enough for a name and a password.
@@ -30,13 +31,14 @@ struct AdminRoute: Sendable {
         static let large = json(maximumBytes: 4 << 20)
     }
 
-    /// GET includes HEAD.
+    /// The HTTP method. A GET route also matches HEAD.
     let method: HTTPMethod
     /// A trailing `*` matches every path with that prefix.
     let path: String
     let role: Role
     let body: Body
-    /// For one of Apache's commands, its name. Refusals then use Apache's response format.
+    /// The command's name, if the route is one of Apache's commands. Refusals then use Apache's
+    /// response format.
     let command: String?
     let handler: @Sendable (AdminRequest) -> AdminResponse
 

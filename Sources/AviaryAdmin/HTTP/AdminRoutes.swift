@@ -33,8 +33,8 @@ struct AdminRoutes: Sendable {
         table = [.metrics(monitor)] + AdminRoute.probes(monitor, heartbeat) + (others ?? [])
     }
 
-    /// Authorizes a request from its head, before the body is read. Sets its principal and upload
-    /// file.
+    /// Authorizes a request from its head, before the body is read. Sets the request's principal
+    /// and upload file.
     ///
     /// - Throws: the response, if no handler is to run.
     func admit(_ request: inout AdminRequest) throws(AdminResponse) -> AdminRoute {

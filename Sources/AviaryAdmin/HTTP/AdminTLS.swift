@@ -11,14 +11,14 @@ struct AdminTLS: Sendable {
     private let context: TLSContext
     private let isForced: Bool
     /// Whether a certificate's subject is a ZooKeeper identity. False for metrics scrapers, whose
-    /// CA is not trusted for that.
+    /// CA is not trusted to identify clients.
     private var identifiesClients = true
     private var expectation = TLSExpectation(roles: [.client])
 
-    /// Nil if the port does not use TLS.
+    /// Returns nil if the admin port does not use TLS.
     ///
-    /// Deviation: with the members' keys Apache trusts only their CA. Here the superuser's client
-    /// certificate is accepted too.
+    /// Deviation: with the members' keys Apache trusts only the members' CA. Here the superuser's
+    /// client certificate is accepted too.
     init?(
         _ configuration: ServerConfiguration, clients: TLSContext?, on loop: any EventLoop,
         _ logger: Logger
@@ -37,7 +37,7 @@ struct AdminTLS: Sendable {
             CertificateChecks(configuration, side, isAdminPort: true), on: loop, logger)
     }
 
-    /// Nil without `metricsProvider.httpsPort`.
+    /// Sets up TLS for the metrics port. Returns nil if `metricsProvider.httpsPort` is not set.
     init?(forMetrics configuration: ServerConfiguration, on loop: any EventLoop, _ logger: Logger)
         throws(LaunchError)
     {

@@ -27,8 +27,8 @@ struct AdminPrincipal: Sendable {
     /// Whether there is an identity besides the address.
     var isNamed: Bool { identities.count > 1 }
 
-    /// Why the visitor may not see nodes: if clients must authenticate, so must visitors. Nil if
-    /// access is allowed.
+    /// Why the visitor may not see nodes; nil if access is allowed. If clients must authenticate,
+    /// visitors must authenticate too.
     func refusalOfNodes(by monitor: Monitor) -> String? {
         let schemes = monitor.read { core in core.missingSchemes(of: identities) }
         if schemes.isEmpty { return nil }
@@ -89,7 +89,8 @@ struct Authenticator: Sendable {
         -> [Identity]?
     {
         let parts = header.split(separator: " ", maxSplits: 1)
-        // Any other scheme is a proxy's, or a bare password; neither should be logged.
+        // Any other scheme either belongs to a proxy or is a bare password; neither should be
+        // logged.
         guard let scheme = parts.first.map({ ByteString($0) }),
             ["digest", "ip", "x509", "ensemble"].contains(scheme)
         else { return nil }

@@ -44,7 +44,7 @@ struct BrowserGuard: Sendable {
         return isOwn ? nil : "Cross-origin writes are not allowed."
     }
 
-    /// - Parameter host: with or without a port.
+    /// - Parameter host: a host, with or without a port.
     private static func isLocal(_ host: String) -> Bool {
         let name: Substring
         if host.first == "[" {

@@ -5,7 +5,8 @@ import Synchronization
 
 /// An uploaded snapshot, stored in a file until its request is answered. Only one exists at a time.
 final class Upload: Sendable {
-    /// Larger than any snapshot, even of a tree that fills a large machine's memory.
+    /// The upload limit, which is larger than any snapshot, even of a tree that fills a large
+    /// machine's memory.
     private static let mostBytes = 64 << 30
 
     private struct State: ~Copyable, Sendable {
@@ -38,7 +39,7 @@ final class Upload: Sendable {
 
     deinit { end() }
 
-    /// Deletes the upload, and allows the next one.
+    /// Deletes the upload, and allows the next upload.
     func end() {
         let isFirst = state.withLock { state in
             defer { state.isOver = true }
@@ -90,7 +91,7 @@ final class Upload: Sendable {
     }
 }
 
-/// The directory for uploads, which admits one at a time.
+/// The directory for uploads, which admits one upload at a time.
 final class UploadPlace: Sendable {
     fileprivate let directory: String
     private let isTaken = Mutex(false)
@@ -104,7 +105,8 @@ final class UploadPlace: Sendable {
     /// Removes an upload left by a server that was killed. Call before accepting uploads.
     static func clear(below dataDir: String) { Upload.clear(directory(below: dataDir)) }
 
-    /// Nil if another upload is in progress, or the file cannot be created.
+    /// Starts an upload. Returns nil if another upload is in progress or the file cannot be
+    /// created.
     func begin() -> Upload? {
         let isFree = isTaken.withLock { isTaken in
             defer { isTaken = true }
