@@ -3,11 +3,11 @@ import AviaryTLS
 /// The settings of the admin and metrics HTTP servers.
 package struct AdminConfiguration: Sendable, Hashable {
     package var isEnabled = true
-    /// Nil for loopback only.
+    /// The address to listen on; nil means loopback only.
     ///
     /// Deviation: Apache listens on all addresses.
     package var address: String?
-    /// Nil for 8080, if that port is free.
+    /// The admin port; nil selects 8080, if that port is free.
     package var port: Int?
     package var commandPath = "/commands"
     package var idleMilliseconds = 30_000
@@ -29,9 +29,10 @@ package struct AdminConfiguration: Sendable, Hashable {
     /// `metricsProvider.className`. The Prometheus provider serves metrics on a separate port.
     package var metricsProvider: String?
     package var metricsHost = "0.0.0.0"
-    /// -1 disables the port, as when only `httpsPort` is set.
+    /// The metrics HTTP port. -1 disables it, as when only `httpsPort` is set.
     package var metricsPort = 7000
-    /// -1 disables the port. If it equals `metricsPort`, that port serves both HTTP and HTTPS.
+    /// The metrics HTTPS port; -1 disables it. If it equals `metricsPort`, that port serves both
+    /// HTTP and HTTPS.
     package var metricsSecurePort = -1
     package var metricsNeedsClientCertificate = true
     package var metricsWantsClientCertificate = true

@@ -10,7 +10,7 @@ package struct ClientProperties {
     /// The environment variable.
     package static let variable = "CLIENT_JVMFLAGS"
 
-    /// Keyed by lowercase name, without `zookeeper.`.
+    /// The settings, keyed by lowercase name, without `zookeeper.`.
     private var values: [String: String] = [:]
     private let file: String
     private let isFromFile: Bool

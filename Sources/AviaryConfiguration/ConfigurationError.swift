@@ -3,7 +3,7 @@ import AviaryWire
 /// Why a configuration cannot be used, and what to write instead.
 package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
     package var file: String
-    /// One-based; nil for the file as a whole.
+    /// The one-based line number; nil if the error concerns the whole file.
     package var line: Int?
     package var reason: String
 
@@ -31,7 +31,7 @@ package struct ConfigurationError: Error, Hashable, CustomStringConvertible {
 /// A warning about a configuration that is still usable.
 package struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible {
     package var file: String
-    /// One-based; nil if the key comes from another source, which `file` names.
+    /// The one-based line number; nil if the key comes from another source, which `file` names.
     package var line: Int?
     package var key: String
     /// Continues a sentence that starts with the key: "has no effect: …".

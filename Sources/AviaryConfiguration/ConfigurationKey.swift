@@ -94,7 +94,8 @@ extension ConfigurationKey {
         return named(name) == nil ? key : name
     }
 
-    /// Whether ignoring the key could let somebody in. Ignoring `skipACL` cannot.
+    /// Whether ignoring the key could grant unauthorized access. Ignoring `skipACL`, for example,
+    /// cannot.
     static func protects(_ key: String) -> Bool {
         let name = named(canonicalName(of: key))?.name ?? ""
         return name != "skipACL" && protective.contains(name)

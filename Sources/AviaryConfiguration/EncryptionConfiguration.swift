@@ -112,7 +112,8 @@ package struct MemberSASLKeys: Sendable, Hashable {
     package var learnerSection = "QuorumLearner"
     package var serverSection = "QuorumServer"
 
-    /// False also if the file cannot be read, which the server reports when it loads the logins.
+    /// Whether the members' JAAS sections use only Kerberos. Also false if the file cannot be read,
+    /// which the server reports when it loads the logins.
     fileprivate func usesOnlyKerberos(_ file: String, _ readFile: TextFileReader) -> Bool {
         guard let text = try? readFile(file) else { return false }
         return ([serverSection] + (learnerRequires ? [learnerSection] : [])).allSatisfy { section in
@@ -131,11 +132,11 @@ package struct TLSKeys: Sendable, Hashable {
     package var trustStoreLocation: String?
     package var trustStorePassword: Secret<String>?
     package var trustStorePasswordPath: String?
-    /// One of Java's names, as in `TLSv1.3`.
+    /// The protocol, by its Java name, such as `TLSv1.3`.
     package var protocolName: String?
-    /// A comma-separated list.
+    /// The enabled protocols, comma-separated.
     package var enabledProtocols: String?
-    /// Java's names, comma-separated.
+    /// The cipher suites, by their Java names, comma-separated.
     package var cipherSuites: String?
     package var clientAuth = TLSSettings.ClientCertificate.need.rawValue
     package var hostnameVerification = true
@@ -145,7 +146,7 @@ package struct TLSKeys: Sendable, Hashable {
     /// How long the peer may take to start its handshake; values below 1 select 5000.
     package var detectionTimeoutMilliseconds = Self.defaultDetectionTime
 
-    /// In milliseconds.
+    /// The default detection timeout, in milliseconds.
     package static let defaultDetectionTime = 5000
 
     package init() {}

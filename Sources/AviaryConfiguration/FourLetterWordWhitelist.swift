@@ -1,4 +1,5 @@
-/// Which four letter words are answered. `srvr` always is, as ZooKeeper's own script needs it.
+/// Which four letter words are answered. `srvr` is always answered, because ZooKeeper's own script
+/// needs it.
 package enum FourLetterWordWhitelist: Sendable, Hashable {
     case all
     case words([String])

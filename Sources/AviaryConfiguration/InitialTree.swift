@@ -4,20 +4,20 @@ package import AviaryWire
 package struct InitialTree: Sendable, Hashable {
     package struct Subtree: Sendable, Hashable {
         package let path: Path
-        /// The subject of its owner's certificate.
+        /// The subject of the owner's certificate.
         package let owner: ByteString
     }
 
     /// Whether only the superuser may change `/` and create nodes in it.
     package var closesRoot = false
-    /// As in `/app:CN=app,O=orders;/jobs:CN=jobs,O=orders`.
+    /// The subtrees and their owners, as in `/app:CN=app,O=orders;/jobs:CN=jobs,O=orders`.
     var subtreesText: String?
     package private(set) var subtrees: [Subtree] = []
 
     /// SASL users, comma-separated.
     var saslOwnersText: String?
 
-    /// The SASL users who get all permissions on `/`, where nobody else has any.
+    /// The SASL users who get all permissions on `/`. Nobody else gets any permission on `/`.
     package var saslOwners: [ByteString] {
         (saslOwnersText ?? "").split(separator: ",").map { String($0).trimmed }
             .filter { !$0.isEmpty }.map { ByteString($0) }

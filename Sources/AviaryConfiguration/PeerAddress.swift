@@ -52,7 +52,7 @@ package struct PeerAddress: Hashable, Sendable {
 }
 
 extension Membership {
-    /// The members' addresses, completed from previously known ones. A wildcard says where to
+    /// The members' addresses, completed from previously known addresses. A wildcard says where to
     /// listen but not where to connect, and a removed server keeps listening on its old address.
     package func peerAddresses(observerMasterPort: Int, known: [PeerAddress]) -> [PeerAddress] {
         let listed = peerAddresses(observerMasterPort: observerMasterPort).map { address in

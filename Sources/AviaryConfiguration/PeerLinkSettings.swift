@@ -38,6 +38,6 @@ package struct PeerLinkSettings: Hashable, Sendable {
     package var parkingTime = TimeAmount.seconds(1)
     /// How long a server with a larger id has to connect back before it is asked again.
     package var connectBackTime = TimeAmount.seconds(1)
-    /// The send queue limit of a quorum connection, beyond which it is closed.
+    /// The send queue limit of a quorum connection, beyond which the connection is closed.
     package var maximumQueuedBytes = 256 << 20
 }

@@ -17,7 +17,8 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package var jaasSection = "Server"
     /// A file with the users of SASL DIGEST-MD5, one `user:password` per line. Aviary's own key.
     package var saslUsersFile: String?
-    /// SASL users who bypass all checks: `superUser`, and `superUser.` with anything after it.
+    /// SASL users who bypass all checks: the values of `superUser` and of every key that starts
+    /// with `superUser.`.
     package var superUsers: [String] = []
     /// The password of the SASL user `super` (`SASLAuthenticationProvider.superPassword`).
     package var saslSuperPassword: Secret<String>?
@@ -31,7 +32,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package var enforceAuthEnabled = false
     /// `enforce.auth.schemes`, comma-separated.
     package var enforceAuthSchemes: String?
-    /// Comma-separated.
+    /// The accepted ensemble names, comma-separated.
     package var ensembleAuthName: String?
     /// The supported providers named by `authProvider.N`.
     package var providers: Set<Provider> = []
@@ -41,7 +42,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     package enum Provider: String, Sendable, Hashable, CaseIterable {
         case sasl = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
         case ensemble = "org.apache.zookeeper.server.auth.EnsembleAuthenticationProvider"
-        /// The last three are built in.
+        /// This provider and the next two are built in.
         case x509 = "org.apache.zookeeper.server.auth.X509AuthenticationProvider"
         case digest = "org.apache.zookeeper.server.auth.DigestAuthenticationProvider"
         case ip = "org.apache.zookeeper.server.auth.IPAuthenticationProvider"

@@ -24,7 +24,7 @@ extension ServerConfiguration {
         return settings
     }
 
-    /// Nil for a standalone server.
+    /// The startup settings of an ensemble member; nil for a standalone server.
     package func startupSettings() throws(StorageError) -> MemberStartup.Settings? {
         guard let ensemble else { return nil }
         var settings = MemberStartup.Settings(

@@ -13,11 +13,12 @@ package struct ServerConfiguration: Sendable, Hashable {
     /// The `zoo.cfg`, which a reconfiguration rewrites; nil if there is none.
     package var file: String?
     package var origins = SettingOrigins()
-    /// Holds `version-2/` with the snapshots; has no trailing slash, unless it is `/`.
+    /// The directory whose `version-2/` holds the snapshots. It has no trailing slash, unless it is
+    /// `/`.
     package var dataDir: String
-    /// Holds `version-2/` with the transaction log; `dataDir` unless it is set.
+    /// The directory whose `version-2/` holds the transaction log. Defaults to `dataDir`.
     package var dataLogDir: String
-    /// 0: no limit.
+    /// The size limit of a transaction log file; 0 means no limit.
     package var txnLogSizeLimitKiB = 0
     package var preAllocSizeKiB = 65_536
     package var fsyncWarningThresholdMilliseconds = 1000
@@ -36,11 +37,11 @@ package struct ServerConfiguration: Sendable, Hashable {
 
     // MARK: Clients
 
-    /// 0 to 65535; -1: clients connect with TLS only.
+    /// The plaintext client port, from 0 to 65535; -1 if clients connect only with TLS.
     ///
     /// Deviation: 0 lets the system choose a port; ZooKeeper treats it as "not set".
     package var clientPort: Int
-    /// A host name or address; nil: all interfaces.
+    /// A host name or address; nil means all interfaces.
     package var clientPortAddress: String?
     /// The path of a Unix socket for clients on this machine; nil for none.
     package var clientSocket: String?
@@ -54,8 +55,8 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var ensemble: EnsembleConfiguration?
     /// A proposed membership that has been neither committed nor withdrawn.
     package var proposedEnsemble: EnsembleConfiguration?
-    /// The members listed in the files, if `ensemble` differs: it holds the stored membership, or
-    /// is nil for a standalone server.
+    /// The members listed in the files, if they differ from `ensemble`. In that case `ensemble`
+    /// holds the stored membership, or is nil for a standalone server.
     package var listedEnsemble: EnsembleConfiguration?
     package var discardedMembership: String?
     /// Whether a single voter runs as a standalone server.
@@ -66,7 +67,7 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var peerType: PeerType?
     /// The number of attempts to bind the election port, a second apart; 0 retries forever.
     package var electionPortBindRetry = 3
-    /// -1: `syncLimit` ticks.
+    /// -1 selects `syncLimit` ticks.
     package var quorumCnxnTimeoutMilliseconds = -1
     /// The maximum size of the log sent to a lagging member, as a fraction of the snapshot size (at
     /// most 1). 0 means no limit, and a negative value never sends the log.
@@ -74,8 +75,8 @@ package struct ServerConfiguration: Sendable, Hashable {
 
     // MARK: Component settings
 
-    /// Its `server` is the number in `myid`; a standalone server puts 1 into its session ids, as in
-    /// ZooKeeper.
+    /// The core's settings. `server` is the number in `myid`; a standalone server puts 1 into its
+    /// session ids, as in ZooKeeper.
     package var core = ServerSettings()
     package var quorum = QuorumSettings(
         server: ServerID(1), ensemble: EnsembleConfiguration(voters: [ServerID(1)]))

@@ -18,7 +18,7 @@ package enum Setting: Sendable {
     case yesOrNo(Field<Bool>)
     case text(Field<String>)
     case optionalText(Field<String?>)
-    /// May be empty.
+    /// A secret, which may be empty.
     case secret(Field<Secret<String>?>)
     case directory(Field<String>)
     /// One of a fixed set of words, ignoring case.
@@ -26,7 +26,7 @@ package enum Setting: Sendable {
     case whitelist
     case digestAlgorithm
     case snapshotCompression
-    /// Negative: off; above 1: the default.
+    /// A negative value turns the feature off, and a value above 1 selects the default.
     case snapshotSizeFactor
     case peerType
 

@@ -10,15 +10,15 @@ package import AviarySystem
 /// Deviation: ZooKeeper uses the default if a system property is not a number, and silently ignores
 /// unknown keys. Aviary rejects the former and warns about the latter.
 package enum ZooCfg {
-    /// Reads no file itself.
+    /// Parses a configuration, accessing files only through the given closures.
     ///
     /// - Parameters:
     ///   - file: the file name to use in messages.
     ///   - flags: their settings apply unless the file overrides them.
     ///   - options: command-line settings, which override all others.
     ///   - exists: whether a file or directory exists.
-    ///   - readFile: reads a file that this one refers to: `dynamicConfigFile`, or a member's
-    ///     `myid`.
+    ///   - readFile: reads a file that the configuration refers to: `dynamicConfigFile`, or a
+    ///     member's `myid`.
     package static func parse(
         _ text: String, file: String, flags: JVMFlags = JVMFlags(),
         options: [(option: String, key: String, value: String)] = [],

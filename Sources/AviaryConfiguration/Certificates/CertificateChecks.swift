@@ -9,7 +9,8 @@ package struct CertificateChecks: Sendable {
     private let side: TLSSide
     private let isQuorum: Bool
     private let names: [String]
-    /// The setting that opens the quorum port to any trusted certificate; nil if none does.
+    /// The setting that opens the quorum port to any trusted certificate; nil if there is no such
+    /// setting.
     private let opening: String?
     private let clients: TLSContext?
     private let hasSASL: Bool
@@ -55,7 +56,7 @@ package struct CertificateChecks: Sendable {
         ]
     }
 
-    /// Rejects new files if they have more errors than those in use.
+    /// Rejects new files if they have more errors than the files in use.
     package func checkReload(from old: TLSContext, to new: TLSContext) throws(TLSFileError) {
         let before = findings(of: old).filter { $0.weight == .wrong }
         let after = findings(of: new).filter { $0.weight == .wrong }

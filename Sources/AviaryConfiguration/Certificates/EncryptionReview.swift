@@ -21,7 +21,7 @@ package struct EncryptionReview: Sendable {
 
     /// Reads the files that the configuration names.
     ///
-    /// - Parameter keys: those that are set.
+    /// - Parameter keys: the keys that are set.
     package init(_ configuration: ServerConfiguration, keys: Set<String>) {
         self.configuration = configuration
         self.keys = keys

@@ -156,7 +156,7 @@ extension ConfigurationKey {
             "\(prefix)sslProvider", .silent, "The Java library for TLS.")
     }
 
-    /// Apache has these keys for both sides; here each takes effect on only one.
+    /// Apache has these keys for both sides; here each takes effect on only one side.
     @KeyList private static var oneSided: [ConfigurationKey] {
         ConfigurationKey(
             "ssl.hostnameVerification", .none("it is a setting of clients", unless: "true"),

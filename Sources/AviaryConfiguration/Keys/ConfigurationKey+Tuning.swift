@@ -1,4 +1,5 @@
-/// Keys of parts of Apache's server for which Aviary has no equivalent, or one that needs no tuning.
+/// Keys of parts of Apache's server for which Aviary has no equivalent, or whose equivalent needs
+/// no tuning.
 extension ConfigurationKey {
     @KeyList static var tuning: [ConfigurationKey] {
         ConfigurationKey(

@@ -12,7 +12,7 @@ package struct AuthToLocalRules: Sendable {
     }
 
     private enum Rule {
-        /// The first component, for principals of the default realm.
+        /// Yields the first component, for principals of the default realm.
         case `default`
         case custom(components: Int, format: Template, filter: Pattern?, Substitution?)
     }
@@ -40,7 +40,8 @@ package struct AuthToLocalRules: Sendable {
         }
     }
 
-    /// Nil if no rule applies, or the first that does leaves a `/` or an `@`.
+    /// The principal's short name; nil if no rule applies, or if the first applicable rule leaves a
+    /// `/` or an `@` in the name.
     package func shortName(of principal: KerberosPrincipal, defaultRealm: String?) -> String? {
         let fields = [principal.realm ?? "", principal.name] + [principal.host].compactMap(\.self)
         for rule in rules {
@@ -131,7 +132,8 @@ private struct Template: Sendable {
         }
     }
 
-    /// As Java's `Matcher.appendReplacement` reads it: `$1`, `${name}`, and `\` before a literal.
+    /// Parses a replacement like Java's `Matcher.appendReplacement`: `$1`, `${name}`, and `\`
+    /// before a literal.
     init(replacement: Scalars, groups: [String?]) throws(AuthToLocalRules.Mistake) {
         var rest = replacement
         while let scalar = rest.popFirst() {
@@ -180,7 +182,7 @@ private struct Template: Sendable {
 private final class Pattern: Sendable {
     /// The names of the whole match and of each group.
     let groups: [String?]
-    /// `Regex` is not `Sendable`.
+    /// Guarded by a mutex, because `Regex` is not `Sendable`.
     private let regex: Mutex<Regex<AnyRegexOutput>>
 
     init(_ text: Scalars) throws(AuthToLocalRules.Mistake) {

@@ -18,7 +18,7 @@ struct JAASTokens {
         ConfigurationError(file: file, line: line, reason: reason)
     }
 
-    /// Nil at the end.
+    /// Returns the next token; nil at the end of the file.
     mutating func next() throws(ConfigurationError) -> Token? {
         skipBlanks()
         guard let first = rest.first else { return nil }

@@ -1,6 +1,6 @@
 /// The Kerberos settings. They have an effect only if the JAAS file has a `Krb5LoginModule`.
 package struct KerberosKeys: Sendable, Hashable {
-    /// The path of `krb5.conf` (`java.security.krb5.conf`); nil for the system's.
+    /// The path of `krb5.conf` (`java.security.krb5.conf`); nil selects the system's file.
     package var configurationFile: String?
     /// `requireKerberosConfig`.
     package var requiresDefaultRealm = false

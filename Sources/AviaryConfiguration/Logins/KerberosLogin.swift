@@ -10,12 +10,12 @@ package struct KerberosLogin: Hashable, Sendable {
     package let usesKeytab: Bool
     package let keytab: String
     package let usesTicketCache: Bool
-    /// Nil selects the cache of `kinit`.
+    /// The ticket cache; nil selects the default cache, which `kinit` uses.
     package let ticketCache: String?
     private let section: String
     private let file: String
 
-    /// Nil if there is no such section, or it has no such module.
+    /// Returns nil if the section does not exist or has no Kerberos module.
     ///
     /// - Parameter properties: the values for `${name}`.
     package init?(
@@ -47,8 +47,8 @@ package struct KerberosLogin: Hashable, Sendable {
         Dictionary(variables.flatMap { JavaOptions.properties(in: Environment[$0] ?? "") }) { $1 }
     }
 
-    /// Whether tickets come from the keytab. With both sources, a keytab that exists wins, because
-    /// its tickets can be renewed.
+    /// Whether tickets come from the keytab. If both a keytab and a ticket cache are configured,
+    /// the keytab wins if it exists, because its tickets can be renewed.
     package var prefersKeytab: Bool {
         usesKeytab && (!usesTicketCache || Files.exists(keytab))
     }
@@ -58,7 +58,7 @@ package struct KerberosLogin: Hashable, Sendable {
         ConfigurationError(file: file, line: nil, reason: "section \(section) \(reason)".onOneLine)
     }
 
-    /// Java also takes URLs.
+    /// Strips a URL-style prefix from a path, because Java also accepts URLs.
     private static func path(_ text: String) -> String {
         for prefix in ["file://", "file:", "FILE:", "WRFILE:"] where text.hasPrefix(prefix) {
             return String(text.dropFirst(prefix.count))

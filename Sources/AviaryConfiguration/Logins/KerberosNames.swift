@@ -12,7 +12,8 @@ package struct KerberosNames: Sendable {
         rules = try AuthToLocalRules(keys.rules)
     }
 
-    /// Nil for a principal with more than two components. If no rule applies, the name is the principal.
+    /// The identity's name; nil for a principal with more than two components. If no rule applies,
+    /// the name is the full principal.
     package func name(of text: String) -> String? {
         guard let principal = KerberosPrincipal(text) else { return nil }
         guard var name = rules.shortName(of: principal, defaultRealm: defaultRealm) else {

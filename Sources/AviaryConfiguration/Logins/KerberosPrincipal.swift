@@ -7,7 +7,7 @@ package struct KerberosPrincipal: Hashable, Sendable {
     package let host: String?
     package let realm: String?
 
-    /// Nil if it has more components, or more than one realm.
+    /// Parses a principal. Returns nil if it has more than two components, or more than one realm.
     package init?(_ text: String) {
         let parts = text.unicodeScalars.split(separator: "@", omittingEmptySubsequences: false)
         let components = parts[0].split(separator: "/", omittingEmptySubsequences: false)

@@ -4,13 +4,13 @@
 enum IntervalText {
     static let hour: Int64 = 3_600_000
 
-    /// The largest first.
+    /// The units, largest first.
     private static let units: KeyValuePairs<String, Int64> = [
         "": hour, "m": 60_000, "s": 1000, "ms": 1,
     ]
     private static let otherUnits = ["h": hour, "d": 24 * hour]
 
-    /// Nil unless the text is a whole number with a unit.
+    /// Parses an interval. Returns nil unless the text is a whole number with a valid unit.
     static func milliseconds(of text: String) -> Int64? {
         let digits = text.prefix { !$0.isLetter }
         let name = text.dropFirst(digits.count).lowercased()

@@ -1,12 +1,12 @@
 package import AviarySystem
 import AviaryWire
 
-/// The JVM flags that Apache's scripts would start a server with: those in the environment, as
+/// The JVM flags that Apache's scripts would start a server with: the flags in the environment, as
 /// changed by the shell files beside `zoo.cfg`.
 ///
 /// Source: zkEnv.sh, ZooKeeper 3.9.5; `environment` is the file of Debian's package.
 package struct JVMFlags {
-    /// In the order in which they are sourced.
+    /// The shell files, in the order in which they are sourced.
     private static let scripts = ["environment", "zookeeper-env.sh", "java.env"]
     /// Commands that cannot change a variable of the calling shell, or that `ShellScript` handles.
     private static let inertCommands: Set = ["[", "[[", "test", "set", ":", "return", "exit"]
@@ -15,7 +15,7 @@ package struct JVMFlags {
 
     private(set) var warnings: [ConfigurationWarning] = []
     private let environment: (String) -> String?
-    /// The variables that the files have set, and where.
+    /// The variables that the shell files have set, each with the file that set it.
     private var assigned: [String: (value: String, file: String)] = [:]
 
     package init(environment: [String: String] = [:]) { self.environment = { environment[$0] } }
@@ -38,8 +38,8 @@ package struct JVMFlags {
         }
     }
 
-    /// For tools that do not run in the server's environment. Files that they cannot evaluate are
-    /// skipped, so that those never prevent a backup.
+    /// The flags from the shell files alone, for tools that do not run in the server's environment.
+    /// Files that cannot be evaluated are skipped, so that they never prevent a backup.
     package static func stored(beside file: String) -> JVMFlags {
         (try? JVMFlags(in: directory(of: file), environment: { _ in nil })) ?? JVMFlags()
     }
@@ -56,7 +56,8 @@ package struct JVMFlags {
         }
     }
 
-    /// The server settings in these variables. Their source is the variable, and its file if any.
+    /// The server settings in these variables. Each entry's source names the variable, and the file
+    /// that set it, if any.
     func entries(from variables: [String]) -> [PropertiesText.Entry] {
         variables.flatMap { variable in
             let source = assigned[variable].map { "\(variable) in \($0.file)" }
@@ -153,7 +154,8 @@ package struct JVMFlags {
         assigned[name] = (value, file)
     }
 
-    /// The words of two possible values. Those that only one has are marked as unknown.
+    /// Merges the words of two possible values. Words that occur in only one value are marked as
+    /// unknown.
     private static func either(_ one: String, _ other: String) -> String {
         let (first, second) = (JavaOptions.words(of: one), JavaOptions.words(of: other))
         let (inFirst, inSecond) = (Set(first), Set(second))

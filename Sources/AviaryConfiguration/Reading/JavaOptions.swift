@@ -19,14 +19,14 @@ enum JavaOptions {
         }
     }
 
-    /// Names the security setting that a flag may be; nil if it cannot be one. Parts of the flag may
-    /// be `ShellScript.unknown`.
+    /// The name of the security setting that a flag may set; nil if the flag cannot affect
+    /// security. Parts of the flag may be `ShellScript.unknown`.
     static func securityConcern(of flag: String) -> String? {
         let known = String(flag.prefix { $0 != ShellScript.unknown })
         if "-D".hasPrefix(known) || argumentFile(in: flag) != nil { return "some flags" }
         guard let name = properties(in: known).first?.name else { return nil }
         if key(of: name).map(ConfigurationKey.protects) == true { return name }
-        // The rest of the name is unknown.
+        // Whether the rest of the property's name is unknown.
         let isOpen = known != flag && !known.contains("=")
         let mayProtect = ["zookeeper.", "java.security."].contains {
             $0.hasPrefix(name) || name.hasPrefix($0)

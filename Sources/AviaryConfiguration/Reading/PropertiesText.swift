@@ -30,7 +30,7 @@ package enum PropertiesText {
         return entries
     }
 
-    /// The text without some of its entries; comments and all others stay as they are.
+    /// The text without some of its entries; comments and all other entries stay as they are.
     package static func text(_ text: String, without isLeftOut: (String) -> Bool) -> String {
         rewriting(text) { key, lines in key.map(isLeftOut) == true ? "" : lines }
     }
@@ -64,7 +64,7 @@ package enum PropertiesText {
 
     /// The text without comments and blank lines, and with continued lines joined.
     ///
-    /// A comment or blank line that follows a continued one belongs to it.
+    /// A comment or blank line that follows a continued line is part of that line.
     private static func logicalLines(of text: String) -> [LogicalLine] {
         var finished: [LogicalLine] = []
         var continued: LogicalLine?

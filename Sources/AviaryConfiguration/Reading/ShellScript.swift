@@ -2,7 +2,7 @@
 struct ShellScript {
     struct Command {
         var words: [String] = []
-        /// One-based.
+        /// The one-based line number.
         let line: Int
         /// Whether only a shell could tell if the command runs, or if its effect lasts.
         var isConditional: Bool
@@ -56,7 +56,7 @@ struct ShellScript {
         return command
     }
 
-    /// Nil at the end of the command.
+    /// Reads the next word; nil at the end of the command.
     private mutating func word(_ variable: (String) -> String?) -> String? {
         while let first = rest.first, !first.isNewline {
             if first == "#" {

@@ -81,7 +81,7 @@ extension ZooCfgReading {
     }
 
     /// Keeps the last of several lines for one member, as in a file that a container's script
-    /// appends to at each start.
+    /// appends to on every start.
     mutating func withoutRepetitions(
         _ entries: [PropertiesText.Entry], in file: String
     ) -> [PropertiesText.Entry] {
@@ -357,7 +357,7 @@ extension ZooCfgReading {
         configuration.clientPortAddress = Self.narrower(configuration.clientPortAddress, listed)
     }
 
-    /// The configured address, unless that is a wildcard and the listed one is not.
+    /// The configured address, unless that is a wildcard and the address in the member list is not.
     private static func narrower(
         _ configured: String?, _ listed: EnsembleConfiguration.ClientAddress?
     ) -> String? {

@@ -21,7 +21,7 @@ extension ZooCfgReading {
 
     /// Reports the entries that are keys of `zoo.cfg` and are not set elsewhere.
     ///
-    /// - Throws: if one would protect the server.
+    /// - Throws: if one of the ignored entries is a security setting.
     mutating func checkIgnored(_ entries: [PropertiesText.Entry]) throws(ConfigurationError) {
         let message = "is ignored in this variable; set it in zoo.cfg or SERVER_JVMFLAGS"
         for entry in entries where configuration.origins[entry.key] == nil {
@@ -36,8 +36,8 @@ extension ZooCfgReading {
         }
     }
 
-    /// Without a trust store of their own, Apache's members use Java's default, which a flag can
-    /// narrow. Aviary's would trust every public CA.
+    /// Without a trust store of their own, Apache's members use Java's default trust store, which a
+    /// flag can narrow. Aviary's members would trust every public CA.
     func checkJavaTrustStore() throws(ConfigurationError) {
         let property = "javax.net.ssl.trustStore"
         guard configuration.security.javaProperties.exposed[property] != nil,

@@ -76,7 +76,7 @@ extension ZooCfgReading {
         return max(0, milliseconds)
     }
 
-    /// Warns about unknown words, because a health probe that uses one would fail.
+    /// Warns about unknown words, because a health probe that uses such a word would fail.
     private mutating func takeWhitelist(_ entry: PropertiesText.Entry) {
         let whitelist = FourLetterWordWhitelist(commaSeparated: entry.value)
         configuration.fourLetterWords = whitelist

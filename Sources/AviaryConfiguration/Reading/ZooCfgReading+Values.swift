@@ -88,7 +88,7 @@ extension String {
         return String(shorter)
     }
 
-    /// `::1` for `[::1]`.
+    /// The text without enclosing brackets: `::1` for `[::1]`.
     package var withoutBrackets: String {
         first == "[" && last == "]" ? String(dropFirst().dropLast()) : self
     }

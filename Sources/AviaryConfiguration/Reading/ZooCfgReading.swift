@@ -4,7 +4,7 @@ import AviaryWire
 import Zab
 
 /// A configuration being parsed. Until it is finished, -1 means "not set", as in ZooKeeper; for
-/// `initLimit` and `syncLimit`, 0 does.
+/// `initLimit` and `syncLimit`, 0 means "not set".
 struct ZooCfgReading {
     let file: String
     var configuration: ServerConfiguration
@@ -53,7 +53,7 @@ struct ZooCfgReading {
             entries: others.filter { last[$0.key] == $0 }.map(\.withoutSecret) + memberEntries)
         for entry in others where last[entry.key] == entry {
             try take(entry)
-            // An unknown key does not apply, and may be a misspelled one that holds a password.
+            // An unknown key does not apply, and may be a misspelled key that holds a password.
             let isKnown = ConfigurationKey.named(entry.key) != nil
             if isKnown, entry.source.map(flagSources.contains) == true {
                 warn(entry, "applies, since no zoo.cfg overrides it", isNote: true)
