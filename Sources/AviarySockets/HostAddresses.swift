@@ -13,7 +13,12 @@ package struct UnknownHost: Error, CustomStringConvertible {
     package let description: String
     /// Whether no name server answered, as opposed to a server answering that the name does not
     /// exist.
-    package var isTemporary = false
+    package let isTemporary: Bool
+
+    package init(description: String, isTemporary: Bool = false) {
+        self.description = description
+        self.isTemporary = isTemporary
+    }
 }
 
 extension SocketAddress {

@@ -1,3 +1,4 @@
+import AviarySockets
 import Dispatch
 import NIOCore
 import NIOPosix
@@ -6,7 +7,6 @@ import TestSupport
 import Testing
 
 @testable import AviaryServer
-@testable import AviarySockets
 
 struct AddressBookTests {
     enum Trouble: CaseIterable {
