@@ -310,7 +310,7 @@ let package = Package(
             name: "AviaryServerTests",
             dependencies: [
                 "AviaryServer", "AviaryTLS", "AviaryStorage", "AviaryCore", "Zab", "AviaryWire",
-                "AviaryDigests", "CAllocationCounter", nioCore,
+                "AviaryDigests", "AviarySockets", "CAllocationCounter", nioCore,
                 nioEmbedded,
                 nioPosix, logging,
             ], swiftSettings: relaxed),
