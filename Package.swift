@@ -365,6 +365,26 @@ for target in package.targets where target.isTest {
     if !countsAllocations || sanitizer != nil { target.swiftSettings?.append(withoutOptimization) }
 }
 
+// SwiftPM recompiles a target only when a direct dependency changes. A test that uses a type from further down would
+// keep its old layout, and corrupt memory.
+for test in package.targets where test.isTest {
+    func names(in target: Target?) -> [String] {
+        (target?.dependencies ?? []).compactMap {
+            if case .byNameItem(let name, nil) = $0 { name } else { nil }
+        }
+    }
+    var known = names(in: test)
+    var pending = known
+    while let name = pending.popLast() {
+        for next in names(in: package.targets.first { $0.name == name }) where !known.contains(next)
+        {
+            known.append(next)
+            pending.append(next)
+            test.dependencies.append(.byName(name: next))
+        }
+    }
+}
+
 // The plugin is for those who make the documentation; nobody else has to fetch it.
 if Context.environment["AVIARY_DOCS"] != nil {
     package.dependencies.append(
