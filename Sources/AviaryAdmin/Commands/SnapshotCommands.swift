@@ -102,7 +102,7 @@ final class SnapshotCommands: Sendable {
         }
     }
 
-    /// Polls `answer` until the disk operation completes, or responds with `late` on timeout.
+    /// Polls `answer` until the disk operation completes, or responds with `late` on timeout or shutdown.
     func awaitDisk(
         on loop: any EventLoop, _ answer: @escaping @Sendable () -> AdminResponse?,
         late: @escaping @Sendable () -> AdminResponse
@@ -119,7 +119,9 @@ final class SnapshotCommands: Sendable {
         late: @escaping @Sendable () -> AdminResponse
     ) {
         if let answer = answer() { return promise.succeed(answer) }
-        if Clock.now.monotonicMilliseconds > end { return promise.succeed(late()) }
+        if Clock.now.monotonicMilliseconds > end || monitor.isStopping {
+            return promise.succeed(late())
+        }
         loop.scheduleTask(in: Self.lookInterval) {
             self.look(until: end, loop, promise, answer, late: late)
         }

@@ -21,6 +21,8 @@ package protocol TreeObserver: Sendable {
 
 /// Everything that the admin server may do to a server besides reading it.
 extension Monitor {
+    package var isStopping: Bool { host.isStopped }
+
     package func resetConnectionStatistics() {
         host.enter { core, _, _ in core.resetConnectionStatistics() }
     }
