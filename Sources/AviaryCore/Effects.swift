@@ -29,6 +29,15 @@ package struct StepEffects: ~Copyable, Sendable {
         /// Replaces all stored state: no entry of the old log may be replayed on top of it.
         /// Answered by `QuorumPeer.Event.snapshotInstalled`.
         indirect case installSnapshot(TreeSnapshot)
+
+        /// Whether pending snapshots are cancelled first, because they hold a history that is
+        /// discarded.
+        package var cancelsSnapshots: Bool {
+            switch self {
+            case .truncate, .installSnapshot: true
+            default: false
+            }
+        }
     }
 
     /// Effects on the links to other servers, in order on each link. See `QuorumPeer.Effect`.

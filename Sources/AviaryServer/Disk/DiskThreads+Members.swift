@@ -25,6 +25,7 @@ extension DiskThreads {
 
     /// Executes one disk operation. An error leaves the disk's state unknown, so it is not retried.
     func carryOut(_ order: StepEffects.Disk, _ host: Host) -> Bool {
+        if order.cancelsSnapshots { cancelSnapshots() }
         do throws(StorageError) {
             switch order {
             case .saveEpochs(let accepted, let current):
@@ -44,10 +45,8 @@ extension DiskThreads {
                 try member.withLock { member throws(StorageError) in try member?.save(summary) }
             case .saveMembership(let membership): try save(membership)
             case .truncate(let zxid):
-                cancelSnapshots()
                 host.truncated(to: try truncate(after: zxid), after: zxid)
             case .installSnapshot(let snapshot):
-                cancelSnapshots()
                 try install(snapshot, host)
                 host.snapshotInstalled()
             case .append, .rollLog, .writeSnapshot, .noteCommitted:
@@ -163,14 +162,14 @@ extension DiskThreads {
 
     /// Reads the next batch of the transactions that a learner is missing.
     func readHistory(
-        _ range: ClosedRange<Zxid>, at cursor: LogCursor, snapshotPart: Double,
+        _ range: ClosedRange<Zxid>, at cursor: LogCursor, limitBytes: Int,
         _ answer: @escaping @Sendable (LogHistory.Batch?) -> Void
     ) {
         historyThread.submit { state in
             guard case .active = state else { return }
             let files = self.member.withLock { $0?.history }
             do throws(StorageError) {
-                answer(try files?.read(range, at: cursor, snapshotPart: snapshotPart))
+                answer(try files?.read(range, at: cursor, limitBytes: limitBytes))
             } catch {
                 self.logger.error(
                     "cannot read the log for a learner; sending a snapshot instead",

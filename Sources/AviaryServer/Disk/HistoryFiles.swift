@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryStorage
 import AviarySystem
 import AviaryWire
@@ -13,23 +14,32 @@ struct LogCursor: Sendable {
 
 /// Reads a learner's missing history from the log, concurrently with the threads that write it.
 struct HistoryFiles: Sendable {
-    let directory: String
     let logDirectory: String
 
-    /// Reads the next batch. The first read returns nil if the whole range exceeds
-    /// `snapshotSizeFactor` times the size of the newest snapshot; a snapshot is then sent instead.
+    /// Reads the next batch. The first read returns nil if the whole range exceeds `limitBytes`; a
+    /// snapshot is then sent instead.
     func read(
-        _ range: ClosedRange<Zxid>, at cursor: LogCursor, snapshotPart: Double
+        _ range: ClosedRange<Zxid>, at cursor: LogCursor, limitBytes: Int
     ) throws(StorageError) -> LogHistory.Batch? {
-        let size = try LogHistory.newestSnapshotSize(in: PosixFiles(reading: directory))
-        let limit = max(Int(Double(size) * snapshotPart), Self.minimumByteCount)
-        return try LogHistory.read(
+        try LogHistory.read(
             from: range.lowerBound, through: range.upperBound,
             batchBytes: QuorumSettings.defaultBatchByteLimit,
-            limitBytes: cursor.isStreaming ? nil : limit, resumingAt: cursor.position,
+            limitBytes: cursor.isStreaming ? nil : limitBytes, resumingAt: cursor.position,
             in: PosixFiles(reading: logDirectory))
     }
 
+    /// The longest log that is sent instead of this tree.
+    ///
+    /// Deviation: ZooKeeper applies `snapshotSizeFactor` to the newest snapshot file, which may be
+    /// far smaller than the tree that would be sent.
+    static func limit(for tree: borrowing DataTree, snapshotSizeFactor: Double) -> Int {
+        let size = tree.approximateDataSize + tree.nodeCount * bytesPerNode
+        return max(
+            Int(min(Double(size) * snapshotSizeFactor, Double(Int.max / 2))), minimumByteCount)
+    }
+
+    /// What a snapshot stores besides a node's path and data.
+    private static let bytesPerNode = 76
     /// A range of up to this size is always read from the log.
     private static let minimumByteCount = 1 << 20
 }

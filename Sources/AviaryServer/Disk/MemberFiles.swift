@@ -20,7 +20,7 @@ struct MemberFiles: ~Copyable, Sendable {
     ) {
         self.state = state
         self.membershipFiles = membershipFiles
-        history = HistoryFiles(directory: epochFiles.directory, logDirectory: logDirectory)
+        history = HistoryFiles(logDirectory: logDirectory)
         self.epochFiles = epochFiles
     }
 

@@ -4,6 +4,7 @@ import AviarySystem
 import AviaryWire
 import Logging
 import NIOCore
+import Synchronization
 import Zab
 
 extension Host {
@@ -14,7 +15,7 @@ extension Host {
     ) async throws(LaunchError) {
         if configuration.ensemble == nil { return }
         let loop = loops[0]
-        let part = configuration.snapshotSizeFactor
+        let factor = configuration.snapshotSizeFactor
         let membership = configuration.quorumSettings().membership
         let listed = Membership(
             of: membership.server, in: configuration.listedEnsemble ?? membership.committed)
@@ -28,7 +29,10 @@ extension Host {
                     configuration.linkSettings(), tls: tls, sasl: sasl, on: loop,
                     logger: self.logger,
                     readLog: { range, cursor, answer in
-                        disk.readHistory(range, at: cursor, snapshotPart: part, answer)
+                        let limit = self.state.withLock {
+                            HistoryFiles.limit(for: $0.core.tree, snapshotSizeFactor: factor)
+                        }
+                        disk.readHistory(range, at: cursor, limitBytes: limit, answer)
                     },
                     deliver: { self.receive($0) }))
             self.links.value?.ownLine = membership.committed.member(membership.server)

@@ -61,13 +61,6 @@ package enum LogHistory {
         return run.isEnded && !run.isBroken ? run.batch : nil
     }
 
-    /// The size of the newest snapshot in bytes; 0 if there is no snapshot.
-    package static func newestSnapshotSize<Files: FileSystem & ~Copyable>(
-        in files: borrowing Files
-    ) throws(StorageError) -> Int {
-        SnapshotFile.sorted(try files.list()).last?.size ?? 0
-    }
-
     /// Whether the log has every transaction after `first` through `last`. O(bytes of the logs
     /// between).
     static func leads<Files: FileSystem & ~Copyable>(
