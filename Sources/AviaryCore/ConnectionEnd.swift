@@ -12,6 +12,9 @@ package enum ConnectionEnd: Hashable, Sendable {
     /// A test has blocked the session.
     case barred
 
+    /// This learner's link to the leader lags so far that the session could expire unnoticed.
+    case leaderLagging(milliseconds: Int64)
+
     // Refused connections.
     case tooManyOfAddress(limit: Int)
     case tooMany(limit: Int)
@@ -70,6 +73,7 @@ extension ConnectionEnd {
     /// assumes that its session is alive.
     var discardsBacklog: Bool {
         switch self {
+        case .leaderLagging: true
         case .sessionOver, .movedOn, .roleChanged, .barred, .unreadReplies: true
         default: false
         }

@@ -44,6 +44,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var spareEffects: [[QuorumPeer.Effect]] = []
     /// Requests forwarded to the leader, in order.
     var forwarded = ForwardedRequests()
+    var learnerWindows: LearnerWindows
     /// The leader's tree, while its snapshot is being installed on disk.
     var incomingTree: DataTree?
     /// Up to this zxid a fuzzy snapshot may be ahead of the log, so digests are not checked.
@@ -100,6 +101,7 @@ package struct ServerCore: ~Copyable, Sendable {
         self.authentication = authentication
         frames = FrameDecoder(maximumLength: settings.maximumFrameLength)
         throttle = RequestThrottle(settings)
+        learnerWindows = LearnerWindows(limit: settings.learnerWindowBytes)
         tenants = TenantTable(settings.tenants)
         audits = AuditTracker(seed: randomSeed)
         watches = WatchTable(hashSeed: randomSeed)
@@ -184,6 +186,7 @@ package struct ServerCore: ~Copyable, Sendable {
             if isLeading { reap() }
             if isLeading { settleAudits() }
         }
+        if learnerWindows.waitingCount > 0 { takeWaitingRequests() }
     }
 
     /// When the driver is to send `deadlinePassed`, in monotonic milliseconds.

@@ -52,6 +52,8 @@ package struct ServerSettings: Hashable, Sendable {
     /// not read; at twice this amount, every large request is held back. This bounds the backlog on
     /// links between members, and the work of a commit.
     package var writeWindowBytes = 2 << 20
+    /// The same bound, as the leader enforces it for each learner: Apache and older members have no window.
+    package var learnerWindowBytes = 4 << 20
     /// Maximum reply bytes that one socket read may produce before the next frame waits for them to
     /// be sent: small requests can have large replies.
     package var maximumReplyBatchBytes = 1 << 20

@@ -27,9 +27,7 @@ final class Host: Sendable {
         var listed: [[ConnectionID]]
         /// The loop of each connection, by slot.
         var loops: [UInt8] = []
-        var timerDue: Int64?
-        /// The last timer was late, and was already postponed once.
-        var hasWaited = false
+        var timer = CoreTimer()
         var isStopped = false
         /// The durations of process pauses of a second or more.
         var pauses = Distribution()
@@ -326,13 +324,9 @@ final class Host: Sendable {
         }
         state.effects.clients.removeAllForReuse()
         if !state.effects.notices.isEmpty { swap(&wakeUps.notices, &state.effects.notices) }
-        let deadline = state.core.deadline
-        if deadline < state.timerDue ?? .max, !state.isStopped, !state.hasWaited {
-            // A process pause is detected by a late timer, so a member always schedules its timer
-            // soon.
-            let soon = Clock.now.monotonicMilliseconds + Self.memberTimerMilliseconds
-            state.timerDue = state.core.isMember ? min(deadline, soon) : deadline
-            wakeUps.timer = state.timerDue
+        if !state.isStopped {
+            wakeUps.timer = state.timer.schedule(
+                for: state.core, at: Clock.now.monotonicMilliseconds)
         }
     }
 
@@ -446,37 +440,20 @@ final class Host: Sendable {
         loops[0].scheduleTask(in: .milliseconds(delay)) { self.timerFired(due) }
     }
 
-    private static let memberTimerMilliseconds: Int64 = 250
-    private static let lateMilliseconds: Int64 = 500
-    private static let graceMilliseconds: Int64 = 200
     /// Source: JvmPauseMonitor, ZooKeeper 3.9.5.
     private static let pauseMilliseconds: Int64 = 1000
 
     private func timerFired(_ due: Int64) {
         let now = Clock.now.monotonicMilliseconds
-        let (isIgnored, isLate) = state.withLock { state in
-            // An earlier deadline or a grace period has superseded this timer.
-            guard due == state.timerDue else { return (true, false) }
-            let late = now - due
-            let isLate = late > Self.lateMilliseconds && !state.hasWaited
-            if isLate && late >= Self.pauseMilliseconds { state.pauses.add(late) }
-            state.hasWaited = isLate
-            state.timerDue = isLate ? now + Self.graceMilliseconds : nil
-            return (state.isStopped, isLate)
-        }
-        if isIgnored { return }
-        if isLate {
-            // The process was suspended or starved. Read the sockets first, or sessions would
-            // expire while their pings are still unread.
+        switch state.withLock({ $0.isStopped ? .ignore : $0.timer.fired(due, at: now) }) {
+        case .ignore: break
+        case .awaitGrace(let end):
+            if now - due >= Self.pauseMilliseconds { state.withLock { $0.pauses.add(now - due) } }
             logger.warning("the server was paused; delaying session expiry")
-            scheduleTimer(now + Self.graceMilliseconds)
-            // If the whole ensemble was paused, the followers spend their grace period waiting for
-            // this leadership confirmation.
-            return enter { core, effects, now in
-                guard core.isMember, core.role == .leading else { return }
-                core.step(.quorum(.confirmLeadership), at: now, into: &effects)
-            }
+            scheduleTimer(end)
+            enter { core, effects, now in core.resumed(at: now, into: &effects) }
+        case .fire:
+            enter { core, effects, now in core.step(.deadlinePassed, at: now, into: &effects) }
         }
-        enter { core, effects, now in core.step(.deadlinePassed, at: now, into: &effects) }
     }
 }

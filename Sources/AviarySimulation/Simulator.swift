@@ -1,5 +1,6 @@
 import AviaryCore
 import AviaryWire
+import DequeModule
 import Zab
 
 /// Members, clients, links, disks and time, all drawn from one seed. It is the driver of each
@@ -26,6 +27,7 @@ package final class Simulator {
     let faultsEnd: Int64
     var ending = Ending.faults
     var healedAt: Int64?
+    var bulkLoadUntil: Int64 = 0
     /// Whether the next fault is a power failure.
     var isPowerFailing = false
     /// Whether a member was given a restored disk, or another ensemble's.
@@ -82,6 +84,8 @@ package final class Simulator {
         faultsEnd = max(Int64(knobs.faultTicks) * knobs.tick, (script.last?.at ?? 0) + knobs.tick)
         var told = knobs
         if sabotage == .overflowsEpochs { told.endOfEpoch = .max }
+        if sabotage == .writesWithoutWindow { told.writeWindowBytes = 1 << 30 }
+        if sabotage == .proposesAllForwarded { told.learnerWindowBytes = 1 << 30 }
         members = (0..<knobs.members).map { [told] index in
             let drift = knobs.clockDrift
             let clock = SimulatedClock(
@@ -162,9 +166,11 @@ package final class Simulator {
 
     // MARK: Events
 
-    /// A paused member's events are queued until it resumes.
+    /// A paused or busy member's events are queued until it resumes.
     private func happen(_ happening: Happening) {
-        if let node = happening.node, node < members.count, members[node].pausedUntil != nil {
+        if let node = happening.node, node < members.count,
+            members[node].isStopped(at: now) || !members[node].backlog.isEmpty
+        {
             if case .start = happening {
             } else {
                 members[node].backlog.append(happening)
@@ -178,8 +184,8 @@ package final class Simulator {
         switch happening {
         case .start(let index): start(index)
         case .resume(let index): resume(index)
-        case .timer(let index, let life):
-            if let server = live(index, life) { timerFired(server) }
+        case .timer(let index, let life, let due):
+            if let server = live(index, life) { timerFired(due, at: server) }
         case .disk(let index, let life): if let server = live(index, life) { workDisk(server) }
         case .snapshots(let index, let life):
             if let server = live(index, life) { workSnapshots(server) }

@@ -181,6 +181,9 @@ extension QuorumPeer {
         case receivedFromLearner(LearnerMessage, ServerID, LinkID)
         /// A `revalidated` or a `sync`.
         case receivedFromLeader(LeaderMessage)
+        /// The leader may have received nothing that this learner sent in the last milliseconds, so it may expire
+        /// sessions that are active here. Repeated at each heartbeat until an echo returns in time.
+        case lagging(milliseconds: Int64)
 
         // The operator.
         indirect case report(Report)

@@ -104,4 +104,6 @@ package enum Safeguard: Hashable, Sendable {
     case gapCheck
     case diskBypass
     case lagLimit
+    case commitBatches
+    case lagReports
 }

@@ -6,8 +6,13 @@ import Testing
 /// Server 1 follows server 3, which keeps sending pings and little else.
 struct StalledLeaderTests {
     /// It has acknowledged the leader's history.
-    private func synchronized(leaderTimeout: Int64? = 1500) -> PeerBench {
-        var bench = PeerBench(1) { $0.tickTime = 2000 }
+    private func synchronized(
+        leaderTimeout: Int64? = 1500, _ change: (inout QuorumSettings) -> Void = { _ in }
+    ) -> PeerBench {
+        var bench = PeerBench(1) {
+            $0.tickTime = 2000
+            change(&$0)
+        }
         var summary = LogSummary(last: .zero, committed: .zero)
         summary.leaderTimeout = leaderTimeout
         bench.elect(3, with: 3)
@@ -104,7 +109,58 @@ struct StalledLeaderTests {
         #expect(bench.pass(0) == [.saveEpochs(accepted: 1, current: 1)])
     }
 
+    @Test func `a follower reports its lag while no echo returns, although pings arrive`() {
+        var bench = synchronized()
+        _ = bench.fromLeader(.upToDate)
+        ping(&bench, for: 3000)
+        #expect(bench.pass(0).isEmpty)
+        let sent = bench.time
+        ping(&bench, for: 1250, isHeard: false)
+        #expect(bench.pass(250) == [.lagging(milliseconds: 1750)])
+        #expect(bench.pass(250) == [.lagging(milliseconds: 2000)])
+        _ = bench.fromLeader(.echo(sent + 1250))
+        #expect(bench.pass(250).isEmpty)
+    }
+
+    @Test func `a serving follower applies a backlog in batches, and answers a sync in its place`()
+    {
+        var bench = synchronized { $0.batchByteLimit = 16 }
+        _ = bench.fromLeader(.upToDate)
+        _ = bench.fromLeader(.ping(.zero))
+        for counter in 1...5 as ClosedRange<Int64> {
+            _ = bench.fromLeader(.proposal(proposal(zxid(1, counter))))
+        }
+        bench.step(.persisted(zxid(1, 5)))
+        let backlog: [LeaderMessage] = [
+            .commit(zxid(1, 1), count: 3), .sync, .commit(zxid(1, 4), count: 2),
+        ]
+        #expect(bench.step(.receivedFromLeader(backlog, LinkID(1))) == [.commit(upTo: zxid(1, 2))])
+        // Nothing more is logged, and so acknowledged, until the backlog is applied.
+        let next = proposal(zxid(1, 6))
+        #expect(bench.fromLeader(.proposal(next)).isEmpty)
+        #expect(
+            bench.pass(0) == [
+                .commit(upTo: zxid(1, 3)), .receivedFromLeader(.sync), .commit(upTo: zxid(1, 5)),
+                .append(next),
+            ])
+    }
+
     // MARK: The leader's side
+
+    @Test func `a leader sends each commit once to a follower that has not acknowledged NEWLEADER`()
+    {
+        var bench = PeerBench.serving { $0.syncLimit = 50 }
+        bench.introduce(1, .complete())
+        bench.promise(link: 1)
+        bench.step(.propose(proposal(zxid(6, 1))))
+        bench.step(.persisted(zxid(6, 1)))
+        _ = bench.fromLearner(.ack(zxid(6, 1)), link: 2)
+        let commit = QuorumPeer.Effect.sendToLearner(.commit(zxid(6, 1)), LinkID(1))
+        #expect(bench.pass(100).contains(commit))
+        #expect(!bench.pass(100).contains(commit))
+        #expect(
+            bench.fromLearner(.ack(zxid(6, 0)), link: 1) == [.sendToLearner(.upToDate, LinkID(1))])
+    }
 
     @Test func `a leader keeps a follower whose message is still arriving`() {
         var bench = PeerBench.serving { ($0.leaderTimeout, $0.syncLimit) = (500, 50) }

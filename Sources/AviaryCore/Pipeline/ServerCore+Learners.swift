@@ -11,11 +11,32 @@ extension ServerCore {
         // An earlier message from the same socket read may have caused a step-down.
         guard isLeading else { return }
         switch message {
-        case .request(let request): take(request, over: link)
         case .audited(let zxid, let writer):
             if settings.audits { audits.confirm(zxid, by: writer, over: link) }
         case .ping(_, let touched):
             for touch in touched { sessions.touch(touch.session, at: now) }
+        // A revalidation must not overtake the requests that its session sent on an earlier connection.
+        case .request, .revalidate:
+            if learnerWindows.admits(message, over: link, committed: tree.lastProcessedZxid) {
+                take(message, over: link)
+            }
+        default: break
+        }
+    }
+
+    /// Takes the requests whose windows have opened. Not to be called while the peer's effects are
+    /// executed, which a new proposal would overtake.
+    mutating func takeWaitingRequests() {
+        while let (message, link) = learnerWindows.next(committed: tree.lastProcessedZxid) {
+            take(message, over: link)
+        }
+    }
+
+    private mutating func take(_ message: LearnerMessage, over link: LinkID) {
+        switch message {
+        case .request(let request):
+            take(request, over: link)
+            learnerWindows.charge(request.body.byteCount, to: link, until: lastProposed)
         case .revalidate(let session, let timeout):
             statistics.quorum.revalidations += 1
             // A local session cannot move to another server.

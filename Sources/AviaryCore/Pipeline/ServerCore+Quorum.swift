@@ -68,6 +68,7 @@ extension ServerCore {
 
     /// Passes an event to the quorum peer, and executes the resulting effects.
     mutating func drive(_ event: QuorumPeer.Event) {
+        if case .learnerLost(let link) = event { learnerWindows.remove(link) }
         var ordered = spareEffects.popLast() ?? []
         peer.step(
             event, at: Instant(milliseconds: now.monotonicMilliseconds), into: &ordered)
@@ -91,6 +92,7 @@ extension ServerCore {
             case .answerPing(let zxid, let link):
                 effects.peers.append(.sendToLeader(.ping(zxid, touched: takeTouched()), link))
                 settleAudits()
+            case .lagging(let milliseconds): disconnectClients(outlastedBy: milliseconds)
             case let other: pass(on: other)
             }
         }
@@ -130,14 +132,16 @@ extension ServerCore {
         case .readLog(let start, let end, let link):
             effects.peers.append(.readLog(from: start, through: end, link))
         case .awaitDrain(let link): effects.peers.append(.awaitDrain(link))
-        case .disconnectLearner(let link): effects.peers.append(.disconnectLearner(link))
+        case .disconnectLearner(let link):
+            learnerWindows.remove(link)
+            effects.peers.append(.disconnectLearner(link))
         case .disconnectLearners: effects.peers.append(.disconnectLearners)
         case .connect(let server, let link): effects.peers.append(.connect(to: server, link))
         case .sendToLeader(let message, let link):
             effects.peers.append(.sendToLeader(message, link))
         case .disconnectLeader(let link): effects.peers.append(.disconnectLeader(link))
         case .answerPing, .append, .commit, .adopt, .configured, .startEpoch, .changed, .report,
-            .receivedFromLearner, .receivedFromLeader:
+            .receivedFromLearner, .receivedFromLeader, .lagging:
             preconditionFailure("the core carries this out itself")
         }
     }
@@ -210,6 +214,7 @@ extension ServerCore {
         readOnlyFrom = nil
         sessions.removeAll()
         forwarded = ForwardedRequests()
+        learnerWindows.removeAll()
         tenants.forgetProposals(upTo: Zxid(.max))
         tree.countEphemerals(for: role == .looking ? SubtreeTenants() : tenants.subtrees)
         preparer.begin(with: tree)
@@ -250,6 +255,15 @@ extension ServerCore {
         guard peer.role == .looking, isTrusted else { return }
         isReadOnly = true
         effects.notices.append(.readOnlyBegun)
+    }
+
+    /// Disconnects the clients whose sessions the leader may expire, because their activity has not
+    /// reached it for this long. A client is silent for at most a third of its timeout.
+    private mutating func disconnectClients(outlastedBy lag: Int64) {
+        for slot in connections.slotsInUse where connections[slot].session != .none {
+            guard Int64(connections[slot].timeoutMilliseconds) * 2 / 3 <= lag else { continue }
+            close(slot, .leaderLagging(milliseconds: lag))
+        }
     }
 
     /// Closes all connections. Their pending writes may or may not commit; clients find out from

@@ -99,6 +99,7 @@ extension ConnectionEnd {
         case .movedOn: "session moved"
         case .roleChanged: "server's role changed"
         case .barred: "barred"
+        case .leaderLagging: "link to the leader lags"
         case .tooManyOfAddress: "too many connections from an address"
         case .tooMany: "too many connections"
         case .tooManyOfTenant: "too many connections of a tenant"
@@ -126,6 +127,9 @@ extension ConnectionEnd {
     fileprivate func message(to remote: RemoteAddress) -> String {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred: kind
+        case .leaderLagging(let milliseconds):
+            "closed a client's connection before its session can expire: the link to the leader lags by "
+                + "\(milliseconds) ms; the client may use another server"
         case .tooManyOfAddress(let limit):
             "Too many connections from \(remote.host) - max is \(limit); if its programs need more, raise "
                 + "maxClientCnxns"

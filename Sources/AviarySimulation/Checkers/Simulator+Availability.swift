@@ -39,7 +39,8 @@ extension Simulator {
         availability.faults = faults
         availability.version = version
         checkLag()
-        guard now - availability.changedAt > Self.progressLimit else {
+        // Under load alone, a commit may take as long as the links and steps do.
+        guard now - availability.changedAt > Self.progressLimit, !knobs.hasOnlyLoad else {
             availability.awaited = nil
             return
         }

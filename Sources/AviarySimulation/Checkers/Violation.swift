@@ -57,6 +57,10 @@ package struct Violation: Hashable, Sendable {
         case minorityStopsServing = "MinorityStopsServing"
         case majorityMakesProgress = "MajorityMakesProgress"
         case lagIsBounded = "LagIsBounded"
+        case disconnectedBeforeExpiry = "DisconnectedBeforeExpiry"
+
+        // Under load.
+        case loadCausesNoElection = "LoadCausesNoElection"
 
         case liveness = "Liveness"
     }

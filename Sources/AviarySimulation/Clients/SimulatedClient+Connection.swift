@@ -20,12 +20,23 @@ extension Simulator {
             let isSilent = now - client.lastHeard > client.timeout * 2 / 3
             // A read-only client occasionally looks for a read-write server.
             if isSilent || client.isTiredOfReading { return client.drop(self) }
-            if isQuiet(for: client) || client.pending.count >= knobs.pipelineDepth {
+            if isIdle(client) {
+                client.ping(self)
+            } else if now < bulkLoadUntil, client.pending.isEmpty {
+                for _ in 0..<knobs.pipelineDepth { client.ask(client.makeLargeWrite(), self) }
+            } else if isQuiet(for: client) || client.pending.count >= knobs.pipelineDepth {
                 if now - client.lastSent > client.timeout / 3 { client.ping(self) }
             } else {
                 client.ask(client.makeRequest(), self)
             }
         }
+    }
+
+    /// Between bursts of load the ensemble is idle, so that nothing but heartbeats keeps it together.
+    private func isIdle(_ client: SimulatedClient) -> Bool {
+        knobs.hasOnlyLoad
+            ? ending == .faults && now >= bulkLoadUntil
+            : knobs.hasIdleClient && client === clients.last
     }
 
     /// After the faults end, a client stops once it has written; otherwise short epochs would keep

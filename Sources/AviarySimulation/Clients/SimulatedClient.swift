@@ -91,6 +91,11 @@ final class SimulatedClient {
         }
     }
 
+    func makeLargeWrite() -> ClientOperation.Request {
+        let padding = repeatElement(UInt8(ascii: "."), count: Knobs.largeValueBytes)
+        return .setData(TreeModel.sequenceParent, data: data() + padding)
+    }
+
     /// Makes each member a voter or an observer, or leaves it out, at random.
     private func makeReconfiguration() -> ClientOperation.Request {
         var voters: [Int] = []

@@ -39,6 +39,14 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     case ignoresLostTails = "ignores-lost-tails"
     case waitsForOwnDisk = "waits-for-own-disk"
     case lagsWithoutLimit = "lags-without-limit"
+    case servesWithoutEcho = "serves-without-echo"
+    case waitsForSnapshots = "waits-for-snapshots"
+    case ignoresBackpressure = "ignores-backpressure"
+    case ignoresPartialMessages = "ignores-partial-messages"
+    case writesWithoutWindow = "writes-without-window"
+    case proposesAllForwarded = "proposes-all-forwarded"
+    case appliesBacklogAtOnce = "applies-backlog-at-once"
+    case resumesSilently = "resumes-silently"
 
     /// The rules of the protocol that this bug turns off.
     var safeguards: Set<Safeguard> {
@@ -52,6 +60,8 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .keepsOldLog: [.gapCheck]
         case .waitsForOwnDisk: [.diskBypass]
         case .lagsWithoutLimit: [.lagLimit]
+        case .servesWithoutEcho: [.lagReports]
+        case .appliesBacklogAtOnce: [.commitBatches]
         default: []
         }
     }
@@ -90,6 +100,14 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .ignoresLostTails: "a member votes though its log ends before what it has committed"
         case .waitsForOwnDisk: "a leader commits nothing while its own disk hangs"
         case .lagsWithoutLimit: "a learner keeps serving however far it falls behind"
+        case .servesWithoutEcho: "a learner keeps clients whose pings do not reach the leader"
+        case .waitsForSnapshots: "a leader reads its log for a learner only after its snapshot"
+        case .ignoresBackpressure: "a leader queues a learner's whole history on its link"
+        case .ignoresPartialMessages: "a member counts as silent while its long message arrives"
+        case .writesWithoutWindow: "members take all writes that their clients send"
+        case .proposesAllForwarded: "a leader proposes all that a learner forwards, in one step"
+        case .appliesBacklogAtOnce: "a learner applies a backlog of commits in one step"
+        case .resumesSilently: "a leader does not confirm its quorum after a pause"
         }
     }
 }

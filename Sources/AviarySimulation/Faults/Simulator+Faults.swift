@@ -7,7 +7,11 @@ extension Simulator {
     func makeMischief() {
         guard now < faultsEnd else { return heal() }
         schedule(.mischief, in: min(knobs.tick / 2 + upTo(Int64(knobs.faultGap)), faultsEnd - now))
+        if knobs.hasOnlyLoad { return addLoad() }
         if isPowerFailing { return failPower() }
+        if knobs.hasIdleClient, oneIn(5), let wire = clients.last?.wire {
+            return mute(wire[.acceptor].node, until: faultEnd)
+        }
         if knobs.losesDisks, oneIn(5) { return changeDisks() }
         if knobs.damagesFiles, oneIn(4) { return damageSomebody() }
         if knobs.transfersLeader, oneIn(4), let leader { return transferLeadership(from: leader) }
@@ -91,6 +95,13 @@ extension Simulator {
         }
         for client in clients where oneIn(3) {
             cut(index, members.count + client.index, until: end, isOneWay: false, breaks: false)
+        }
+    }
+
+    /// The member hears the others, but they do not hear it.
+    func mute(_ index: Int, until end: Int64) {
+        for other in members.indices where other != index {
+            cut(index, other, until: end, isOneWay: true, breaks: false)
         }
     }
 

@@ -14,6 +14,7 @@ extension Knobs {
         settings.maximumTransactionBytes = maximumTransactionBytes
         settings.snapCount = snapCount
         settings.writeWindowBytes = writeWindowBytes
+        settings.learnerWindowBytes = learnerWindowBytes
         settings.globalOutstandingLimit = globalOutstandingLimit
         settings.maximumReplyBatchBytes = maximumReplyBatchBytes
         settings.sessionlessTimeoutMilliseconds = 4 * tickMilliseconds
@@ -118,6 +119,10 @@ extension Knobs {
             ("maximumNotificationTicks", Int(maximumNotificationTicks)),
             ("endOfEpoch", Int(endOfEpoch)), ("maximumTransactionBytes", maximumTransactionBytes),
             ("ephemeralsPerSession", ephemeralsPerSession),
+            ("learnerWindowBytes", learnerWindowBytes), ("linkBytesPerSecond", linkBytesPerSecond),
+            ("linkQueueBytes", linkQueueBytes), ("snapshotMicroseconds", snapshotMicroseconds),
+            ("leaderMicrosecondsPerByte", leaderMicrosecondsPerByte),
+            ("learnerMicrosecondsPerByte", learnerMicrosecondsPerByte),
         ]
         let switches: [(String, Bool)] = [
             ("readsLog", readsLog), ("prefersSnapshots", prefersSnapshots),
@@ -130,7 +135,8 @@ extension Knobs {
             ("separateLogDisk", separateLogDisk), ("damagesFiles", damagesFiles),
             ("syncsOften", syncsOften), ("foundsWithAllVoters", foundsWithAllVoters),
             ("joinsOnly", joinsOnly),
-            ("transfersLeader", transfersLeader),
+            ("transfersLeader", transfersLeader), ("hasOnlyLoad", hasOnlyLoad),
+            ("hasIdleClient", hasIdleClient),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

@@ -16,6 +16,21 @@ package struct Knobs: Sendable {
     /// The size of a batch of history. The history in memory holds four times as much.
     var batchBytes = 2 << 20
     var writeWindowBytes = 2 << 20
+    var learnerWindowBytes = 4 << 20
+    /// Whether capacity is short, and nothing fails but single learners. Clients then send large
+    /// values in bursts, and nothing may cause an election.
+    var hasOnlyLoad = false
+    /// The bandwidth between two members, in each direction; 0 for no limit.
+    var linkBytesPerSecond = 0
+    /// With limited bandwidth: the size of a send queue, beyond which its link is closed.
+    var linkQueueBytes = 60_000
+    /// What it takes to apply a transaction.
+    var leaderMicrosecondsPerByte = 0
+    var learnerMicrosecondsPerByte = 0
+    /// What a snapshot takes besides its disk operations.
+    var snapshotMicroseconds = 0
+    /// Whether the last client only pings, as the holder of a lock does.
+    var hasIdleClient = false
     var snapCount: Int
     var snapshotsKept: Int
     var readsLog: Bool
@@ -174,6 +189,44 @@ package struct Knobs: Sendable {
     mutating func drawLimits(_ random: inout SeededRandom) {
         batchBytes = [1000, 3000, 2 << 20][random.below(3)]
         writeWindowBytes = [50, 2 << 20][random.below(2)]
+        learnerWindowBytes = [50, 4 << 20][random.below(2)]
+        hasIdleClient = realTimeouts && clients > 2 && random.below(2) == 0
+        // A session that can expire before `syncLimit` ends a link.
+        if hasIdleClient, tick > 500_000 { sessionTicks = 3 }
+        snapshotMicroseconds = realTimeouts && random.below(3) > 0 ? 20_000_000 : 0
+        guard random.below(10) == 0 else { return }
+        useOnlyLoad()
+        switch random.below(4) {
+        // One large value takes longer than `leaderTimeout`.
+        case 0: linkBytesPerSecond = Self.largeValueBytes / 2
+        // A learner misses more than a send queue holds.
+        case 1: linkBytesPerSecond = 5 * Self.largeValueBytes
+        // The followers have no write window, like Apache's.
+        case 2:
+            (leaderMicrosecondsPerByte, pipelineDepth) = (20, 40)
+            (writeWindowBytes, learnerWindowBytes, leaderServes) = (2 << 20, 10_000, false)
+        // Nor has the leader.
+        default:
+            (learnerMicrosecondsPerByte, pipelineDepth) = (20, 24)
+            (writeWindowBytes, learnerWindowBytes) = (2 << 20, 4 << 20)
+        }
+    }
+
+    /// Above the size of a request that a connection may always send.
+    static let largeValueBytes = 5000
+
+    /// Three voters with real timeouts, limits that a few large values reach, and no faults.
+    mutating func useOnlyLoad() {
+        useRealTimeouts(tick: 3_000_000)
+        hasOnlyLoad = true
+        (voters, observers, grouping, clients) = (3, 0, .majority, 3)
+        (habits, hasForeignRequests, localSessions, leaderServes) = ([], false, false, true)
+        (grows, reconfigures, observerMasters, joinsOnly) = (false, false, false, false)
+        (losesDisks, damagesFiles, diskFaults, hasIdleClient) = (true, false, false, false)
+        (readsLog, snapshotsKept, snapCount, snapshotPieceBytes) = (true, 0, 100, 4096)
+        (maximumFrameLength, globalOutstandingLimit, pipelineDepth) = (0xf_ffff, 1000, 8)
+        (batchBytes, writeWindowBytes, learnerWindowBytes) = (Self.largeValueBytes, 1000, 2000)
+        (sessionTicks, faultTicks, faultLength) = (16, 20, 20_000_000)
     }
 
     /// Three voters that accept whatever a real client may send.

@@ -32,6 +32,7 @@ package struct Scenario: Sendable {
         case isolate(Target, for: Int64)
         case depose(Target, for: Int64)
         case throttle(Target, for: Int64)
+        case mute(Target, for: Int64)
         case cut(Int, Int, for: Int64)
         case stallDisk(Target, for: Int64)
         case failPower
@@ -139,6 +140,7 @@ extension Scenario.Fault {
         case ("isolate", let target?) where words.count == 4: self = .isolate(target, for: time)
         case ("depose", let target?) where words.count == 4: self = .depose(target, for: time)
         case ("throttle", let target?) where words.count == 4: self = .throttle(target, for: time)
+        case ("mute", let target?) where words.count == 4: self = .mute(target, for: time)
         case ("stall", let target?) where words.count == 4: self = .stallDisk(target, for: time)
         case ("cut", .member(let one)?) where words.count == 5:
             guard let other = Int(words[2]), other > 0 else { return nil }

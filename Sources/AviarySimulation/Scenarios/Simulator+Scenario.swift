@@ -28,6 +28,8 @@ extension Simulator {
             if let index = find(target) { depose(index, until: now + length) }
         case .throttle(let target, let length):
             if let index = find(target) { members[index].linkSlowUntil = now + length }
+        case .mute(let target, let length):
+            if let index = find(target) { mute(index, until: now + length) }
         case .damage(let target): if let index = find(target) { damageFiles(of: index) }
         case .failPower: failPower()
         }
@@ -55,6 +57,10 @@ extension Knobs {
             "faultLengthMicroseconds": \.faultLength, "maximumFrameLength": \.maximumFrameLength,
             "maximumTransactionBytes": \.maximumTransactionBytes,
             "ephemeralsPerSession": \.ephemeralsPerSession,
+            "learnerWindowBytes": \.learnerWindowBytes, "linkBytesPerSecond": \.linkBytesPerSecond,
+            "linkQueueBytes": \.linkQueueBytes, "snapshotMicroseconds": \.snapshotMicroseconds,
+            "leaderMicrosecondsPerByte": \.leaderMicrosecondsPerByte,
+            "learnerMicrosecondsPerByte": \.learnerMicrosecondsPerByte,
         ]
     }
 
@@ -70,7 +76,8 @@ extension Knobs {
             "separateLogDisk": \.separateLogDisk, "damagesFiles": \.damagesFiles,
             "syncsOften": \.syncsOften, "foundsWithAllVoters": \.foundsWithAllVoters,
             "joinsOnly": \.joinsOnly,
-            "transfersLeader": \.transfersLeader,
+            "transfersLeader": \.transfersLeader, "hasOnlyLoad": \.hasOnlyLoad,
+            "hasIdleClient": \.hasIdleClient,
         ]
     }
 
@@ -91,6 +98,7 @@ extension Knobs {
             if value == 1 { habits.insert(habit) } else { habits.remove(habit) }
         }
         if name == "realTimeouts", value == 1 { useRealTimeouts(tick: 2_000_000) }
+        if name == "hasOnlyLoad", value == 1 { useOnlyLoad() }
         if name == "tickMilliseconds" { tick = Int64(value) * 1000 }
         if name == "endOfEpoch" { endOfEpoch = UInt32(value) }
     }

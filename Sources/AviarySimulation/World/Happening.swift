@@ -7,7 +7,8 @@ import Zab
 enum Happening {
     case start(Int)
     case resume(Int)
-    case timer(Int, life: Int)
+    /// With the time for which it was set, by the member's clock.
+    case timer(Int, life: Int, due: Int64)
     // The disk.
     case disk(Int, life: Int)
     case snapshots(Int, life: Int)
@@ -62,7 +63,7 @@ enum Happening {
     /// The node that the event is delivered to, if any.
     var node: Int? {
         switch self {
-        case .start(let member), .timer(let member, _), .disk(let member, _),
+        case .start(let member), .timer(let member, _, _), .disk(let member, _),
             .snapshots(let member, _), .told(_, let member, _), .outbox(_, let member, _),
             .listen(let member, _):
             member

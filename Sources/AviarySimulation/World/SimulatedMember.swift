@@ -22,8 +22,10 @@ final class SimulatedMember {
     var clock: SimulatedClock
     /// When the member's pause ends; nil if it is not paused.
     var pausedUntil: Int64?
-    /// The events that are queued while the member is paused, in order.
-    var backlog: [Happening] = []
+    /// When its last step ends.
+    var busyUntil: Int64 = 0
+    /// The events that are queued while the member is paused or busy, in order.
+    var backlog: Deque<Happening> = []
     var diskStalledUntil: Int64 = 0
     var diskFaultsUntil: Int64 = 0
     var diskSlowUntil: Int64 = 0
@@ -79,6 +81,8 @@ final class SimulatedMember {
     func failPower(after operations: Int?) {
         for disk in disks { disk.operationsLeft = operations }
     }
+
+    func isStopped(at time: Int64) -> Bool { pausedUntil != nil || busyUntil > time }
 
     var id: ServerID { settings.server }
     var isVoter: Bool { quorum.membership.isVoter }
@@ -136,12 +140,11 @@ final class LiveServer {
     // The snapshot thread.
     var snapshots: Deque<TreeSnapshot> = []
     var isSnapshotBusy = false
+    var snapshotEndsAt: Int64 = 0
 
-    // The timer.
-    var timerAt = Int64.max
-    var timerDue: Int64 = 0
-    /// The last deadline was extended because the timer fired late.
-    var hasWaited = false
+    var timer: CoreTimer
+    /// The transactions whose cost is still to be paid, if steps take time.
+    var unapplied: Deque<Proposal> = []
 
     // Links.
     var welcome = Welcome.parking
@@ -192,6 +195,8 @@ final class LiveServer {
         self.state = state
         self.log = log
         self.store = store
+        let tick = member.settings.tickTimeMilliseconds
+        timer = CoreTimer(tolerance: min(tick / 4, 500), grace: max(1, min(tick / 10, 200)))
     }
 
     var last: Zxid { core.tree.lastProcessedZxid }

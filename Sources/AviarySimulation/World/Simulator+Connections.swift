@@ -69,6 +69,28 @@ extension Simulator {
             let session = client.establishedSession
         else { return }
         server.hear(session, at: now)
+        let since = wire.heard.flatMap { isRecent($0.upperBound) ? $0.lowerBound : nil }
+        wire.heard = (since ?? now)...now
+    }
+
+    /// Whether a client that was heard at this time keeps its session alive, with room for clock drift.
+    private func isRecent(_ time: Int64) -> Bool {
+        now - time <= Int64(knobs.sessionTimeoutMilliseconds) * 1000 / 6
+    }
+
+    /// No learner still serves a session that it has heard steadily for a whole timeout.
+    private func checkDisconnected(_ session: SessionID, timeout: Int64, leader: Int) {
+        // Guarantee 2 assumes a timeout of 2.6 s or more.
+        guard knobs.realTimeouts, timeout >= 3_000_000,
+            let wire = clients.first(where: { $0.establishedSession == session })?.wire,
+            let heard = wire.heard, isRecent(heard.upperBound), heard.lowerBound <= now - timeout,
+            !wire[.acceptor].isGone
+        else { return }
+        let member = members[wire[.acceptor].node]
+        guard member.pausedUntil == nil, let role = member.role, role != .leading, role != .looking,
+            checker.goTogether(leader, member.index)
+        else { return }
+        fail(.disconnectedBeforeExpiry, "\(member.id) still serves \(session), which expires")
     }
 
     /// Records the session activity that a learner reports to its leader, or an observer to its
@@ -104,6 +126,7 @@ extension Simulator {
         let heard = max(server.heard[session] ?? server.leadsSince, server.leadsSince)
         let silence = member.clock.monotonic(at: now) - member.clock.monotonic(at: heard)
         note("\(member.id) lets \(session) expire, silent for \(silence / 1000) ms")
+        checkDisconnected(session, timeout: timeout, leader: server.member)
         if silence + 1000 < timeout {
             fail(
                 .expiredOnlyIfSilent,

@@ -85,6 +85,7 @@ extension Simulator {
 
     private func write(_ order: StepEffects.Disk, _ server: LiveServer) throws(StorageError) {
         var files = SimulatedFiles(disk: members[server.member].disk)
+        if order.cancelsSnapshots { cancelSnapshots(of: server) }
         switch order {
         case .append(let proposal):
             try server.log.enterEpoch(of: proposal.zxid, announcingIn: &files)
@@ -122,7 +123,6 @@ extension Simulator {
         let member = members[server.member]
         note("\(member.id) truncates after \(zxid)")
         statistics[.truncations] += 1
-        drop(server) { $0.zxid > zxid }
         checker.truncates(after: zxid, by: server.member)
         let kept =
             sabotage == .keepsSnapshots
@@ -145,7 +145,6 @@ extension Simulator {
     ) throws(StorageError) {
         let member = members[server.member]
         note("\(member.id) replaces all it has by a snapshot of \(snapshot.zxid)")
-        drop(server) { _ in true }
         checker.replaces(server.member)
         let old = sabotage == .keepsOldLog ? FileCopies(member.logDisk, "log.") { _ in true } : nil
         if sabotage != .installsInMemory {
@@ -164,14 +163,13 @@ extension Simulator {
         if server.isSnapshotBusy { return }
         server.isSnapshotBusy = true
         let delay = diskDelay(of: server) + upTo(Int64(10 * knobs.diskDelay))
-        schedule(.snapshots(server.member, life: server.life), in: delay)
+        server.snapshotEndsAt = now + delay + Int64(knobs.snapshotMicroseconds)
+        schedule(.snapshots(server.member, life: server.life), at: server.snapshotEndsAt)
     }
 
-    /// Cancels pending snapshots of a history that is being discarded.
-    private func drop(_ server: LiveServer, where isLate: (TreeSnapshot) -> Bool) {
-        let count = server.snapshots.count
-        server.snapshots.removeAll(where: isLate)
-        for _ in server.snapshots.count..<count { report(.snapshotEnded, to: server) }
+    private func cancelSnapshots(of server: LiveServer) {
+        for _ in server.snapshots { report(.snapshotEnded, to: server) }
+        server.snapshots.removeAll()
     }
 
     func workSnapshots(_ server: LiveServer) {
@@ -269,7 +267,11 @@ extension Simulator {
                 fail(.recovery, "the log of \(members[server.member].id): \(error.message)")
             }
         }
-        let isRefused = oneIn(wire.isStreaming ? 64 : 8)
-        report(.logRead(isRefused ? nil : proposals, wire.leaderLink), to: server)
+        let isRefused = oneIn(wire.isStreaming ? 64 : 8) && !knobs.hasOnlyLoad
+        let answer = DiskReport.logRead(isRefused ? nil : proposals, wire.leaderLink)
+        guard sabotage == .waitsForSnapshots, !server.snapshots.isEmpty else {
+            return report(answer, to: server)
+        }
+        schedule(.told(answer, server.member, life: server.life), at: server.snapshotEndsAt)
     }
 }

@@ -25,7 +25,10 @@ extension Simulator {
             guard let wire = learner(link, of: server) else { return }
             readLog(from: start, through: end, for: wire, of: server)
         case .awaitDrain(let link):
-            if let wire = learner(link, of: server) { awaitDrain(of: wire) }
+            guard let wire = learner(link, of: server) else { return }
+            wire.isStreaming = true
+            if sabotage == .ignoresBackpressure { return report(.drained(link), to: server) }
+            awaitDrain(of: wire)
         case .disconnectLearner(let link):
             guard let wire = learner(link, of: server) else { return }
             server.learners.removeAll { $0 === wire }
@@ -136,7 +139,9 @@ extension Simulator {
                     into: &effects)
             }
         }
-        guard !wire[.acceptor].isGone, wire[.acceptor].input.readableBytes > 0 else { return }
+        guard !wire[.acceptor].isGone, wire[.acceptor].input.readableBytes > 0,
+            sabotage != .ignoresPartialMessages
+        else { return }
         step(server) { core, now, effects in
             core.step(.quorum(.learnerSending(wire.leaderLink)), at: now, into: &effects)
         }
@@ -146,7 +151,7 @@ extension Simulator {
         var bytes = ByteBuffer()
         for message in mistaken(message, to: wire, by: server) { message.write(to: &bytes) }
         noteOwed(message, on: wire)
-        send(bytes, from: .acceptor, on: wire)
+        enqueue(bytes, from: .acceptor, on: wire)
     }
 
     private func send(
@@ -191,7 +196,7 @@ extension Simulator {
         var bytes = ByteBuffer()
         for message in acknowledging(message, on: wire) { message.write(to: &bytes) }
         addForeign(message, to: &bytes)
-        send(bytes, from: .initiator, on: wire)
+        enqueue(bytes, from: .initiator, on: wire)
         if case .ping(let zxid, _) = message, zxid.round == nil {
             // A local session is not reported, so its touch must not count once the session has been upgraded.
             let sessions = server.touched.filter {
@@ -221,7 +226,9 @@ extension Simulator {
     func readFromLeader(_ wire: Wire, _ link: LinkID, _ server: LiveServer) {
         while !wire[.initiator].isGone, violation == nil {
             if let snapshot = wire.snapshot {
-                guard takeTree(snapshot, wire, link, server) else { return }
+                guard takeTree(snapshot, wire, link, server) else {
+                    return receivePart(link, server)
+                }
             }
             var messages: [LeaderMessage] = []
             takePackets(wire, .initiator) { packets throws(WireError) in
@@ -229,13 +236,16 @@ extension Simulator {
             }
             let heard = messages.flatMap { sabotaged($0, on: wire) }
             deliver(heard, wire, link, server)
-            if wire.snapshot == nil { return receivePart(wire, link, server) }
+            guard wire.snapshot == nil else { continue }
+            let isPartial = !wire[.initiator].isGone && wire[.initiator].input.readableBytes > 0
+            if isPartial { receivePart(link, server) }
+            return
         }
     }
 
-    /// A read may end in the middle of a message.
-    private func receivePart(_ wire: Wire, _ link: LinkID, _ server: LiveServer) {
-        guard !wire[.initiator].isGone, wire[.initiator].input.readableBytes > 0 else { return }
+    /// A read may end in the middle of a message or a snapshot.
+    private func receivePart(_ link: LinkID, _ server: LiveServer) {
+        if sabotage == .ignoresPartialMessages { return }
         members[server.member].heardLeaderAt = now
         step(server) { core, now, effects in
             core.step(.quorum(.leaderProgressed(link)), at: now, into: &effects)
@@ -301,6 +311,17 @@ extension Simulator {
     }
 
     // MARK: Both
+
+    /// Sends a message, and closes the link if its send queue overflows. A snapshot does not count,
+    /// because it is serialized as the link drains.
+    private func enqueue(_ bytes: ByteBuffer, from side: Wire.Side, on wire: Wire) {
+        send(bytes, from: side, on: wire)
+        guard knobs.linkBytesPerSecond > 0 else { return }
+        let queued = wire.pipes[side.other.rawValue].noteQueued(bytes.readableBytes, at: now)
+        guard queued > knobs.linkQueueBytes else { return }
+        note("the send queue of \(Knobs.id(of: wire[side].node)) is full")
+        breakOff(wire, within: Int64(knobs.linkDelay))
+    }
 
     private func takePackets(
         _ wire: Wire, _ side: Wire.Side,

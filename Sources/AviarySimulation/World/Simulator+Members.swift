@@ -1,6 +1,7 @@
 import AviaryCore
 import AviaryStorage
 import AviaryWire
+import DequeModule
 import Zab
 
 /// The simulated driver, except for disks and links.
@@ -116,7 +117,7 @@ extension Simulator {
         statistics[.crashes] += 1
         availability.changedAt = now
         member.server = nil
-        member.pausedUntil = nil
+        (member.pausedUntil, member.busyUntil) = (nil, 0)
         let backlog = member.backlog
         member.backlog = []
         if losesPower {
@@ -143,12 +144,11 @@ extension Simulator {
 
     func resume(_ index: Int) {
         let member = members[index]
-        guard let until = member.pausedUntil, until <= now else { return }
-        note("\(member.id) runs on")
-        member.pausedUntil = nil
-        let backlog = member.backlog
-        member.backlog = []
-        for happening in backlog { perform(happening) }
+        if let until = member.pausedUntil, until <= now {
+            note("\(member.id) runs on")
+            member.pausedUntil = nil
+        }
+        while !member.isStopped(at: now), let next = member.backlog.popFirst() { perform(next) }
     }
 
     // MARK: Steps
@@ -192,6 +192,13 @@ extension Simulator {
             observe(proposal, of: server, isOwn: wasLeading)
             server.orders.append(.append(proposal))
         }
+        if knobs.hasOnlyLoad {
+            charge(
+                server,
+                appended: disk.compactMap {
+                    if case .append(let proposal) = $0 { proposal } else { nil }
+                })
+        }
         if !disk.isEmpty { wakeDisk(server) }
         for order in peers { carryOut(order, of: server) }
         for id in listed {
@@ -213,6 +220,7 @@ extension Simulator {
         case .quorum(let report):
             note("\(id) reports \(report)")
             judge(report, of: server)
+            checkUndisturbed(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded, .sessionExpired,
             .audited, .treeChanged, .loginFailed, .kerberosToken:
             break
@@ -222,27 +230,29 @@ extension Simulator {
     // MARK: The timer
 
     func setTimer(_ server: LiveServer) {
-        let due = server.core.deadline
-        guard due < .max else { return }
-        let at = max(now + 1, members[server.member].clock.time(of: due))
-        guard at < server.timerAt else { return }
-        server.timerAt = at
-        server.timerDue = at
-        schedule(.timer(server.member, life: server.life), at: at)
+        let time = members[server.member].now(at: now).monotonicMilliseconds
+        if let due = server.timer.schedule(for: server.core, at: time) {
+            scheduleTimer(due, server)
+        }
     }
 
-    /// After a stall, a server reads from its clients before it expires their sessions, as `Host`
-    /// does.
-    func timerFired(_ server: LiveServer) {
-        guard server.timerAt <= now else { return }
-        let isLate = now - server.timerDue > min(knobs.tick / 4, 500_000) && !server.hasWaited
-        server.hasWaited = isLate
-        if isLate {
-            server.timerAt = now + min(knobs.tick / 10, 200_000)
-            server.timerDue = server.timerAt
-            return schedule(.timer(server.member, life: server.life), at: server.timerAt)
+    private func scheduleTimer(_ due: Int64, _ server: LiveServer) {
+        let time = max(now + 1, members[server.member].clock.time(of: due))
+        schedule(.timer(server.member, life: server.life, due: due), at: time)
+    }
+
+    func timerFired(_ due: Int64, at server: LiveServer) {
+        switch server.timer.fired(
+            due, at: members[server.member].now(at: now).monotonicMilliseconds)
+        {
+        case .ignore: break
+        case .awaitGrace(let end):
+            scheduleTimer(end, server)
+            if sabotage == .resumesSilently { return }
+            step(server) { core, now, effects in core.resumed(at: now, into: &effects) }
+        case .fire:
+            step(server) { core, now, effects in core.step(.deadlinePassed, at: now, into: &effects)
+            }
         }
-        server.timerAt = .max
-        step(server) { core, now, effects in core.step(.deadlinePassed, at: now, into: &effects) }
     }
 }

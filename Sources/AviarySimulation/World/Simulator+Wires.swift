@@ -65,6 +65,9 @@ extension Simulator {
         guard wire.state == .open, !wire[side].isGone, bytes.readableBytes > 0 else { return }
         journal.mix(bytes)
         if side == .initiator { wire.sentToAcceptor += bytes.readableBytes }
+        if case .quorum = wire.purpose, knobs.linkBytesPerSecond > 0 {
+            return trickle(bytes, from: side, wire)
+        }
         var rest = bytes
         // Occasionally split the write in two, so that messages arrive fragmented.
         if rest.readableBytes > 1, oneIn(6) {
@@ -72,6 +75,19 @@ extension Simulator {
             if let piece = rest.readSlice(length: count) { put(.bytes(piece), from: side, wire) }
         }
         put(.bytes(rest), from: side, wire)
+    }
+
+    /// Sends bytes at the link's bandwidth, in pieces of a tenth of a second.
+    private func trickle(_ bytes: ByteBuffer, from side: Wire.Side, _ wire: Wire) {
+        var rest = bytes
+        let rate = knobs.linkBytesPerSecond
+        while rest.readableBytes > 0,
+            let piece = rest.readSlice(length: min(rest.readableBytes, rate / 10 + 1))
+        {
+            let start = max(now, wire.pipes[side.other.rawValue].lastArrival)
+            let arrival = start + Int64(piece.readableBytes * 1_000_000 / rate)
+            put(.bytes(piece), toward: side.other, of: wire, at: arrival)
+        }
     }
 
     private func put(_ segment: Wire.Segment, from side: Wire.Side, _ wire: Wire) {
@@ -86,7 +102,6 @@ extension Simulator {
 
     /// The socket has no buffer here, so a link is drained when its last byte arrives.
     func awaitDrain(of wire: Wire) {
-        wire.isStreaming = true
         put(.drained, toward: .initiator, of: wire, at: now)
     }
 

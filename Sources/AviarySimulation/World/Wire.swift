@@ -45,6 +45,17 @@ final class Wire {
         var isScheduled = false
         /// The reader is busy, and its next read will include whatever arrives meanwhile.
         var isReaderBusy = false
+        /// The messages in the sender's queue, and when each has left it.
+        private var queued: Deque<(byteCount: Int, until: Int64)> = []
+
+        /// Records the message that was just sent.
+        ///
+        /// - Returns: the bytes in the sender's queue.
+        mutating func noteQueued(_ byteCount: Int, at now: Int64) -> Int {
+            while let first = queued.first, first.until <= now { queued.removeFirst() }
+            queued.append((byteCount, lastArrival))
+            return queued.reduce(0) { $0 + $1.byteCount }
+        }
     }
 
     /// One side's view.
@@ -99,6 +110,8 @@ final class Wire {
 
     // At a server's end of a client's connection.
     var connection: ConnectionID?
+    /// Since when the server has heard from the client without a long gap, and when it last did.
+    var heard: ClosedRange<Int64>?
 
     init(id: Int, purpose: Purpose, from initiator: End, to acceptor: End, at time: Int64) {
         self.id = id

@@ -14,7 +14,7 @@ package struct ProposalHistory: Sendable {
     /// How many committed proposals are kept.
     private let limit: Int
     private let byteLimit: Int
-    private var byteCount = 0
+    private(set) var byteCount = 0
 
     package init(base: Zxid, limit: Int, byteLimit: Int = .max) {
         self.base = base
@@ -81,6 +81,11 @@ package struct ProposalHistory: Sendable {
     func endOfBatch(after start: Zxid, upTo end: Zxid, byteCount: Int) -> Zxid? {
         proposals[firstIndex(after: start)...].lazy.prefix { $0.zxid <= end }
             .endOfBatch(byteCount: byteCount)
+    }
+
+    func hasProposals(after start: Zxid, upTo end: Zxid) -> Bool {
+        let index = firstIndex(after: start)
+        return index < proposals.count && proposals[index].zxid <= end
     }
 
     func forEach(after start: Zxid, upTo end: Zxid, _ body: (Proposal) -> Void) {

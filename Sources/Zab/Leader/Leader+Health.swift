@@ -20,6 +20,7 @@ extension Leader {
         if isBroadcasting {
             guard hasQuorum(durable, at: now) else { return resign(.noQuorum) }
             commit(&durable, into: &effects)
+            sendCommitsToJoiners(into: &effects)
             dropUnheardIfStalled(at: now, into: &effects)
             repeatConfirmation(durable, into: &effects)
             resolveMismatches(&durable, at: now, into: &effects)

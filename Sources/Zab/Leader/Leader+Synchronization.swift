@@ -108,11 +108,25 @@ extension Leader {
         for index in handlers.indices where handlers[index].phase == .synchronized {
             // Aviary's followers get the commits first, so that they do not begin serving a stale
             // tree.
-            let isEarly = handlers[index].hasHeartbeats && changes.isEmpty
+            let isEarly = takesEarlyCommits(handlers[index])
             if !isEarly { activate(index, into: &effects) }
             if !handlers[index].isObserver { catchUp(index, into: &effects) }
             if isEarly { activate(index, into: &effects) }
         }
+    }
+
+    /// A follower that is still installing its snapshot learns of commits as they happen. It then
+    /// applies them in batches before it acknowledges NEWLEADER, and not in one step after it.
+    mutating func sendCommitsToJoiners(into effects: inout [QuorumPeer.Effect]) {
+        for (index, handler) in handlers.enumerated()
+        where handler.phase == .synchronizing && !handler.isObserver && takesEarlyCommits(handler) {
+            catchUp(index, into: &effects)
+            handlers[index].synchronizedTo = lastCommitted
+        }
+    }
+
+    private func takesEarlyCommits(_ handler: LearnerHandler) -> Bool {
+        handler.hasHeartbeats && changes.isEmpty
     }
 
     /// Sends a follower the commits made since its history was sent. ZooKeeper sends them at once,

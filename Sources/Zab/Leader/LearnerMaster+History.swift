@@ -30,8 +30,7 @@ extension LearnerMaster {
         let sent = batch.last?.zxid ?? handlers[index].synchronizedTo
         let isDone =
             sent >= last
-            || sent >= history.base
-                && history.endOfBatch(after: sent, upTo: last, byteCount: 0) == nil
+            || sent >= history.base && !history.hasProposals(after: sent, upTo: last)
         handlers[index].phase = isDone ? .synchronizing : .streaming
         handlers[index].synchronizedTo = isDone ? last : sent
         if !isDone { effects.append(.awaitDrain(handlers[index].link)) }

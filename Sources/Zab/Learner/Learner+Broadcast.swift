@@ -16,27 +16,27 @@ extension Learner {
         case .commit(let zxid, let count):
             if isObserver || pending.isEmpty { return }
             noteCommits(zxid, count: count)
-            applyCommitted(&durable, into: &effects)
+            applyCommitted(at: now, &durable, into: &effects)
         case .commitAndActivate(let zxid, let leader):
             if isObserver || pending.isEmpty { return }
             noteCommits(zxid)
             activate(zxid, leader: leader, &durable, into: &effects)
-            applyCommitted(&durable, into: &effects)
+            applyCommitted(at: now, &durable, into: &effects)
         case .inform(let zxid, let bytes):
             append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
             if resignation == nil { noteCommits(zxid) }
-            applyCommitted(&durable, into: &effects)
+            applyCommitted(at: now, &durable, into: &effects)
         case .informAndActivate(let zxid, let leader, let bytes):
             append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
             if resignation == nil { noteCommits(zxid) }
             activate(zxid, leader: leader, &durable, into: &effects)
-            applyCommitted(&durable, into: &effects)
+            applyCommitted(at: now, &durable, into: &effects)
         case .ping(let zxid):
             answerPing(zxid, at: now, into: &effects)
             checkDisk(at: now, &durable)
-            applyCommitted(&durable, into: &effects)
+            applyCommitted(at: now, &durable, into: &effects)
             durable.noteCommitted(into: &effects)
-        case .echo(let time): echoes?.returned = min(now, Instant(milliseconds: time))
+        case .echo(let time): echoed(Instant(milliseconds: time), at: now)
         case .confirm(let round): send(.ping(Zxid(round: round), touched: []), into: &effects)
         case .digestMismatch:
             durable.condition = .suspect
@@ -44,7 +44,7 @@ extension Learner {
         case .revalidated: effects.append(.receivedFromLeader(message))
         case .sync:
             late.append((committed, message))
-            applyCommitted(&durable, into: &effects)
+            applyCommitted(at: now, &durable, into: &effects)
         case .upToDate, .unknown: break
         case .leaderInfo, .diff, .trunc, .snap, .newLeader: refuse(message)
         }
@@ -74,7 +74,7 @@ extension Learner {
             }
         case .active:
             acknowledge(durable, into: &effects)
-            applyCommitted(&durable, into: &effects)
+            applyCommitted(at: now, &durable, into: &effects)
         default: break
         }
     }
@@ -120,12 +120,27 @@ extension Learner {
     }
 
     /// Applies committed transactions once they are in this server's log, unless the disk lags. A
-    /// sync is answered when everything that was committed before it can be read, and before what
+    /// backlog is applied one batch at a time, and pings are answered in between.
+    private mutating func applyCommitted(
+        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        if nextBatch != nil { return }
+        var end = min(committed, durable.applicable)
+        if durable.history.byteCount > settings.batchByteLimit, settings.applies(.commitBatches),
+            let batchEnd = durable.history.endOfBatch(
+                after: durable.applied, upTo: end, byteCount: settings.batchByteLimit),
+            batchEnd < end
+        {
+            (end, nextBatch) = (batchEnd, now)
+        }
+        applyCommitted(upTo: end, &durable, into: &effects)
+    }
+
+    /// A sync is answered when everything that was committed before it can be read, and before what
     /// was committed after it is applied: a client is answered in the order of its requests.
     mutating func applyCommitted(
-        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+        upTo end: Zxid, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        let end = min(committed, durable.applicable)
         while let first = late.first, first.after <= max(end, durable.applied) {
             apply(upTo: first.after, &durable, into: &effects)
             late.removeFirst()

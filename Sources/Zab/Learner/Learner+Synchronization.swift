@@ -38,6 +38,10 @@ extension Learner {
         case .truncating, .receivingSnapshot, .installingSnapshot: held.append(message)
         case .synchronizing, .persisting, .savingCurrent, .synchronized:
             receiveHistory(message, at: now, &durable, into: &effects)
+        case .active where nextBatch != nil:
+            // As if the link were slow: the leader is held back, or drops this learner at `syncLimit`.
+            held.append(message)
+            receivedBytes(at: now, durable, into: &effects)
         case .active: hear(message, at: now, &durable, into: &effects)
         case .connecting, .savingAccepted: refuse(message)
         }
@@ -214,7 +218,13 @@ extension Learner {
         durable.hasHeard(committed: leaderSummary?.committed ?? .zero)
         stage = .synchronizing
         committed = durable.appended
-        while let message = held.popFirst(), resignation == nil {
+        receiveHeld(at: now, &durable, into: &effects)
+    }
+
+    mutating func receiveHeld(
+        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+    ) {
+        while resignation == nil, !isActive || nextBatch == nil, let message = held.popFirst() {
             receive(message, at: now, &durable, into: &effects)
         }
     }
@@ -258,7 +268,7 @@ extension Learner {
             if acknowledgedAt.adding(milliseconds: settings.syncTime) < now {
                 return resign(.leaderSilent)
             }
-            serve(&durable, into: &effects)
+            serve(at: now, &durable, into: &effects)
         case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .unknown: break
         case .leaderInfo, .diff, .trunc, .snap: refuse(message)
         }
@@ -304,16 +314,16 @@ extension Learner {
     /// Handles UPTODATE: a quorum has the leader's history, so the part of it in this log is
     /// committed.
     private mutating func serve(
-        _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
+        at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         durable.hasEstablished(epoch)
         joinMembers(&durable, into: &effects)
         if resignation != nil { return }
         stage = .active
-        nextHeartbeat = nil
+        (nextHeartbeat, nextBatch) = (nil, nil)
         send(.ack(Zxid(epoch: epoch)), into: &effects)
         acknowledge(durable, into: &effects)
-        applyCommitted(&durable, into: &effects)
+        applyCommitted(upTo: min(committed, durable.applicable), &durable, into: &effects)
         let isWhole = pending.first.map { Int64($0.epoch) >= epoch } ?? true
         if isWhole { effects.append(.startEpoch(Zxid(epoch: epoch))) }
         if let role { effects.append(.changed(role)) }
@@ -322,6 +332,8 @@ extension Learner {
             observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
             effects.append(.listen)
         }
+        // UPTODATE answers the ACK of NEWLEADER, like an echo.
+        echoed(acknowledgedAt, at: now)
     }
 }
 

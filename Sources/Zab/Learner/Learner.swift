@@ -65,7 +65,7 @@ struct Learner: Sendable {
     /// The leader's epoch, when it is known.
     var epoch: Int64 = 0
     var request = SyncRequest.incremental
-    /// Messages that arrived while the log is being replaced.
+    /// Messages that arrived while the log is being replaced, or a backlog of commits is applied.
     var held: Deque<LeaderMessage> = []
     /// Proposals not yet known to be committed.
     var pending: Deque<Zxid> = []
@@ -94,15 +94,16 @@ struct Learner: Sendable {
     /// When connecting would time out without the backoff.
     private let promptDeadline: Instant
     var catchUp: CatchUp
-    /// When catch-up progress is next reported to the leader.
+    /// When catch-up progress is next reported to the leader; once this learner serves, when its
+    /// lag is next reported to the core.
     var nextHeartbeat: Instant?
-    /// When the next batch of a long history is applied.
+    /// When the next batch of a long history, or of a backlog of commits, is applied.
     var nextBatch: Instant?
     var timeline = ZxidTimeline()
     /// The leader's last ping, and when it was last answered.
     var lastPing = (zxid: Zxid.zero, answeredAt: Instant(milliseconds: .min))
-    /// The times in the last echo that was sent, and in the last that came back.
-    var echoes: (sent: Instant, returned: Instant)?
+    /// When this learner sent the last echo that came back. The leader has received all that was sent before.
+    var echoedAt: Instant?
     /// When this learner acknowledged the leader's epoch, and later its history.
     var acknowledgedAt = Instant(milliseconds: .min)
     private var hasMismatch = false
@@ -152,8 +153,8 @@ struct Learner: Sendable {
     }
 
     var deadline: Instant {
-        let other = retryAt ?? nextBatch ?? nextHeartbeat ?? observerMaster?.deadline
-        return min(silenceDeadline, other ?? silenceDeadline)
+        let other = retryAt ?? nextBatch ?? nextHeartbeat ?? silenceDeadline
+        return min(silenceDeadline, other, observerMaster?.deadline ?? other)
     }
 
     mutating func resign(_ reason: QuorumPeer.Resignation) {
@@ -237,7 +238,7 @@ struct Learner: Sendable {
         }
         guard isActive, let oldest = pending.first else { return false }
         // An echo follows the commit through any backlog, so a slow link does not look like a stalled leader.
-        let echoed = timeline.position(settings.pingInterval, before: echoes?.returned ?? now)
+        let echoed = timeline.position(settings.pingInterval, before: echoedAt ?? now)
         return oldest
             <= min(durable.persisted, echoed, timeline.position(leaderTimeout, before: now))
     }
@@ -270,7 +271,10 @@ struct Learner: Sendable {
     mutating func deadlinePassed(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        if nextBatch.take() != nil { persistedMore(at: now, &durable, into: &effects) }
+        if nextBatch.take() != nil {
+            persistedMore(at: now, &durable, into: &effects)
+            if isActive { receiveHeld(at: now, &durable, into: &effects) }
+        }
         observerMaster?.deadlinePassed(at: now, into: &effects)
         if let retryAt, retryAt <= min(now, silenceDeadline) {
             connect(into: &effects)
@@ -278,7 +282,12 @@ struct Learner: Sendable {
             resign(.leaderSilent)
         } else if let nextHeartbeat, nextHeartbeat <= now {
             self.nextHeartbeat = now.adding(milliseconds: settings.pingInterval)
-            send(.catchingUp(progress: catchUp.progress), into: &effects)
+            if !isActive {
+                send(.catchingUp(progress: catchUp.progress), into: &effects)
+            } else if settings.applies(.lagReports) {
+                let age = now.milliseconds - (echoedAt ?? now).milliseconds
+                effects.append(.lagging(milliseconds: age + settings.pingInterval))
+            }
         }
     }
 
@@ -303,18 +312,17 @@ struct Learner: Sendable {
     {
         lastPing = (zxid, now)
         effects.append(.answerPing(zxid, link))
-        requestEcho(at: now, into: &effects)
+        if echoedAt != nil { send(.echo(now.milliseconds), into: &effects) }
     }
 
-    /// Requests an echo to measure the link's delay: a backlog on a slow link can keep delivering
-    /// pings long after the leader has stopped.
-    private mutating func requestEcho(at now: Instant, into effects: inout [QuorumPeer.Effect]) {
+    /// Only an echo proves that the link works now: a backlog keeps delivering pings long after the
+    /// leader has stopped, and so does a link that has failed in the other direction.
+    mutating func echoed(_ time: Instant, at now: Instant) {
         guard let leaderTimeout, settings.applies(.lagLimit) else { return }
-        let last = echoes ?? (sent: now, returned: acknowledgedAt)
-        echoes = last
-        guard last.sent.adding(milliseconds: leaderTimeout / 2) <= now else { return }
-        echoes?.sent = now
-        send(.echo(now.milliseconds), into: &effects)
+        let sent = max(min(time, now), echoedAt ?? acknowledgedAt)
+        echoedAt = sent
+        observerMaster?.echoedAt = sent
+        nextHeartbeat = max(now, sent.adding(milliseconds: leaderTimeout))
     }
 
     /// Reports a digest mismatch to the leader, which decides whose tree is wrong.
@@ -335,7 +343,7 @@ struct Learner: Sendable {
     mutating func heard(at now: Instant) {
         var limit = isPatient(stage) ? settings.initTime : settings.syncTime
         if let leaderTimeout { limit = isActive ? leaderTimeout : max(leaderTimeout, startupLimit) }
-        let current = echoes?.returned.adding(milliseconds: settings.syncTime) ?? now
+        let current = echoedAt?.adding(milliseconds: settings.syncTime) ?? now
         silenceDeadline = min(now, current).adding(milliseconds: limit)
     }
 }

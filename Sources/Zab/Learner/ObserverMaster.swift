@@ -12,6 +12,8 @@ struct ObserverMaster: LearnerMaster, Sendable {
     private(set) var timeline = ZxidTimeline()
     /// This follower's tree does not match the digests either, so it is no better than an observer's.
     var hasMismatch = false
+    /// See `Learner.echoedAt`.
+    var echoedAt: Instant?
     private var nextPing: Instant?
     /// The last applied zxid, or the start of the epoch if it has begun and has no transaction yet.
     private(set) var last: Zxid
@@ -55,13 +57,14 @@ struct ObserverMaster: LearnerMaster, Sendable {
             }
             if case .ping(let zxid, _) = message { handlers[index].received = zxid }
             noteHeard(index, at: now)
-            receive(message, from: index, durable, into: &effects)
+            receive(message, from: index, at: now, durable, into: &effects)
         }
         if nextPing == nil { nextPing = now.adding(milliseconds: settings.pingInterval) }
     }
 
     private mutating func receive(
-        _ message: LearnerMessage, from index: Int, _ durable: borrowing DurableState,
+        _ message: LearnerMessage, from index: Int, at now: Instant,
+        _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         switch (handlers[index].phase, message) {
@@ -77,7 +80,10 @@ struct ObserverMaster: LearnerMaster, Sendable {
         case (.streaming, .ack), (.synchronizing, .ack), (.active, .ack), (.active, .audited),
             (_, .unknown):
             break
-        case (.active, .echo(let time)): send(.echo(time), to: index, into: &effects)
+        case (.active, .echo(let time)):
+            // The observer's sessions reach the leader through this follower, so the delays add up.
+            let lag = now.milliseconds - (echoedAt ?? now).milliseconds
+            send(.echo(time &- lag), to: index, into: &effects)
         case (.active, .digestMismatch):
             if !hasMismatch { send(.digestMismatch, to: index, into: &effects) }
         case (.active, .request), (.active, .revalidate), (.active, .ping):

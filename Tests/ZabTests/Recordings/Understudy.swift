@@ -180,8 +180,7 @@ struct Understudy: ~Copyable {
         case .disconnectLearner, .disconnectLearners, .disconnectLeader: hasLeft = true
         case .readLog, .receivedFromLearner, .receivedFromLeader, .commit, .adopt, .startEpoch,
             .changed, .listen, .sendToLearners, .saveSummary, .quarantine, .noteCommitted,
-            .configured, .finishRecovery, .noteEnsembleExists,
-            .report:
+            .configured, .finishRecovery, .noteEnsembleExists, .lagging, .report:
             break
         }
     }

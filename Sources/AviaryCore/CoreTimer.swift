@@ -1,0 +1,61 @@
+import Zab
+
+/// Decides when a driver schedules the core's timer, and what it does when the timer fires. Times
+/// are in monotonic milliseconds.
+///
+/// A late timer shows that the process was paused or starved. The driver then reads its sockets for
+/// a grace period, or sessions and leaders would time out while their pings are still unread.
+package struct CoreTimer: Sendable {
+    package enum Action: Hashable, Sendable {
+        /// An earlier deadline or a grace period has superseded this timer.
+        case ignore
+        /// Schedule the timer for the end of the grace period, and call `ServerCore.resumed`.
+        case awaitGrace(until: Int64)
+        /// Send `deadlinePassed`.
+        case fire
+    }
+
+    /// A pause is detected only by a late timer, so a member's timer is never further away than this.
+    private static let memberInterval: Int64 = 250
+
+    private let tolerance: Int64
+    private let grace: Int64
+    private var due: Int64?
+    private var isInGrace = false
+
+    /// - Parameter tolerance: how late a timer may be without counting as a pause.
+    package init(tolerance: Int64 = 500, grace: Int64 = 200) {
+        self.tolerance = tolerance
+        self.grace = grace
+    }
+
+    /// Call after each step.
+    ///
+    /// - Returns: when a new timer must fire; nil if the current one will do.
+    @inline(__always)
+    package mutating func schedule(
+        for core: borrowing ServerCore, at now: @autoclosure () -> Int64
+    ) -> Int64? {
+        let deadline = core.deadline
+        guard deadline < due ?? .max, !isInGrace else { return nil }
+        due = core.isMember ? min(deadline, now() + Self.memberInterval) : deadline
+        return due
+    }
+
+    /// - Parameter scheduled: the time for which the timer was scheduled.
+    package mutating func fired(_ scheduled: Int64, at now: Int64) -> Action {
+        guard scheduled == due else { return .ignore }
+        isInGrace = now - scheduled > tolerance && !isInGrace
+        due = isInGrace ? now + grace : nil
+        return due.map { .awaitGrace(until: $0) } ?? .fire
+    }
+}
+
+extension ServerCore {
+    /// The process runs again after a pause. If the whole ensemble was paused, the followers spend
+    /// their grace period waiting for the leader's confirmation.
+    package mutating func resumed(at now: Now, into output: inout StepEffects) {
+        guard isMember, isLeading else { return }
+        step(.quorum(.confirmLeadership), at: now, into: &output)
+    }
+}

@@ -1,0 +1,29 @@
+import Testing
+
+@testable import AviaryCore
+
+struct CoreTimerTests {
+    private let harness = CoreHarness.follower()
+    private var now: Int64 { harness.now.monotonicMilliseconds }
+
+    @Test func `a member's timer is due soon, and is scheduled once`() {
+        var timer = CoreTimer()
+        let due = timer.schedule(for: harness.core, at: now)
+        let again = timer.schedule(for: harness.core, at: now)
+        #expect(due == now + 250 && again == nil)
+        let actions = [
+            timer.fired(now + 900, at: now + 900), timer.fired(now + 250, at: now + 700),
+        ]
+        #expect(actions == [.ignore, .fire])
+    }
+
+    @Test func `a late timer gets one grace period, which no step cuts short`() {
+        var timer = CoreTimer()
+        _ = timer.schedule(for: harness.core, at: now)
+        let end = now + 60_200
+        let first = timer.fired(now + 250, at: now + 60_000)
+        let meanwhile = timer.schedule(for: harness.core, at: now + 60_100)
+        let second = timer.fired(end, at: end + 5000)
+        #expect(first == .awaitGrace(until: end) && meanwhile == nil && second == .fire)
+    }
+}

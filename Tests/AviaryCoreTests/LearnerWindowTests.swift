@@ -1,0 +1,68 @@
+import AviaryWire
+import NIOCore
+import Testing
+import Zab
+
+@testable import AviaryCore
+
+/// A leader whose window for each learner is filled by one create.
+struct LearnerWindowTests {
+    private let links = [CoreHarness.followerLink, LinkID(11)]
+    private let harness = CoreHarness.leader { $0.learnerWindowBytes = 10 }
+
+    init() {
+        harness.meet(2, over: links[1])
+        for (index, link) in links.enumerated() {
+            let request = ForwardedRequest(.createSession, session: session(index), cxid: 0) {
+                $0.writeInteger(Int32(10_000))
+            }
+            harness.fromLearner(.request(request), over: link)
+        }
+        harness.follower = nil
+    }
+
+    private func session(_ learner: Int) -> SessionID { SessionID(Int64(learner + 1) << 56 | 1) }
+
+    private func forward(_ cxids: [Int32], from learner: Int) {
+        for cxid in cxids {
+            let request = ForwardedRequest(.create, session: session(learner), cxid: cxid) {
+                $0.writeCreate("/n\(cxid)")
+            }
+            harness.fromLearner(.request(request), over: links[learner])
+        }
+    }
+
+    private var proposed: [Int32] { harness.appended.map(\.header.cxid).filter { $0 > 0 } }
+
+    private func acknowledge(from learner: Int = 0) throws {
+        harness.fromLearner(
+            .ack(try #require(harness.appended.last).header.zxid), over: links[learner])
+    }
+
+    @Test func `learners take turns, and each keeps its order`() throws {
+        forward([1, 2, 3], from: 0)
+        forward([11, 12], from: 1)
+        #expect(proposed == [1, 11])
+        try acknowledge()
+        #expect(proposed == [1, 11, 2, 12])
+        try acknowledge()
+        #expect(proposed == [1, 11, 2, 12, 3])
+    }
+
+    @Test func `the waiting requests of a lost link are never proposed`() throws {
+        forward([1, 2], from: 0)
+        harness.step(.quorum(.learnerLost(links[0])))
+        try acknowledge(from: 1)
+        #expect(proposed == [1])
+    }
+
+    @Test func `a revalidation does not overtake waiting requests`() throws {
+        forward([1, 2], from: 0)
+        harness.fromLearner(.revalidate(session(0), timeoutMilliseconds: 10_000))
+        let answer = LeaderMessage.revalidated(session(0), isValid: true)
+        #expect(!harness.saidToLearners().contains(answer))
+        try acknowledge()
+        try acknowledge()
+        #expect(proposed == [1, 2] && harness.saidToLearners().contains(answer))
+    }
+}
