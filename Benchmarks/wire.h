@@ -20,6 +20,7 @@ typedef struct {
   uint8_t *out; size_t out_len, out_off, out_cap;
   Flight *flight; unsigned head, tail;   // a ring of `ring` slots: the requests without a reply
   int32_t next_xid;
+  unsigned moves; uint64_t redial_at;    // how often it went on to the next server; when it dials again, or 0
   int armed;                             // waits until it can write
   int64_t session; uint8_t password[16]; // session 0 asks for a new one
 } Conn;
@@ -89,7 +90,7 @@ static void dial(Conn *c) {
   if (c->fd > 0) close(c->fd);
   c->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0); if (c->fd < 0) die("socket");
   int one = 1; setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-  struct sockaddr_in *t = &targets[c->index % target_count];
+  struct sockaddr_in *t = &targets[((unsigned)c->index + c->moves) % (unsigned)target_count];
   if (connect(c->fd, (struct sockaddr *)t, sizeof *t) < 0 && errno != EINPROGRESS) die("connect");
   c->in_len = c->out_len = c->out_off = 0; c->head = c->tail = 0; c->up = 0; c->next_xid = 1; c->armed = 1;
   struct epoll_event ev = {.events = EPOLLIN | EPOLLOUT, .data.ptr = c};
@@ -98,9 +99,10 @@ static void dial(Conn *c) {
   p32(c, 0); p64(c, 0); p32(c, session_ms); p64(c, c->session); pbuf(c, c->password, 16); p8(c, 0);
   finish(c, at);
 }
+static int is_refusal(const uint8_t *p, int len) { return len < 36 || g32(p + 4) <= 0; }
 // The first frame of a connection: the session.
 static void greet(Conn *c, const uint8_t *p, int len) {
-  if (len < 36 || g32(p + 4) <= 0) { fprintf(stderr, "session refused\n"); exit(1); }
+  if (is_refusal(p, len)) { fprintf(stderr, "session refused\n"); exit(1); }
   c->up = 1; c->session = g64(p + 8); memcpy(c->password, p + 20, 16);
 }
 static void on_readable(Conn *c) {
