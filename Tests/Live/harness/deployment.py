@@ -6,6 +6,7 @@ The test's own namespace routes between the members, and partitions them by drop
 import contextlib
 import pathlib
 import re
+import shlex
 import subprocess
 import tempfile
 import unittest
@@ -16,6 +17,8 @@ from harness.private_network import ADDRESS, private_network
 
 SYNC, RECONFIG = 9, 16
 WAIT_SECONDS = 60
+# The routing table of the test's own connections, once they bypass a narrowed link.
+CLIENT_ROUTES = 100
 
 
 def ip(*commands, prefix=()):
@@ -34,6 +37,11 @@ def children(client):
     return {body.text() for _ in range(body.unpack(">i"))} - {"zookeeper"}
 
 
+def routes(host, others):
+    """Both directions between a host and each of the others, for `dropping`."""
+    return [route for other in others for route in ((host, other), (other, host))]
+
+
 class Host(harness.Server):
     def __init__(self, number, folder, library, address=None):
         self.number = number
@@ -41,7 +49,8 @@ class Host(harness.Server):
         # It keeps the namespaces alive until its input closes.
         self.keeper = subprocess.Popen(["unshare", "--net", "--mount", "cat"], stdin=subprocess.PIPE)
         wait(lambda: pathlib.Path(f"/proc/{self.keeper.pid}/comm").read_text() == "cat\n", "the namespaces")
-        enter = ["nsenter", "--net", "--target", str(self.keeper.pid)]
+        enter = self.enter_network = ["nsenter", "--net", "--target", str(self.keeper.pid)]
+        self.has_client_link = False
         link = f"host{number}"
         ip(f"link add {link} type veth peer name eth0 netns {self.keeper.pid}", f"link set {link} up",
            f"route add {self.ip} dev {link}")
@@ -60,6 +69,41 @@ class Host(harness.Server):
         lines = [f"dataDir={self.data}", f"dataLogDir={self.logs}", "tickTime=2000", "initLimit=10", "syncLimit=5",
                  "preAllocSize=64", "admin.enableServer=false", "4lw.commands.whitelist=*"]
         self.configuration.write_text("\n".join([*lines, *(each.line for each in members), *settings, ""]))
+
+    def run_apache(self, *flags):
+        """From its next start on, it is the Apache ZooKeeper of ZOOKEEPER_JARS, with these flags for Java."""
+        java = ["java", "-Xmx2g", "-Dorg.apache.logging.log4j.level=INFO", "-Dzookeeper.admin.enableServer=false"]
+        program = ["-cp", f"{harness.OTHER_JARS}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "{cfg}"]
+        self.template = shlex.join([*self.enter_network, *java, *flags, *program])
+        self.environment = {}
+
+    def narrow(self, rate, both_ways=False):
+        """Limits the traffic from other members to a rate such as "10mbit"; None lifts it. Clients are not limited."""
+        if not self.has_client_link:
+            self.add_client_link()
+        qdisc = ["tbf", "rate", rate, "burst", "32kb", "latency", "50ms"] if rate else ["pfifo"]
+        subprocess.run(["tc", "qdisc", "replace", "dev", f"host{self.number}", "root", *qdisc], check=True)
+        if both_ways:
+            subprocess.run([*self.enter_network, "tc", "qdisc", "replace", "dev", "eth0", "root", *qdisc], check=True)
+
+    def add_client_link(self):
+        link = f"clients{self.number}"
+        ip(f"link add {link} type veth peer name eth1 netns {self.keeper.pid}", f"link set {link} up")
+        # While the routes change, packets arrive on one link and are answered on the other.
+        loose = "for each in /proc/sys/net/ipv4/conf/*/rp_filter; do echo 0 > $each; done"
+        for prefix in ([], self.enter_network):
+            subprocess.run([*prefix, "sh", "-c", loose], check=True)
+        ip("link set eth1 up", f"route add {ADDRESS} dev eth1 src {self.ip}", prefix=self.enter_network)
+        ip(f"route add {self.ip} dev {link} table {CLIENT_ROUTES}",
+           f"rule add iif lo to {self.ip} lookup {CLIENT_ROUTES}")
+        self.has_client_link = True
+
+    def snapshots(self):
+        """The names of its snapshots, including those being written."""
+        return {file.name for file in self.data.glob("version-2/*snapshot.*")}
+
+    def unfinished_snapshots(self):
+        return {name for name in self.snapshots() if not name.startswith("snapshot.")}
 
     def field(self, name):
         with contextlib.suppress(OSError):
@@ -87,6 +131,12 @@ class Host(harness.Server):
         names = {client.create("/n", b"x" * 100, rawclient.SEQUENCE).body.text()[1:] for _ in range(count)}
         client.close_session()
         return names
+
+    def accepts_writes(self):
+        with contextlib.suppress(OSError), contextlib.closing(self.client(limit=2).socket):
+            # Opening a session is a write.
+            return True
+        return False
 
     def wait_for_log(self, text):
         wait(lambda: text in self.log_text(), f'"{text}" in the log of member {self.number}')

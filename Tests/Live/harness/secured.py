@@ -19,6 +19,7 @@ SETTINGS = ("tickTime=500", "initLimit=3", "syncLimit=20", "skipACL=yes", "admin
             "admin.serverAddress=0.0.0.0")
 # Longer than both, and an election.
 WATCHED_SECONDS = 2.5
+DEFAULT_TIMEOUTS = ("tickTime=2000", "initLimit=10", "syncLimit=5")
 ADMIN_PORT = 8080
 
 
