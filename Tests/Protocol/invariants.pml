@@ -79,7 +79,7 @@ inline checkKept(m, dropped) {
    invariant, but it would stop the ensemble. */
 inline checkList(m) {
 #ifdef FOREIGN_LIST
-    when(list[m] && log[m] && id[m] == NATIVE,
+    when(list[m] && hasData(m) && id[m] == NATIVE,
         printf("VIOLATION of rule 8: #%d has a foreign list\n", m); assert(false));
 #endif
     skip

@@ -28,8 +28,14 @@ inline introduce(m, l) {
     if
     :: stage[l] <= INVITING ->
         add(came[l], m);
-        put(recovering[l], m, !vouches(m, l)); put(damaged[l], m, condition(m) == DAMAGED);
-        put(newcomers[l], m, isNew(m)); put(informed[l], m, !missedChange(m))
+        put(recovering[l], m, condition(m) != COMPLETE); put(damaged[l], m, condition(m) == DAMAGED);
+        put(newcomers[l], m, isNew(m)); put(informed[l], m, !missedChange(m));
+#ifdef FOREIGN
+        put(natives[l], m, reportedId(m) == NATIVE); put(aliens[l], m, reportedId(m) == ALIEN);
+        put(unused[l], m, log[m] == 0);
+        when(stage[l] == GATHERING && has(voters(l), m) && idRankOf(m, l) > idRank[l],
+            leaderId[l] = id[m]; idRank[l] = idRankOf(m, l))
+#endif
     :: else
     fi;
 #ifdef WITHOUT_RULE_6_PROMISED
@@ -63,6 +69,9 @@ inline endGathering() {
     when(needsClock(me, basis[me]), epoch[me] = newestEpoch + JUMP + 1; byClock[me] = true);
     newestEpoch = max(newestEpoch, epoch[me]);
     stage[me] = INVITING; phase[me] = INVITED;
+#ifdef FOREIGN
+    idRank[me] = 0;
+#endif
     printf("#%d chooses epoch %d on the basis %e\n", me, epoch[me], basis[me])
 }
 
@@ -110,6 +119,7 @@ inline endInviting() {
 inline replaceLog(rest) {
     printf("#%d replaces its log %d with %d\n", me, log[me], rest);
     checkKept(me, log[me] & ~history[boss]);
+    note(served[me] = rest == 0 && (served[me] || log[me]));
     log[me] = rest; phase[me] = COPYING
 }
 
@@ -118,7 +128,7 @@ inline acknowledge() {
 }
 
 inline append() {
-    w = first(history[boss] & ~log[me]); add(log[me], w);
+    w = first(history[boss] & ~log[me]); add(log[me], w); note(served[me] = false; seen[me] = false);
     printf("#%d logs write %d\n", me, w);
     when(phase[me] == ENTERED, acknowledge())
 }
@@ -135,7 +145,7 @@ inline enter() {
 inline removeMarker() {
     printf("#%d removes its marker\n", me);
     checkKept(me, oldFiles[me] & ~history[boss]);
-    marker[me] = false; loss[me] = COMPLETE; oldFiles[me] = 0
+    marker[me] = false; loss[me] = COMPLETE; oldFiles[me] = 0; note(seen[me] = false)
 }
 
 inline propose() {
@@ -161,6 +171,9 @@ inline tally(l) {
     }
     recovering[l] = recovering[l] & came[l]; damaged[l] = damaged[l] & came[l]; newcomers[l] = newcomers[l] & came[l];
     informed[l] = informed[l] & came[l]; ahead[l] = ahead[l] & promised[l];
+#ifdef FOREIGN
+    natives[l] = natives[l] & came[l]; aliens[l] = aliens[l] & came[l]; unused[l] = unused[l] & came[l];
+#endif
 #ifndef WITHOUT_RULE_6_PROMISED
     behind[l] = behind[l] & promised[l];
 #endif
@@ -178,7 +191,7 @@ inline tally(l) {
         /* The answers to the pings of rule 3. */
         for (n : 0 .. MEMBERS - 1) {
             if
-            :: leader[n] == l && phase[n] == INTRODUCED && !vouches(n, l) ->
+            :: leader[n] == l && phase[n] == INTRODUCED && condition(n) != COMPLETE ->
                 confirmers[n] = confirmers[n] | followers;
                 when(isQuorum(l, confirmers[n]), confirmers[n] = EVERYONE)
             :: else
@@ -199,19 +212,22 @@ inline stop() {
     stage[me] = 0; epoch[me] = 0; basis[me] = 0; byClock[me] = false; history[me] = 0; committed[me] = 0;
     leaderId[me] = 0; activeList[me] = 0; oldVoters[me] = 0; newVoters[me] = 0;
     came[me] = 0; recovering[me] = 0; damaged[me] = 0; newcomers[me] = 0; informed[me] = 0;
+#ifdef FOREIGN
+    natives[me] = 0; aliens[me] = 0; unused[me] = 0; idRank[me] = 0;
+#endif
     promised[me] = 0; ahead[me] = 0; behind[me] = 0; entered[me] = 0
 }
 
 inline countLoss() { losses = (LOSSES == ANY -> 1 : losses + 1) }
 
 inline loseDisk() {
-    countLoss(); loss[me] = EMPTY; marker[me] = false;
+    countLoss(); loss[me] = EMPTY; marker[me] = false; note(served[me] = false; seen[me] = false);
     log[me] = 0; oldFiles[me] = 0; current[me] = 0; accepted[me] = 0; id[me] = 0; list[me] = 0
 }
 
 /* The member sets its files aside, and loses its position. Its member list survives. */
 inline findDamage() {
-    countLoss(); loss[me] = DAMAGED;
+    countLoss(); loss[me] = DAMAGED; note(served[me] = false; seen[me] = false);
     oldFiles[me] = oldFiles[me] | log[me]; log[me] = 0; current[me] = 0;
 #ifdef WITHOUT_ASSUMPTION_ID
     id[me] = 0
@@ -273,6 +289,16 @@ end:
             !missesClock(me) && assumptionsHold(me, promised[me]) -> endInviting() }
         :: d_step { mayPropose -> propose() }
 
+        /* Notes. The commit point is not fsynced, so a crash may lose it. */
+#ifdef NOTES
+        :: d_step { boss == NOBODY && condition(me) == EMPTY && isEmpty(me) && !seen[me] && !forAll(EVERYONE, isNew) ->
+            seen[me] = true; marker[me] = true; printf("#%d records that it has seen a server with data\n", me) }
+        :: d_step { phase[me] == ENTERED && stage[boss] == BROADCASTING && loss[me] == COMPLETE && !hasData(me) ->
+            served[me] = true; printf("#%d notes that it has served\n", me) }
+        :: d_step { boss == NOBODY && served[me] ->
+            served[me] = false; printf("#%d loses the note that it has served\n", me) }
+#endif
+
         /* Member lists */
 #ifdef NEW_LIST
         :: d_step { mayPropose && activeList[me] == 0 && !proposal(history[me]) ->
@@ -298,7 +324,10 @@ end:
 #endif
 #ifdef FOREIGN
         :: d_step { mayLose && leader[me] == NOBODY && !epochOf[FOREIGN_WRITE] && has(votersOf(FOREIGN_WRITE), me) ->
-            loseDisk(); loss[me] = COMPLETE; id[me] = ALIEN; add(log[me], FOREIGN_WRITE);
+            loseDisk(); loss[me] = COMPLETE; id[me] = ALIEN;
+#ifndef WITHOUT_ASSUMPTION_USED
+            add(log[me], FOREIGN_WRITE);
+#endif
             epochOf[FOREIGN_WRITE] = FOREIGN; current[me] = FOREIGN; accepted[me] = FOREIGN;
             newestEpoch = max(newestEpoch, FOREIGN);
 #ifdef FOREIGN_LIST
@@ -327,7 +356,7 @@ init {
 #ifndef FOUNDING
             for (n : 0 .. MEMBERS - 1) {
                 loss[n] = COMPLETE; log[n] = FIRST_LOG; accepted[n] = 1; current[n] = 1;
-                leader[n] = 0; phase[n] = ENTERED;
+                leader[n] = 0; phase[n] = ENTERED; note(served[n] = !FIRST_LOG);
 #ifdef FOREIGN
                 id[n] = NATIVE
 #endif

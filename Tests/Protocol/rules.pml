@@ -14,7 +14,18 @@
 /* Rule 1: recovering is durable. A member knows of its loss from the marker, or from having no data at all. */
 #define isBlank(m) (log[m] == 0 && current[m] == 0)
 #define condition(m) (marker[m] || isBlank(m) -> loss[m] : COMPLETE)
-#define isNew(m) (log[m] == 0 && loss[m] != DAMAGED)
+
+/* What a member reports. A damaged member reports neither data nor a history id. */
+#define hasData(m) (condition(m) != DAMAGED && (log[m] || hasServed(m)))
+#define reportedId(m) (condition(m) == DAMAGED -> 0 : id[m])
+
+/* A member is new if it has no trace of data. Without a durable record, a restart forgets the data that it has seen. */
+#define isEmpty(m) (log[m] == 0 && loss[m] != DAMAGED)
+#ifdef WITHOUT_SEEN_DATA
+#define isNew(m) (isEmpty(m) && !hasServed(m))
+#else
+#define isNew(m) (isEmpty(m) && !hasServed(m) && !hasSeenData(m))
+#endif
 
 /* Rule 8: histories stay apart. An id counts once the log has a transaction. */
 #if defined(FOREIGN) && !defined(WITHOUT_RULE_8)
@@ -31,23 +42,34 @@
 #define wouldRelabel(m, l) false
 #endif
 
-/* A member counts as complete only in the history whose id it has stored, even if that id does not count yet. */
+/* A voter without transactions counts as recovering beside a voter with another id, even if neither id counts yet. */
 #if defined(FOREIGN) && !defined(WITHOUT_RULE_8) && !defined(WITHOUT_RULE_8_STORED_ID)
-#define vouches(m, l) (condition(m) == COMPLETE && id[m] == leaderId[l])
+#define areMixed(l, set) ((set) & voters(l) & natives[l] && (set) & voters(l) & aliens[l])
+#define recoveringIn(l, set) (recovering[l] | (areMixed(l, set) -> unused[l] & (natives[l] | aliens[l]) : 0))
 #else
-#define vouches(m, l) (condition(m) == COMPLETE)
+#define recoveringIn(l, set) recovering[l]
 #endif
 
+/* A leader takes an id that counts, or else that of the voter with the leader's log and the latest epoch. */
+#define idRankOf(m, l) (!reportedId(m) -> 0 : (log[m] -> ANY : (history[l] -> 0 : current[m])))
+
 /* A member without data conflicts with nobody, so it may have its list from another history. Members with data do not
-   adopt that list, and a serving leader's list replaces it. */
-#define hasData(m) (log[m] | oldFiles[m])
+   adopt that list, and an elected leader's list replaces it. */
 #if defined(WITHOUT_RULE_8) || defined(WITHOUT_RULE_8_LISTS)
 #define trusts(p) true
 #else
 #define trusts(p) (!hasData(me) || hasData(p))
 #endif
-#define isOverruled(p) (!hasData(me) && stage[p] == BROADCASTING && hasData(p) && list[p] != list[me])
-#define mayAdopt(p) (boss == NOBODY && !conflict(me, p) && trusts(p) && (isNewer(list[p], list[me]) || isOverruled(p)))
+#define isOverruled(p) (!hasData(me) && leader[p] == p && hasData(p) && list[p] != list[me])
+/* No list comes from a server with another id, even if the member's own id does not count yet. */
+#if !defined(FOREIGN) || defined(WITHOUT_RULE_8)
+#define hasOtherId(p) false
+#elif defined(WITHOUT_RULE_8_LIST_ID)
+#define hasOtherId(p) (log[me] && log[p] && reportedId(me) && reportedId(p) && id[me] != id[p])
+#else
+#define hasOtherId(p) (reportedId(me) && reportedId(p) && id[me] != id[p])
+#endif
+#define mayAdopt(p) (boss == NOBODY && (isOverruled(p) || isNewer(list[p], list[me]) && trusts(p) && !hasOtherId(p)))
 
 /* A leader turns away a learner whose committed list is newer than its own. */
 #ifdef WITHOUT_NEWER_LIST
@@ -67,7 +89,7 @@
 #if defined(NEW_LIST) && !defined(WITHOUT_RULE_7_EITHER_LIST)
 #define isLossy(l) (isMajority(recovering[l], oldVoters[l]) || isMajority(recovering[l], newVoters[l]))
 #else
-#define isLossy(l) isQuorum(l, recovering[l])
+#define isLossy(l) isQuorum(l, recoveringIn(l, came[l]))
 #endif
 #ifdef WITHOUT_RULE_7
 #define damageBlocks(l) false
@@ -79,7 +101,7 @@
 #ifdef WITHOUT_RULE_2
 #define hasQuorum(l, set) isQuorum(l, set)
 #else
-#define hasQuorum(l, set) isQuorum(l, (set) & ~recovering[l])
+#define hasQuorum(l, set) isQuorum(l, (set) & ~recoveringIn(l, set))
 #endif
 #define hasEveryVoter(l, set) ((voters(l) & ~(set)) == 0 && !damageBlocks(l))
 #define hasFounders(l, set) (isQuorum(l, (set) & newcomers[l]) && ((set) & voters(l) & ~newcomers[l]) == 0)
@@ -131,12 +153,12 @@
 #define mayFollow(m, l) (accepted[m] <= epoch[l])
 #endif
 
-/* Rule 6: the leader has the best log. A damaged member has lost its position. */
-#define rank(m) (max(current[m], epochOf[last(log[m])]) * 256 + zxid(last(log[m])))
+/* Rule 6: the leader has the best log. A member without data has no rank, and an equal log is never ahead. */
+#define rank(m) (hasData(m) -> max(current[m], epochOf[last(log[m])]) * 256 + zxid(last(log[m])) : 0)
 #ifdef WITHOUT_RULE_6
 #define outranks(m, l) false
 #else
-#define outranks(m, l) (condition(m) != DAMAGED && rank(m) > rank(l))
+#define outranks(m, l) (log[m] != log[l] && rank(m) > rank(l))
 #endif
 /* The exception: a voter that is only proposed may be ahead, if no quorum can have the proposal. Only a
    promise shows that a voter lacks it, since a voter that has not promised can still get it from the old leader. */
@@ -150,18 +172,19 @@
 /* The assumptions. The search leaves out a run only where a candidate would end gathering or inviting against one
    of the first two.
    "Damage leaves a trace" is in the faults: none of them rolls a disk back, and damage spares the history id unless
-   WITHOUT_ASSUMPTION_ID is set. There are no Apache members. */
+   WITHOUT_ASSUMPTION_ID is set, and a foreign disk has a transaction unless WITHOUT_ASSUMPTION_USED is.
+   There are no Apache members. */
 #define forAll(set, test) ((!has(set, 0) || test(0)) && (!has(set, 1) || test(1 % MEMBERS)) && \
     (!has(set, 2) || test(2 % MEMBERS)) && (!has(set, 3) || test(3 % MEMBERS)) && (!has(set, 4) || test(4 % MEMBERS)))
 
 /* Founding: the absent voters have no data, and none of them is serving. Once a disk has been lost, and a promise with
-   it, none of them has got to a later epoch either. */
+   it, none of them has got to a later epoch either. Nothing is assumed for a candidate that has seen data. */
 #define isLater(m) (stage[me] == INVITING && max(epoch[m], accepted[m]) > epoch[me])
-#define isUnused(m) (isNew(m) && stage[m] != BROADCASTING && !(losses && isLater(m)))
+#define isUnused(m) (isEmpty(m) && stage[m] != BROADCASTING && !(losses && isLater(m)))
 #ifdef WITHOUT_ASSUMPTION_FOUNDING
 #define foundsOverData(l, set) false
 #else
-#define foundsOverData(l, set) (!hasQuorum(l, set) && !forAll(voters(l) & ~(set), isUnused))
+#define foundsOverData(l, set) (!hasQuorum(l, set) && !hasSeenData(l) && !forAll(voters(l) & ~(set), isUnused))
 #endif
 
 /* A member list survives: it does not happen that a quorum of an outdated list lose their disks, and its other voters

@@ -16,6 +16,7 @@
    DAMAGE        a disk may be damaged as well as emptied
    FOUNDING      all disks are empty at the start
    UNUSED        the ensemble serves at the start, but has no transaction yet
+   NOTES         a member without transactions notes that it has served, or that it has seen a server with data
    NEW_LIST      the voters after a reconfiguration, which counts as one of the writes
    FOREIGN       one disk may be swapped for that of another ensemble, which has reached this epoch
    FOREIGN_LIST  the voters in the member list on that disk */
@@ -101,6 +102,18 @@ bool marker[MEMBERS];         /* the file `recovering` or `repairing` */
 byte loss[MEMBERS] = EMPTY;   /* what it has yet to recover from */
 byte oldFiles[MEMBERS];       /* the writes in its damaged files */
 
+#ifdef NOTES
+bool served[MEMBERS];         /* the commit point, which matters only beside an empty log */
+bool seen[MEMBERS];           /* the line in `recovering` that says that it has seen a server with data */
+#define hasServed(m) served[m]
+#define hasSeenData(m) seen[m]
+#define note(assignment) assignment
+#else
+#define hasServed(m) false
+#define hasSeenData(m) false
+#define note(assignment) skip
+#endif
+
 /* A learner's link */
 byte leader[MEMBERS] = NOBODY, phase[MEMBERS];
 byte confirmers[MEMBERS];     /* who has answered its leader's pings since it connected */
@@ -122,6 +135,11 @@ byte ahead[MEMBERS];          /* promised, only proposed as voters, and with a b
 byte behind[MEMBERS];         /* promised, complete, and with a log that ends before the proposed list */
 byte entered[MEMBERS];
 byte ackers[LAST_WRITE + 1];
+#ifdef FOREIGN
+byte natives[MEMBERS], aliens[MEMBERS];   /* came with that history id, whether it counts or not */
+byte unused[MEMBERS];                     /* came without a transaction */
+byte idRank[MEMBERS];                     /* the epoch of the member that `leaderId` is from; ANY if the id counts */
+#endif
 
 /* The run as a whole */
 byte writes, losses, newestEpoch, busy = NOBODY;

@@ -37,6 +37,11 @@ inline exchangeMembers() {
     exchange(activeList); exchange(oldVoters); exchange(newVoters); exchange(came); exchange(recovering);
     exchange(damaged); exchange(newcomers); exchange(promised); exchange(ahead); exchange(behind);
     exchange(entered); exchange(byClock); exchange(informed);
+    note(exchange(served); exchange(seen));
+#ifdef FOREIGN
+    exchange(natives); exchange(aliens); exchange(unused); exchange(idRank);
+    for (n : 0 .. MEMBERS - 1) { exchangeIn(natives[n]); exchangeIn(aliens[n]); exchangeIn(unused[n]) }
+#endif
     for (n : 0 .. MEMBERS - 1) {
         rename(leader[n]); exchangeIn(confirmers[n]); exchangeIn(came[n]); exchangeIn(recovering[n]);
         exchangeIn(damaged[n]); exchangeIn(newcomers[n]); exchangeIn(promised[n]); exchangeIn(ahead[n]);
@@ -58,7 +63,7 @@ inline sortMembers() {
         }
         key[a] = (((((stage[a] * 8 + epoch[a]) * 8 + accepted[a]) * 8 + current[a]) * 32 + log[a]) * 6 + phase[a]);
         key[a] = key[a] * 1021 + spare + 101 * loss[a] + 53 * marker[a] + 211 * oldFiles[a] +
-            29 * list[a] + 13 * size(came[a]) + (busy == a)
+            29 * list[a] + 7 * hasServed(a) + 3 * hasSeenData(a) + 13 * size(came[a]) + (busy == a)
     }
     for (pass : 2 .. MEMBERS) {
         for (a : 0 .. MEMBERS - pass) { b = a + 1; when(key[a] < key[b] && areAlike, exchangeMembers()) }

@@ -226,6 +226,16 @@ struct RecoveryRuleTests {
         #expect(bench.savedSummary == nil)
     }
 
+    /// The voters have changed, and this leader would count quorums of the old list.
+    @Test func `a leader turns away a learner with a newer member list`() {
+        var bench = PeerBench.serving()
+        bench.step(.learnerConnected(LinkID(1)))
+        let info = LearnerInfo(
+            server: ServerID(1), configurationVersion: zxid(9, 1), summary: .complete())
+        _ = bench.fromLearner(.followerInfo(info, accepted: zxid(5, 0)), link: 1)
+        #expect(bench.reports == [.dismissed(nil, LinkID(1), .newerConfiguration(zxid(9, 1)))])
+    }
+
     // MARK: Rule 7: damage blocks a lossy election
 
     /// The files of server 1 may hold what it acknowledged with server 2.
@@ -242,6 +252,22 @@ struct RecoveryRuleTests {
         #expect(leader.ordered == [])
     }
 
+    /// Server 1 was the only voter, so it may have acknowledged writes that the proposed voters lack.
+    @Test func `a recovering quorum of the old list alone makes an election lossy`() {
+        let verifier = QuorumVerifier(
+            current: QuorumVerifier(majorityOf: servers(1)),
+            next: QuorumVerifier(majorityOf: servers(1, 2, 3)))
+        func basis(with first: LogSummary) -> ElectionBasis? {
+            let present: [(id: ServerID, summary: LogSummary?)] = [
+                (ServerID(1), first), (ServerID(2), LogSummary.complete()),
+                (ServerID(3), LogSummary.complete()),
+            ]
+            return Attendance(present, in: verifier).basis(mayFound: false)
+        }
+        #expect(basis(with: .damaged) == nil)
+        #expect(basis(with: .empty) == .bestSurvivor)
+    }
+
     // MARK: Rule 8: histories stay apart
 
     /// Both were restored from one backup, so only their ids differ.
@@ -254,6 +280,20 @@ struct RecoveryRuleTests {
         twin.history = nil
         bench.introduce(1, twin, link: 11)
         #expect(bench.reports == [] && bench.invited == [11])
+    }
+
+    /// A crash after storing the leader's id would leave the foreign log with that id, and the best rank.
+    @Test func `a foreign log does not take the id of a leader without transactions`() {
+        let unused = LogSummary.complete(upTo: zxid(5, 0)).withoutTransactions
+        var bench = PeerBench(1, with: .foreign)
+        bench.hear(2, unused, for: (3, unused), .following)
+        bench.hear(3, unused, for: (3, unused), .leading)
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.fromLeader(.leaderInfo(zxid(10, 0), protocolVersion: 0x1_0000, summary: unused))
+        let hasRefused = bench.reports.contains {
+            if case .resigned(.committedMissing) = $0 { true } else { false }
+        }
+        #expect(hasRefused && bench.savedEpochs == nil)
     }
 
     /// An empty member may have taken its list from an old machine.
