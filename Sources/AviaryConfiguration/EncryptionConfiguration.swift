@@ -13,6 +13,9 @@ package enum TLSSide: Sendable, Hashable {
     /// The sides of ZooKeeper's own protocols, which have the same keys.
     package static let zooKeeper = [clients, members]
 
+    /// How the names of the revocation records in the `dataDir` begin. The side's name follows.
+    package static let revocationRecordPrefix = "revoked-"
+
     /// The prefix of this side's keys in `zoo.cfg`.
     package var prefix: String {
         switch self {

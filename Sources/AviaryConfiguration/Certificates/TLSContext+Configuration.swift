@@ -26,7 +26,8 @@ extension TLSContext {
         }
         do throws(ConfigurationError) {
             var settings = try configuration.tlsSettings(side, exists: Files.exists)
-            settings.revocationRecordFile = "\(configuration.dataDir)/revoked-\(side)"
+            settings.revocationRecordFile =
+                "\(configuration.dataDir)/\(TLSSide.revocationRecordPrefix)\(side)"
             adjust(&settings)
             do throws(TLSFileError) {
                 try self.init(settings, as: roles)

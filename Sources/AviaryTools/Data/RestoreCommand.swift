@@ -1,5 +1,6 @@
 import ArgumentParser
 import AviaryCommandLine
+import AviaryConfiguration
 import AviaryCore
 import AviaryStorage
 import AviarySystem
@@ -172,7 +173,11 @@ package struct RestoreCommand: ParsableCommand {
     /// Logs that are left in a dataLogDir would not belong to the restored state.
     private func emptyTarget() throws(StorageError) -> ServerDirectories {
         let target = try ServerDirectories(newDir, logDir: nil)
-        let allowed = Self.allowedNames + SetAside.names(in: target.dataDir)
+        // Revocations stay in force, whatever data is restored.
+        let revocations = (Files.names(in: target.dataDir) ?? []).filter {
+            $0.hasPrefix(TLSSide.revocationRecordPrefix)
+        }
+        let allowed = Self.allowedNames + SetAside.names(in: target.dataDir) + revocations
         let inner = Recovery.versionDirectory
         if let found = NewDirectory.whatIsIn(target.dataDir, besides: allowed)
             ?? NewDirectory.whatIsIn("\(target.dataDir)/\(inner)")

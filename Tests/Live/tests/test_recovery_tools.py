@@ -98,10 +98,13 @@ class FromInit(InstalledCase):
         self.workstation.run(f"aviary backup network {self.client}")
         self.assertIn("copied     membership", self.hosts[0].run(f"aviary backup {ZOO_CFG} files"))
         shutil.copytree(self.hosts[0].path("files"), self.workstation.path("files"))
+        # The next start records this in the dataDir, where it must not stop the later restores.
+        self.follow(self.workstation.run("aviary certificates revoke orders zk2.example"), commands=False)
         for host in self.hosts:
             host.run("systemctl stop aviary")
             host.run(f"aviary data set-aside {ZOO_CFG}")
         self.restore("network", 100_000)
+        self.assertIn("revoked-members", self.hosts[0].run(f"ls {DATA}"))
         for backup, epoch in (("network", 100_010), ("files", 100_020)):
             for host in self.hosts:
                 self.lose_disks(host)
