@@ -12,6 +12,9 @@ from harness import ensembles, rawclient, roundtrip
 
 KAZOO_TIMEOUT_SECONDS = 40.0
 BETWEEN_WRITES_SECONDS = 0.01
+# Every check reads all nodes. So a holder creates only this many at a time, and then updates one, more slowly.
+CREATES_IN_A_ROW = 60
+BETWEEN_UPDATES_SECONDS = 0.04
 LOCKS, WRITTEN, HELD = '/locks', '/written', '/held'
 UNCERTAIN = (exceptions.ConnectionLoss, exceptions.OperationTimeoutError, exceptions.ConnectionClosedError,
              exceptions.SessionMovedError)
@@ -51,7 +54,7 @@ class Writer(roundtrip.Writer):
         self.hurries_until = self.acknowledged.count + 1000
 
     def pace(self):
-        """While a test waits for a server, the tree must not grow much: every check reads all of it."""
+        """While a test waits for a server, the writers leave the cores to that server."""
         if self.acknowledged.count > self.hurries_until:
             time.sleep(0.02)
 
@@ -129,7 +132,10 @@ class Holder:
     def __init__(self, hosts, number):
         self.number = number
         self.states = []
-        self.acknowledged = []
+        self.created = []
+        self.creates_left = CREATES_IN_A_ROW
+        self.updates = 0
+        self.version = 0
         self.uncertain = 0
         self.fault = None
         self.robbed = False
@@ -169,15 +175,28 @@ class Holder:
                 continue
             count += 1
             try:
-                self.client.create(f'{WRITTEN}/{self.number}/{count}', b'%d' % count)
-                self.acknowledged.append(count)
-                self.ending.wait(BETWEEN_WRITES_SECONDS)
+                if self.creates_left:
+                    self.client.create(f'{WRITTEN}/{self.number}/{count}', b'%d' % count)
+                    self.created.append(count)
+                    self.creates_left -= 1
+                    self.ending.wait(BETWEEN_WRITES_SECONDS)
+                else:
+                    self.update(count)
+                    self.ending.wait(BETWEEN_UPDATES_SECONDS)
             except UNCERTAIN:
                 self.uncertain += 1
                 self.ending.wait(0.05)
             except Exception as fault:
                 self.fault = f'{type(fault).__name__}: {fault}'
                 return
+
+    def update(self, count):
+        """A version that does not rise shows that an earlier update was lost."""
+        version = self.client.set(f'{WRITTEN}/{self.number}', b'%d' % count).version
+        if version <= self.version:
+            raise AssertionError(f'version {version} came after {self.version}')
+        self.version = version
+        self.updates += 1
 
     def compete(self):
         lock = self.rival.Lock(f'{LOCKS}/{self.number}', f'rival {self.number}')
@@ -197,11 +216,13 @@ class Holder:
                            f'that holder {self.number} rests')
 
     def go_on(self):
+        self.creates_left = CREATES_IN_A_ROW
         self.may_write.set()
 
     def wait_for_more(self, count=20):
-        goal = len(self.acknowledged) + count
-        harness.wait_until(lambda: len(self.acknowledged) >= goal or self.fault,
+        goal = len(self.created) + self.updates + count
+        self.creates_left = CREATES_IN_A_ROW
+        harness.wait_until(lambda: len(self.created) + self.updates >= goal or self.fault,
                            ensembles.LONGEST_WAIT_SECONDS, f'that holder {self.number} writes')
 
     def complaints(self):
@@ -224,11 +245,13 @@ class Holder:
         """What a member in step lacks of what is held and was acknowledged."""
         client = KazooClient(member.hosts, timeout=KAZOO_TIMEOUT_SECONDS)
         client.start(ensembles.LONGEST_WAIT_SECONDS)
-        acknowledged = {str(count) for count in list(self.acknowledged)}
+        acknowledged, version = {str(count) for count in list(self.created)}, self.version
         client.sync(WRITTEN)
         found = set(client.get_children(f'{WRITTEN}/{self.number}'))
         missing = sorted(map(int, acknowledged - found))
         lines = [f'acknowledged writes are missing: {missing[:9]} of {len(missing)}'] if missing else []
+        if client.exists(f'{WRITTEN}/{self.number}').version < version:
+            lines.append(f'the acknowledged version {version} is missing')
         stat = client.exists(f'{HELD}/{self.number}')
         if not stat or stat.ephemeralOwner != self.session:
             lines.append(f'{HELD}/{self.number} is not there, or not of session {self.session:#x}: {stat}')

@@ -1,6 +1,7 @@
 """What a data directory carries from one server to another: changes of every kind, sessions, things
 that end by themselves, and writers that a kill interrupts."""
 import collections
+import itertools
 import struct
 import threading
 
@@ -240,6 +241,9 @@ class Subtree:
     """The nodes below a writer's path after its first `count` writes. The n-th write is the same
     whatever the server, so a tree tells how many were made."""
 
+    # Every check reads all nodes, so beyond this many the oldest are deleted.
+    KEPT_NODES = 64
+
     def __init__(self, path):
         self.path = path
         self.nodes = {'counter': Node(b'', 0, 0, 0)}
@@ -269,7 +273,12 @@ class Subtree:
             # Every 16th such pair stays, because this multi fails.
             parts = [(DELETE, rawclient.version_record(f'{self.path}/{self.sequential}')),
                      (DELETE, rawclient.version_record(f'{self.path}/m-{n - 1}', 0 if n % 64 else 7))]
+            parts += [(DELETE, rawclient.version_record(f'{self.path}/{name}')) for name in self.surplus()]
         return MULTI, rawclient.multi_record(parts)
+
+    def surplus(self):
+        """The oldest nodes but the counter, as far as there are too many."""
+        return list(itertools.islice(self.nodes, 1, 1 + max(0, len(self.nodes) - self.KEPT_NODES)))
 
     def advance(self):
         """Makes the write that `request` described."""
@@ -284,7 +293,8 @@ class Subtree:
             old = self.nodes['counter']
             self.nodes['counter'] = Node(b'%d' % n, old.version + 1, 0, n)
         if n % 4 == 0 and n % 64:
-            del self.nodes[self.sequential], self.nodes[f'm-{n - 1}']
+            for name in (*self.surplus(), self.sequential, f'm-{n - 1}'):
+                del self.nodes[name]
             self.children_changed = n
 
     def create(self, name, data):
