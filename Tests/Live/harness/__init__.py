@@ -35,8 +35,10 @@ NETTY_JARS = '/usr/share/java/netty-codec.jar:/usr/share/java/netty-resolver.jar
 NETTY_FACTORY = 'serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory'
 # A directory with the jars of ZooKeeper 3.9; by default those that the tests install.
 OTHER_JARS = os.environ.get('ZOOKEEPER_JARS', '')
+# A JVM that lives for seconds gains nothing from its optimizing compiler or a concurrent collector.
+QUICK_JVM = ('-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData')
 # Java before 18 hashes paths in the locale's charset, and the tree's digest would depend on it.
-JAVA = f'java -Xmx512m -Dfile.encoding=UTF-8 -cp {JARS}'
+JAVA = f'java -Xmx512m {shlex.join(QUICK_JVM)} -Dfile.encoding=UTF-8 -cp {JARS}'
 APACHE = f'{JAVA} org.apache.zookeeper.server.quorum.QuorumPeerMain {{cfg}}'
 # Where the programs under test are: `aviary`, the examples and the recipes' peer.
 BIN = ROOT / (os.environ.get('AVIARY_BIN') or '.build/release')
@@ -332,12 +334,17 @@ def take_server_option():
 def main():
     """Runs the tests of the calling file; words on the command line choose tests by name."""
     take_server_option()
+    run_tests(sys.modules['__main__'], sys.argv[1:])
+
+
+def run_tests(module, words):
+    """Runs a module's tests, or those with one of the words in their names, and ends the process."""
     signal.signal(signal.SIGALRM, too_long)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     loader = unittest.TestLoader()
-    if sys.argv[1:]:
-        loader.testNamePatterns = [f'*{word}*' for word in sys.argv[1:]]
-    suite = loader.loadTestsFromModule(sys.modules['__main__'])
+    if words:
+        loader.testNamePatterns = [f'*{word}*' for word in words]
+    suite = loader.loadTestsFromModule(module)
     result = LineResult()
     suite.run(result)
     stop_all()

@@ -2,6 +2,7 @@
 
 A member's kind is `aviary` (the server under test), `apache` (Debian's Apache ZooKeeper 3.8) or
 `apache-3.9` (that of ZOOKEEPER_JARS); it can change between a stop and a start, on the same data.
+A campaign can add kinds to COMMANDS.
 With `--server apache` no member is Aviary.
 """
 import pathlib
@@ -24,14 +25,14 @@ AVIARY, APACHE, APACHE_39 = 'aviary', 'apache', 'apache-3.9'
 # Apache takes the interval of its reaper from the command line, and Aviary from the file.
 REAPER = 'znode.container.checkIntervalMs'
 REAPER_MILLISECONDS = 300
-APACHE_COMMAND = harness.APACHE.replace('java -Xmx512m ', (
-    f'java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -D{REAPER}={REAPER_MILLISECONDS} '))
+APACHE_COMMAND = harness.APACHE.replace('java -Xmx512m ', f'java -Xmx256m -D{REAPER}={REAPER_MILLISECONDS} ')
 # Without a level, log4j without a configuration shows errors alone.
 APACHE_39_COMMAND = APACHE_COMMAND.replace(harness.JARS, f"'{harness.OTHER_JARS}/*'").replace(
     'java ', 'java -Dorg.apache.logging.log4j.level=INFO ', 1)
 # Debian's jar does not name one that it needs for TLS between members: without it the election port is
 # closed at the first call.
 APACHE_COMMAND = APACHE_COMMAND.replace(harness.JARS, f'{harness.JARS}:/usr/share/java/netty-codec.jar')
+COMMANDS = {APACHE: APACHE_COMMAND, APACHE_39: APACHE_39_COMMAND}
 TICK_MILLISECONDS = 500
 # Of sessions that must not end while a busy machine takes its time.
 KEPT_MILLISECONDS = 300_000
@@ -74,12 +75,7 @@ class Member(harness.Server):
     def become(self, kind):
         """What it is from the next start on."""
         self.kind = kind
-        if kind == APACHE_39:
-            self.template = APACHE_39_COMMAND
-        elif kind == APACHE or harness.is_apache():
-            self.template = APACHE_COMMAND
-        else:
-            self.template = harness.server_template()
+        self.template = COMMANDS.get(kind, APACHE_COMMAND if harness.is_apache() else harness.server_template())
         self.log = self.directory / f'server-{kind}.log'
 
     @property

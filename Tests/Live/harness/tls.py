@@ -12,8 +12,7 @@ LONGEST_RUN_SECONDS = 120
 # A server looks for changed files every 10 seconds.
 LONGEST_RELOAD_SECONDS = 15
 
-JAVA = ('java', '-Xmx128m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dfile.encoding=UTF-8',
-        '-Dlog4j2.level=OFF')
+JAVA = ('java', '-Xmx128m', *harness.QUICK_JVM, '-Dfile.encoding=UTF-8', '-Dlog4j2.level=OFF')
 DEBIAN_JARS = f'/usr/share/java/slf4j-nop.jar:{harness.JARS.split(":")[1]}:{harness.NETTY_JARS}'
 
 

@@ -14,8 +14,7 @@ MAIN = 'org.apache.zookeeper.ZooKeeperMain'
 JAR = harness.JARS.split(':')[1]
 # Without a logger the client's own log stays out of stderr.
 SILENT = '/usr/share/java/slf4j-nop.jar'
-JAVA = ['java', '-Xmx128m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto',
-        '-Dfile.encoding=UTF-8', '-cp', f'{SILENT}:{JAR}', MAIN]
+JAVA = ['java', '-Xmx128m', *harness.QUICK_JVM, '-Dfile.encoding=UTF-8', '-cp', f'{SILENT}:{JAR}', MAIN]
 ENVIRONMENT = dict(os.environ, LC_ALL='C.UTF-8', TZ='UTC')
 DATE = r'\w{3} \w{3} \d\d \d\d:\d\d:\d\d \w+ \d{4}'
 DELETEALL_FAILED = 'Failed to delete some node(s) in the subtree!\n'

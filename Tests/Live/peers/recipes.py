@@ -9,14 +9,14 @@ import sys
 import threading
 
 import harness
-from peers import FOLDER
+from peers import FOLDER, java_class
 
 PEER = pathlib.Path(os.environ.get('RECIPE_PEER') or harness.BIN / 'RecipePeer')
 JARS = os.environ.get('CURATOR_JARS', '')
 COMMANDS = {
     'swift': [PEER],
     'kazoo': [sys.executable, FOLDER / 'kazoo_peer.py'],
-    'curator': ['java', '-Dlog4j2.level=OFF', '-cp', f'{JARS}/*', FOLDER / 'CuratorPeer.java'],
+    'curator': ['java', '-Dlog4j2.level=OFF'],
 }
 
 
@@ -35,8 +35,11 @@ def missing(language):
 class Peer:
     """A process that takes part in a recipe."""
 
+    jvm_flags: tuple[str, ...] = harness.QUICK_JVM
+
     def __init__(self, language, hosts, *words):
-        command = [str(word) for word in (*COMMANDS[language], hosts, *words)]
+        program = [*self.jvm_flags, *java_class('CuratorPeer', JARS)] if language == 'curator' else []
+        command = [str(word) for word in (*COMMANDS[language], *program, hosts, *words)]
         self.language = language
         self.lines = []
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,

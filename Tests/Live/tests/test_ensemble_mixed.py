@@ -3,15 +3,15 @@ member by member on the same data, under clients that must not notice.
 
 By default a part of it; all of it with AVIARY_ENSEMBLES=full.
 """
-import os
 import unittest
 
 import harness
 from campaigns.mixed.run import MixedRun
-from harness import damage, ensembles, rawclient
+from harness import ensembles, rawclient
 from harness.continuity import GoesOn
 from harness.ensembles import APACHE, APACHE_39, AVIARY
 from harness.marks import FULL, needs_apache, needs_apache_39, needs_kazoo, only_in_full
+from harness.replacement import ReplacementCase
 
 if harness.optional('kazoo'):
     from harness import ensemble_clients, roundtrip
@@ -237,77 +237,15 @@ class Synchronization(unittest.TestCase):
 @needs_kazoo
 @needs_apache
 @unittest.skipIf(harness.is_apache(), 'this is about a change from one to the other')
-class Replacement(GoesOn):
+class Replacement(ReplacementCase):
     """What an operator does to change the servers under programs that go on."""
 
     def test_three_apaches_become_aviaries_and_apaches_again(self):
-        ensemble = self.start([APACHE] * 3)
-        kept = [member.client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS) for member in ensemble.members]
-        for member, client in zip(ensemble.members, kept):
-            roundtrip.write(member, f'/by-{member.identity}', client)
-        writers = ensemble_clients.Writers(ensemble)
-        holders = self.holders(ensemble)
-        writers.start()
-        for kind in (AVIARY, APACHE) * (2 if FULL else 1):
-            # Followers first, the leader last.
-            for member in sorted(ensemble.members, key=lambda member: member.mode() == 'leader'):
-                writers.wait_for_more()
-                for holder in holders:
-                    holder.wait_for_more()
-                ensemble.replace(member, kind)
-                self.assert_nothing_lost(ensemble, writers, holders)
-            self.assertEqual({kind}, {member.kind for member in ensemble.members})
-            self.sessions_go_on(ensemble, kept)
-        writers.stop()
-        self.assert_nothing_lost(ensemble, writers, holders)
+        self.replace_and_go_back(APACHE, AVIARY, times=2 if FULL else 1)
 
     @only_in_full
     def test_members_lose_data_while_aviaries_become_apaches_and_aviaries_again(self):
-        ensemble = self.start([AVIARY] * 3)
-        writers = ensemble_clients.Writers(ensemble)
-        holders = self.holders(ensemble)
-        writers.start()
-        for kind in (APACHE, AVIARY):
-            for member, lose in zip(ensemble.members, (self.corrupt, self.empty, None), strict=True):
-                writers.wait_for_more()
-                member.terminate()
-                if lose:
-                    self.interrupt_recovery(member, lose)
-                member.become(kind)
-                member.spawn()
-                ensemble.wait_until_in_step(quiet=False)
-                self.assert_nothing_lost(ensemble, writers, holders)
-        # The last two are a quorum only if both have recovered.
-        ensemble[3].kill()
-        ensemble.wait_for_leader()
-        self.assert_nothing_lost(ensemble, writers, holders)
-        writers.stop()
-
-    @staticmethod
-    def corrupt(files):
-        for snapshot in files.glob('snapshot.*'):
-            damage.flip_bit(snapshot)
-        return lambda: (files / 'repairing').exists() and not any(files.glob('snapshot.*'))
-
-    @staticmethod
-    def empty(files):
-        damage.delete(files)
-        files.mkdir()
-        for name in ('acceptedEpoch', 'currentEpoch'):
-            (files / name).write_text('0')
-        return lambda: any(path.name != 'snapshot.0' for path in files.glob('snapshot.*'))
-
-    @staticmethod
-    def interrupt_recovery(member, lose):
-        """Aviary begins to recover the member, and gets no further than writing `currentEpoch`, which is a pipe."""
-        files = member.data / 'version-2'
-        has_begun = lose(files)
-        os.mkfifo(files / 'currentEpoch.new')
-        member.become(AVIARY)
-        member.spawn()
-        harness.wait_until(has_begun, ensembles.LONGEST_WAIT_SECONDS, 'that the recovery begins')
-        member.kill()
-        (files / 'currentEpoch.new').unlink()
+        self.replace_during_repairs(AVIARY, (APACHE, AVIARY))
 
 
 if __name__ == '__main__':

@@ -49,7 +49,7 @@ class Partitions(DeploymentCase):
 
     def partition_repeatedly(self, tick):
         self.deploy(f"tickTime={tick}")
-        curator = self.spawn(*JAVA, "-cp", f"{CURATOR_JARS}/*", peers.FOLDER / "CuratorHolder.java")
+        curator = self.spawn(*JAVA, *peers.java_class("CuratorHolder", CURATOR_JARS))
         for number in range(PARTITIONS):
             self.partition(number, curator, timeout=max(4, 2 * tick // 1000))
 

@@ -16,7 +16,7 @@ if kazoo:
     from kazoo.client import KazooClient
     from kazoo.security import make_acl
 
-APACHE = f"java -Xmx512m -cp '{harness.OTHER_JARS}/*' org.apache.zookeeper.server.quorum.QuorumPeerMain {{cfg}}"
+APACHE = harness.APACHE.replace(harness.JARS, f"'{harness.OTHER_JARS}/*'")
 THREE = ('127.0.0.1', '127.0.0.2', '127.0.0.3')
 
 

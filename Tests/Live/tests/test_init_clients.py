@@ -82,7 +82,7 @@ class Clients(ServerCase):
     def test_curator(self):
         lines = (self.app / 'client.properties').read_text().splitlines()
         flags = [f'-D{line}' for line in lines if line and not line.startswith('#')]
-        command = [*JAVA, *flags, '-cp', f'{CURATOR_JARS}/*', peers.FOLDER / 'CuratorPeer.java', self.hosts, 'own', '/app/curator']
+        command = [*JAVA, *flags, *peers.java_class('CuratorPeer', CURATOR_JARS), self.hosts, 'own', '/app/curator']
         run = subprocess.run(command, text=True, capture_output=True, timeout=LONGEST_RUN_SECONDS, cwd=self.app)
         self.assertEqual(run.stdout, f'{OWN}\ndone\n', run.stderr)
 

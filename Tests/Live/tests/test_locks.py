@@ -34,9 +34,8 @@ class Contention(LockCase):
         return [sys.executable, *WORKER[3:], kind, self.hosts, self.path, str(self.folder), str(ROUNDS)]
 
     def curator(self):
-        return ['java', '-Xmx256m', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=off',
-                '-cp', f'{CURATOR_JARS}/*', str(peers.FOLDER / 'LockWorker.java'), self.hosts, self.path,
-                str(self.folder), str(ROUNDS)]
+        return ['java', '-Xmx256m', *harness.QUICK_JVM, '-Dorg.slf4j.simpleLogger.defaultLogLevel=off',
+                *peers.java_class('LockWorker', CURATOR_JARS), self.hosts, self.path, str(self.folder), str(ROUNDS)]
 
     def contend(self, *commands):
         processes = [subprocess.Popen(command, stdout=subprocess.PIPE, text=True) for command in commands]

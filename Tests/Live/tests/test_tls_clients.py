@@ -93,7 +93,7 @@ class Clients(TLSCase):
     @needs_curator
     @only_aviary
     def test_curator(self):
-        command = [*JAVA, *JAVA_FLAGS, '-cp', f'{CURATOR_JARS}/*', peers.FOLDER / 'CuratorPeer.java',
+        command = [*JAVA, *JAVA_FLAGS, *peers.java_class('CuratorPeer', CURATOR_JARS),
                    self.server.secure_hosts, 'own', '/curator']
         run = subprocess.run(command, text=True, capture_output=True, timeout=LONGEST_RUN_SECONDS)
         self.assertEqual(run.stdout, f'{ALICE}\ndone\n', run.stderr)
