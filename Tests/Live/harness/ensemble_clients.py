@@ -11,6 +11,7 @@ import harness
 from harness import ensembles, rawclient, roundtrip
 
 KAZOO_TIMEOUT_SECONDS = 40.0
+BETWEEN_BATCHES_SECONDS = 0.1
 BETWEEN_WRITES_SECONDS = 0.01
 # Every check reads all nodes. So a holder creates only this many at a time, and then updates one, more slowly.
 CREATES_IN_A_ROW = 60
@@ -54,9 +55,9 @@ class Writer(roundtrip.Writer):
         self.hurries_until = self.acknowledged.count + 1000
 
     def pace(self):
-        """While a test waits for a server, the writers leave the cores to that server."""
+        """While a test waits for a server, the writers leave it the cores, and keep the log short that it replays."""
         if self.acknowledged.count > self.hurries_until:
-            time.sleep(0.02)
+            time.sleep(BETWEEN_BATCHES_SECONDS)
 
     def attach_to_one_of(self, members):
         """And writes: what the last connection left in flight is done before that, or refused as
