@@ -54,7 +54,7 @@ class PartitionCase(DeploymentCase):
     def partition_repeatedly(self, tick):
         self.deploy(f"tickTime={tick}")
         self.timeout = max(4, 2 * tick // 1000)
-        self.curator = self.spawn(*JAVA, "-cp", f"{CURATOR_JARS}/*", peers.FOLDER / "CuratorHolder.java")
+        self.curator = self.spawn(*JAVA, *peers.java_class("CuratorHolder", CURATOR_JARS))
         for number in range(FIRST_PARTITION, FIRST_PARTITION + PARTITIONS):
             wait(lambda: all(host.accepts_writes() for host in self.hosts), "that all members are back")
             leader, *followers = self.serving()
