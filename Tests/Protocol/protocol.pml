@@ -270,8 +270,12 @@ end:
         :: d_step { phase[me] == INTRODUCED && mayInvite(boss, me) -> invite() }
         :: d_step { phase[me] == INVITED && needsMarker ->
             marker[me] = true; when(loss[me] == COMPLETE, loss[me] = EMPTY); printf("#%d writes its marker\n", me) }
-        :: d_step { phase[me] == INVITED && !needsMarker && mayFollow(me, boss) -> promise() }
+        :: d_step { phase[me] == INVITED && !needsMarker && !changesHistory(me, boss) && mayFollow(me, boss) ->
+            promise() }
 #ifdef FOREIGN
+        :: d_step { phase[me] == INVITED && changesHistory(me, boss) ->
+            marker[me] = true; loss[me] = EMPTY; note(seen[me] = true); stop();
+            printf("#%d writes its marker, and disconnects\n", me) }
         :: d_step { mayStore && !hasId ->
             id[me] = leaderId[boss]; printf("#%d stores the history id %d\n", me, id[me]) }
 #endif
@@ -325,7 +329,7 @@ end:
 #ifdef FOREIGN
         :: d_step { mayLose && leader[me] == NOBODY && !epochOf[FOREIGN_WRITE] && has(votersOf(FOREIGN_WRITE), me) ->
             loseDisk(); loss[me] = COMPLETE; id[me] = ALIEN;
-#ifndef WITHOUT_ASSUMPTION_USED
+#ifndef FOREIGN_EMPTY
             add(log[me], FOREIGN_WRITE);
 #endif
             epochOf[FOREIGN_WRITE] = FOREIGN; current[me] = FOREIGN; accepted[me] = FOREIGN;

@@ -50,6 +50,14 @@
 #define recoveringIn(l, set) recovering[l]
 #endif
 
+/* Such a member becomes recovering before it follows a leader with data, so that rules 1 and 3 apply to it. */
+#if defined(FOREIGN) && !defined(WITHOUT_RULE_8) && !defined(WITHOUT_RULE_8_MARKER)
+#define changesHistory(m, l) (condition(m) == COMPLETE && log[m] == 0 && id[m] && id[m] != leaderId[l] && \
+    (history[l] || hasServed(l) || stage[l] == BROADCASTING))
+#else
+#define changesHistory(m, l) false
+#endif
+
 /* A leader takes an id that counts, or else that of the voter with the leader's log and the latest epoch. */
 #define idRankOf(m, l) (!reportedId(m) -> 0 : (log[m] -> ANY : (history[l] -> 0 : current[m])))
 
@@ -172,8 +180,7 @@
 /* The assumptions. The search leaves out a run only where a candidate would end gathering or inviting against one
    of the first two.
    "Damage leaves a trace" is in the faults: none of them rolls a disk back, and damage spares the history id unless
-   WITHOUT_ASSUMPTION_ID is set, and a foreign disk has a transaction unless WITHOUT_ASSUMPTION_USED is.
-   There are no Apache members. */
+   WITHOUT_ASSUMPTION_ID is set. There are no Apache members. */
 #define forAll(set, test) ((!has(set, 0) || test(0)) && (!has(set, 1) || test(1 % MEMBERS)) && \
     (!has(set, 2) || test(2 % MEMBERS)) && (!has(set, 3) || test(3 % MEMBERS)) && (!has(set, 4) || test(4 % MEMBERS)))
 

@@ -19,6 +19,7 @@
    NOTES         a member without transactions notes that it has served, or that it has seen a server with data
    NEW_LIST      the voters after a reconfiguration, which counts as one of the writes
    FOREIGN       one disk may be swapped for that of another ensemble, which has reached this epoch
+   FOREIGN_EMPTY that disk has no transaction
    FOREIGN_LIST  the voters in the member list on that disk */
 #ifndef MEMBERS
 #define MEMBERS 3

@@ -337,6 +337,21 @@ struct RecoveryRuleTests {
         #expect(bench.vote?.zxid == Zxid.none)
     }
 
+    /// Its disk is from an ensemble that was never used. With the leader's id and no marker, a crash would leave it a
+    /// complete voter that lacks what it acknowledged.
+    @Test func `a member without transactions recovers before it changes histories`() {
+        let unused = LogSummary.complete(upTo: zxid(5, 0), id: HistoryID(value: 99, epoch: 5))
+        var bench = PeerBench(1, with: unused.withoutTransactions)
+        bench.hear(2, .complete(), for: (3, .complete()), .following)
+        bench.hear(3, .complete(), for: (3, .complete()), .leading)
+        bench.step(.leaderConnected(LinkID(1)))
+        _ = bench.fromLeader(
+            .leaderInfo(zxid(6, 0), protocolVersion: 0x1_0000, summary: .complete()))
+        #expect(bench.ordered.contains(.noteEnsembleExists) && bench.savedEpochs == nil)
+        #expect(bench.ordered.contains(.connect(to: ServerID(3), LinkID(2))))
+        #expect(bench.peer.condition == .recovering(hadData: true))
+    }
+
     @Test func `an empty voter backs neither of two histories`() {
         var bench = PeerBench(1, of: 4, with: .empty)
         bench.hear(2, .complete())

@@ -196,6 +196,21 @@ struct DurableState: Sendable {
         effects.append(.noteEnsembleExists)
     }
 
+    /// Makes this member recovering if it has no transactions, and the id of another history than
+    /// a leader with data (rule 8). It has forgotten whatever it acknowledged in that history.
+    ///
+    /// - Returns: whether the condition changed.
+    mutating func beginRecovery(joining leader: LogSummary, into effects: inout [QuorumPeer.Effect])
+        -> Bool
+    {
+        guard !condition.isRecovering, appended <= .zero, leader.hasData,
+            leader.hasOtherID(than: summary)
+        else { return false }
+        condition = .recovering(hadData: true)
+        effects.append(.noteEnsembleExists)
+        return true
+    }
+
     /// Adopts the lineage of the history that this member is about to receive or lead with. The
     /// lineage is persisted before any of that history.
     ///

@@ -58,6 +58,10 @@ extension Learner {
         if let summary, !summary.covers(lost ?? durable.summary), settings.applies(.leaderCheck) {
             return resign(.committedMissing(conflict(durable, theirs: summary.last)))
         }
+        if let summary, durable.beginRecovery(joining: summary, into: &effects) {
+            // The leader took this member for complete, and must now apply rule 3.
+            return reconnect(into: &effects)
+        }
         leaderSummary = summary
         request = max(request, neededRequest(durable))
         // See `LearnerHandler.mayIgnoreEpoch`.

@@ -258,6 +258,11 @@ struct Learner: Sendable {
             return
         }
         request = .snapshotWithoutPromise
+        reconnect(into: &effects)
+    }
+
+    /// Begins the synchronization again, over a new link to the same leader.
+    mutating func reconnect(into effects: inout [QuorumPeer.Effect]) {
         nextHeartbeat = nil
         held.removeAll()
         pending.removeAll()
