@@ -54,15 +54,16 @@ def watch(client, part, is_ready, is_written):
     client.run([operations.barrier(), CLOSE])
 
 
-def read_and_delete(client, root):
-    """Adds a tree to the client's transcript, and frees its memory."""
+def read_tree(client, root):
+    """Adds a tree to the client's transcript, and returns its paths."""
     client.run([operations.barrier()])
     paths, level = [], [root]
     while level:
         paths += level
         listings = zip(level, client.ask(list(map(operations.children, level))), strict=True)
         level = [f"{path}/{name}" for path, body in listings if body.data for name in sorted(operations.names(body))]
-    client.run([*map(operations.get, paths), operations.multi(list(map(operations.delete, reversed(paths)))), CLOSE])
+    client.run([*map(operations.get, paths), CLOSE])
+    return paths
 
 
 def play(plan, members):
@@ -94,10 +95,13 @@ def play(plan, members):
         for future in futures:
             future.result()
         reader = connect("final tree", plan.watchers[0].role, SESSION_SECONDS)
-        read_and_delete(reader, plan.root)
+        deletes = operations.multi(list(map(operations.delete, reversed(read_tree(reader, plan.root)))))
+        # Until Apache's leader has applied a closeSession, it counts that session's ephemeral nodes as children.
+        cleaner = connect("cleanup", "leader", SESSION_SECONDS)
+        cleaner.run([deletes, CLOSE])
     for client in (writer, *watchers):
         client.events.sort_events_of(writer.last_zxid)
-    found = {client.name: client.replies.entries for client in (writer, *watchers, reader)}
+    found = {client.name: client.replies.entries for client in (writer, *watchers, reader, cleaner)}
     return found | {f"events of {client.name}": client.events.entries for client in watchers}
 
 

@@ -1,0 +1,1 @@
+"""Work that grows with the data, beside quiet clients. For Scripts/long-steps."""

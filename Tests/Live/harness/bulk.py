@@ -1,0 +1,54 @@
+"""Creates many nodes, watches and sessions quickly, and reads what that does to a server."""
+
+import pathlib
+import re
+import resource
+
+from harness import operations, rawclient
+
+# Stands for a number in a request that is encoded once and sent many times.
+STAMP = "@@@@@@@"
+BATCH = 1000
+
+
+def stamped(request, number):
+    return request[0], request[1].replace(STAMP.encode(), b"%0*d" % (len(STAMP), number))
+
+
+def errors(client, requests, window=4):
+    """Pipelines requests, and yields the error of each."""
+    unanswered = []
+    for request in requests:
+        client.send(*request)
+        unanswered.append(request)
+        if len(unanswered) == window:
+            yield operations.error_of(unanswered.pop(0), client.receive())
+    for request in unanswered:
+        yield operations.error_of(request, client.receive())
+
+
+def complete(client, requests, window=4):
+    """Pipelines requests that must all succeed."""
+    if failed := set(errors(client, requests, window)) - {rawclient.OK}:
+        raise AssertionError(f"requests failed with {sorted(failed)}")
+
+
+def allow_many_connections():
+    """Servers that start afterwards inherit the limit. Returns it."""
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    return hard
+
+
+def monitored(server, name):
+    """A number of `mntr`."""
+    answer = rawclient.ask(server.address, "mntr", limit=60)
+    if found := re.search(rf"^zk_{name}\t(\d+)$", answer, re.MULTILINE):
+        return int(found[1])
+    raise AssertionError(f"mntr has no {name}: {answer[:100]}")
+
+
+def peak_resident_bytes(server):
+    if server.process.poll() is not None:
+        raise AssertionError(f"the server ended with status {server.process.returncode}")
+    return int(re.search(r"VmHWM:\s+(\d+) kB", pathlib.Path(f"/proc/{server.process.pid}/status").read_text())[1]) << 10
