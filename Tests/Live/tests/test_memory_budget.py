@@ -147,9 +147,10 @@ class OneServer(BudgetCase):
 
     def test_clients_that_never_read_their_replies_harm_nobody_else(self):
         bulk.complete(self.quiet, [create("/large", LARGE)])
+        requests = [set_data("/", b""), *[get("/large")] * 40]
         for _ in range(PAUSED_WATCHERS * (1 if FULL else 4)):
             client = self.paused_client()
-            client.socket.sendall(b"".join(client.encode(*each) for each in [set_data("/", b""), *[get("/large")] * 40]))
+            client.socket.sendall(b"".join(client.encode(*each) for each in requests))
             self.assertTrue(self.quiet.call(*get("/large")).body.buffer() == LARGE)
             self.assert_within_limit(self.server)
 

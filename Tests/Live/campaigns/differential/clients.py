@@ -47,9 +47,10 @@ class Valve:
 
 class Client:
     def __init__(self, name, member, session_seconds, separates_events=False):
-        self.name = name
+        self.name, self.member = name, member
         self.raw = member.client(timeout_milliseconds=session_seconds * 1000, limit=STUCK_SECONDS)
         self.socket = self.raw.socket
+        self.port = self.socket.getsockname()[1]
         self.socket.setblocking(False)
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
             self.socket.setsockopt(socket.SOL_SOCKET, option, SOCKET_BUFFER_BYTES)
@@ -78,7 +79,13 @@ class Client:
                     raise TimeoutError(f"no progress for {STUCK_SECONDS} s")
         except OSError as error:
             left = len(unsent) + len(self.unanswered)
-            raise Incomplete(f"{self.name}: {error}, with {left} of {len(requests)} requests unanswered") from error
+            message = f"{self.name}: {error}, with {left} of {len(requests)} requests unanswered"
+            raise Incomplete("\n    ".join([message, *self.log_lines()])) from error
+
+    def log_lines(self):
+        """The server's last words about this client."""
+        marks = (f"{self.raw.session[0]:#x}", f"127.0.0.1:{self.port}")
+        return [line for line in self.member.log_text().splitlines() if any(mark in line for mark in marks)][-2:]
 
     def ask(self, requests):
         """Runs requests at full speed, and returns the bodies of their replies."""

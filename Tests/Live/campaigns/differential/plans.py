@@ -15,7 +15,7 @@ ROLES = ("leader", "follower", "observer")
 HABITS = ("prompt", "slow", "stalling", "send-before-read", "narrow")
 # With its path, a value fits into the default jute.maxbuffer.
 LARGEST_VALUE = 1_000_000
-SESSION_SECONDS, SHORT_SESSION_SECONDS = 120, 4
+SESSION_SECONDS, SHORT_SESSION_SECONDS = 120, 6
 NOISE = random.Random(0).randbytes(2 * LARGEST_VALUE)
 
 
@@ -130,8 +130,9 @@ class Plan:
         return self.random.choice((-1, -1, -1, -1, 0, 1))
 
     def draw_request(self):
-        kinds = (self.draw_write, self.draw_read, self.draw_watch, self.draw_multi, self.draw_multi_read, self.draw_rare)
-        return self.random.choices(kinds, (30, 25, 15, 10, 8, 12))[0]()
+        weights = {self.draw_write: 30, self.draw_read: 25, self.draw_watch: 15, self.draw_multi: 10,
+                   self.draw_multi_read: 8, self.draw_rare: 12}
+        return self.random.choices(list(weights), weights.values())[0]()
 
     def draw_write(self, size=None):
         kind = self.random.choices(("create", "set", "delete"), (4, 4, 2))[0]

@@ -67,7 +67,8 @@ class Transcript:
             names = sorted(bytes(body.buffer()) for _ in range(body.unpack(">i")))
             fields += [len(names), abridged(b" ".join(names))]
         elif code == operations.GET_ACL:
-            fields += [(body.unpack(">i"), bytes(body.buffer()), bytes(body.buffer())) for _ in range(body.unpack(">i"))]
+            for _ in range(body.unpack(">i")):
+                fields.append((body.unpack(">i"), bytes(body.buffer()), bytes(body.buffer())))
         elif code == FAILED_OPERATION:
             fields.append(body.unpack(">i"))
         if code in WITH_STAT:

@@ -51,6 +51,7 @@ def main():
                 scenarios.ALL[name](stage, round(options.factor * scenarios.MILLION))
             except (AssertionError, OSError, harness.TooLong, rawclient.Refused) as error:
                 failed += 1
-                print(f"FAIL {name}: {error}", *(server.log_tail(10) for server in harness.servers), sep="\n", flush=True)
+                logs = (server.log_tail(10) for server in harness.servers)
+                print(f"FAIL {name}: {error}", *logs, sep="\n", flush=True)
     print(f"{len(names) - failed} passed, {failed} failed")
     sys.exit(1 if failed else 0)

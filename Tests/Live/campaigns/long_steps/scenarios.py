@@ -171,7 +171,8 @@ def words(stage, size):
             ask(name)
     commands = re.findall(r'href="(/commands/\w+)"', fetch(leader, "/commands"))
     expect("the list of commands has ruok", True, "/commands/ruok" in commands)
-    for group, names in (("the other words", WORDS), ("the other commands", commands), *((n, [n]) for n in OTHER_PAGES)):
+    groups = {"the other words": WORDS, "the other commands": commands} | {page: [page] for page in OTHER_PAGES}
+    for group, names in groups.items():
         with stage.measuring(group):
             for name in names:
                 if name not in listings and name not in SKIPPED_COMMANDS:
