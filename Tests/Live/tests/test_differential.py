@@ -65,7 +65,8 @@ class BesideApache(unittest.TestCase):
     def test_random_pipelines_get_the_same_replies_and_events(self):
         outcomes = list(run.outcomes(SEEDS, len(SEEDS)))
         differences = [f"seed {each.seed}: {each.difference}" for each in outcomes if each.difference]
-        self.assertFalse(differences, "\n".join(["", *differences]))
+        if differences:
+            self.fail("\n".join(differences))
         self.assertGreater(sum(not each.apache_failure for each in outcomes), len(SEEDS) // 2, outcomes)
 
 

@@ -188,6 +188,15 @@ class OneServer(BudgetCase):
         self.pause_watchers_during_writes()
 
 
+class RefusalTurnedOff(BudgetCase):
+    def test_the_tree_may_outgrow_the_limit(self):
+        limit = 64 << 20
+        server = harness.Server([f"memoryLimit={limit}", "refuseGrowthWhenFull=false"])
+        self.addCleanup(server.stop)
+        creates = (create(f"/{number}", LARGE) for number in range(limit // len(LARGE) + 1))
+        self.assertEqual({OK}, set(bulk.errors(self.client(server.start()), creates)))
+
+
 class SmallestFollower(BudgetCase):
     def setUp(self):
         self.ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
