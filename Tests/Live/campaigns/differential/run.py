@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import threading
+import time
 
 import harness
 from campaigns.differential import transcripts
@@ -16,6 +17,7 @@ SIZE, OBSERVERS = 3, (3,)
 SETTINGS = ("syncLimit=120", "leaderTimeout=60000", "preAllocSize=16384")
 # Apache keeps all unread replies on its heap.
 APACHE_HEAP = "-Xmx1g"
+POLL_SECONDS, LONGEST_START_SECONDS = 0.5, 200
 CLOSE = (rawclient.CLOSE_SESSION, b"")
 
 
@@ -40,8 +42,13 @@ def members_by_role(kinds):
                 member.template = member.template.replace("-Xmx256m", APACHE_HEAP)
                 (member.data / "initialize").touch()
                 member.spawn()
-        for ensemble in started:
-            ensemble.wait_until_serving()
+
+        def all_serve():
+            # Each question takes CPU time from a JVM that is starting.
+            time.sleep(POLL_SECONDS)
+            return all(member.is_serving() for ensemble in started for member in ensemble.members)
+
+        harness.wait_until(all_serve, LONGEST_START_SECONDS, "that all members serve")
         yield [{member.mode(): member for member in ensemble.members} for ensemble in started]
 
 
