@@ -90,7 +90,8 @@ extension Simulator {
         if condition != .complete, !isJustified, !server.hadRecoveringFile {
             fail(.recovery, "\(member.id) distrusts its intact files: \(condition)")
         }
-        if condition.isRecovering { checker.mayLoseData(server.member) }
+        // New members are recovering too, but have lost nothing.
+        if condition.isRecovering, !replica.isRecovering { checker.mayLoseData(server.member) }
         if let repair = server.state.repair {
             note("\(member.id) needs a repair: \(repair.cause.message)")
             checker.replacesDisk(of: server.member, by: Replica())

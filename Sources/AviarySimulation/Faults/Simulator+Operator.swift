@@ -33,7 +33,7 @@ extension Simulator {
         }
     }
 
-    private var mayHaveTwoHistories: Bool { checker.mayHaveForked || hadOtherHistory }
+    var mayHaveTwoHistories: Bool { checker.mayHaveForked || hadOtherHistory }
 
     /// Acts as the operator when the faults are over and some members still do not serve. If the
     /// protocol requires them to wait, the operator keeps one history, and sets the other members'

@@ -207,7 +207,7 @@ package struct Knobs: Sendable {
             (writeWindowBytes, learnerWindowBytes, leaderServes) = (2 << 20, 10_000, false)
         // Nor has the leader.
         default:
-            (learnerMicrosecondsPerByte, pipelineDepth) = (20, 24)
+            (learnerMicrosecondsPerByte, pipelineDepth) = (20, 12)
             (writeWindowBytes, learnerWindowBytes) = (2 << 20, 4 << 20)
         }
     }

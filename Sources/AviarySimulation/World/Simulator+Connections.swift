@@ -79,16 +79,15 @@ extension Simulator {
     }
 
     /// No learner still serves a session that it has heard steadily for a whole timeout.
-    private func checkDisconnected(_ session: SessionID, timeout: Int64, leader: Int) {
+    private func checkDisconnected(_ session: SessionID, timeout: Int64) {
         // Guarantee 2 assumes a timeout of 2.6 s or more.
-        guard knobs.realTimeouts, timeout >= 3_000_000,
+        guard knobs.realTimeouts, timeout >= 3_000_000, !mayHaveTwoHistories,
             let wire = clients.first(where: { $0.establishedSession == session })?.wire,
             let heard = wire.heard, isRecent(heard.upperBound), heard.lowerBound <= now - timeout,
             !wire[.acceptor].isGone
         else { return }
         let member = members[wire[.acceptor].node]
-        guard member.pausedUntil == nil, let role = member.role, role != .leading, role != .looking,
-            checker.goTogether(leader, member.index)
+        guard member.pausedUntil == nil, let role = member.role, role != .leading, role != .looking
         else { return }
         fail(.disconnectedBeforeExpiry, "\(member.id) still serves \(session), which expires")
     }
@@ -126,7 +125,7 @@ extension Simulator {
         let heard = max(server.heard[session] ?? server.leadsSince, server.leadsSince)
         let silence = member.clock.monotonic(at: now) - member.clock.monotonic(at: heard)
         note("\(member.id) lets \(session) expire, silent for \(silence / 1000) ms")
-        checkDisconnected(session, timeout: timeout, leader: server.member)
+        checkDisconnected(session, timeout: timeout)
         if silence + 1000 < timeout {
             fail(
                 .expiredOnlyIfSilent,
