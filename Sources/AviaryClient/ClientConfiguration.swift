@@ -57,6 +57,8 @@ public struct ClientConfiguration: Sendable {
     public var eventLoopGroup: (any EventLoopGroup)?
     /// A transport that replaces TCP and TLS, for simulations.
     package var transport: Transport?
+    /// Whether awaited reads are retried after a transient error, as in the sessions of a service.
+    package var retriesReads = false
 
     public init() {}
 }

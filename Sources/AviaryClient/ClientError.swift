@@ -69,6 +69,11 @@ public struct ClientError: Error, Hashable, Sendable {
         if case .refused(let reason) = code { reason } else { nil }
     }
 
+    /// The ``operation`` of ``ZooKeeper/waitUntilConnected(timeout:)``.
+    static let connectionWait = "waitUntilConnected"
+
+    package var isFromConnectionWait: Bool { operation == Self.connectionWait }
+
     package init(serverCode: Int32, operation: String?, path: Path?, failedOperation: Int? = nil) {
         self.init(
             Code(serverCode: serverCode), operation: operation, path: path,

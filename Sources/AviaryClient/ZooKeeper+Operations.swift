@@ -26,11 +26,11 @@ extension ZooKeeper {
 
     /// Returns the node's stat, or nil if the node does not exist.
     public func exists(_ path: Path) async throws(ClientError) -> Stat? {
-        try await ask(.exists(path))
+        try await read(.exists(path))
     }
 
     public func getData(_ path: Path) async throws(ClientError) -> NodeData {
-        try await ask(.getData(path))
+        try await read(.getData(path))
     }
 
     /// Sets a node's data. `version` is the expected version; nil matches any.
@@ -42,7 +42,7 @@ extension ZooKeeper {
     }
 
     public func getACL(_ path: Path) async throws(ClientError) -> NodeACL {
-        try await ask(.getACL(path))
+        try await read(.getACL(path))
     }
 
     /// Sets a node's ACL. `version` is the expected `aversion`; nil matches any.
@@ -55,16 +55,16 @@ extension ZooKeeper {
 
     /// The names of the children, unordered.
     public func getChildren(_ path: Path) async throws(ClientError) -> [String] {
-        try await ask(.getChildren(path))
+        try await read(.getChildren(path))
     }
 
     public func getChildrenWithStat(_ path: Path) async throws(ClientError) -> NodeChildren {
-        try await ask(.getChildrenWithStat(path))
+        try await read(.getChildrenWithStat(path))
     }
 
     /// Waits until the server has applied all earlier commits, so that a later read sees them.
     public func sync(_ path: Path = .root) async throws(ClientError) {
-        try await ask(.sync(path))
+        try await read(.sync(path))
     }
 
     /// A read that sees every write which completed before it began, whichever client made it:
@@ -73,6 +73,14 @@ extension ZooKeeper {
     /// It is sent together with a sync, in one round trip. Under an Apache leader the result may still be stale
     /// during a partition.
     public func linearizable<Reply>(_ read: Request<Reply>) async throws(ClientError) -> Reply {
+        // A caller may pass any request, and a write must not be repeated.
+        guard retriesReads, !read.operation.opCode.changesData else {
+            return try await afterSync(read)
+        }
+        return try await retrying { () throws(ClientError) in try await afterSync(read) }
+    }
+
+    private func afterSync<Reply>(_ read: Request<Reply>) async throws(ClientError) -> Reply {
         let barrier = submit(.sync(.root))
         let reply = submit(read)
         try await barrier.value
@@ -90,22 +98,22 @@ extension ZooKeeper {
 
     /// Several reads in one request, each with a result of its own.
     public func multiRead(_ reads: MultiRead) async throws(ClientError) -> MultiReadResults {
-        try await ask(.multiRead(reads))
+        try await read(.multiRead(reads))
     }
 
     /// This session's ephemeral nodes whose paths begin with the prefix, unordered.
     public func getEphemerals(prefix: Path? = nil) async throws(ClientError) -> [Path] {
-        try await ask(.getEphemerals(prefix: prefix))
+        try await read(.getEphemerals(prefix: prefix))
     }
 
     /// How many nodes are below the node, at any depth.
     public func getAllChildrenNumber(_ path: Path) async throws(ClientError) -> Int {
-        try await ask(.getAllChildrenNumber(path))
+        try await read(.getAllChildrenNumber(path))
     }
 
     /// The identities that this connection is authenticated as, without secrets.
     public func whoAmI() async throws(ClientError) -> [Identity] {
-        try await ask(.whoAmI())
+        try await read(.whoAmI())
     }
 
     /// Authenticates this connection and all later ones with a credential.
@@ -117,7 +125,7 @@ extension ZooKeeper {
 
     /// The ensemble's configuration, from `/zookeeper/config` regardless of the chroot.
     public func getConfig() async throws(ClientError) -> NodeData {
-        try await ask(.getConfig())
+        try await read(.getConfig())
     }
 
     /// Reconfigures the ensemble incrementally. `joining` lists `server.N=host:port:port;port`
@@ -146,13 +154,13 @@ extension ZooKeeper {
     /// Returns the node's data, and a one-shot watch that fires when the data changes or the node
     /// is deleted.
     public func getDataAndWatch(_ path: Path) async throws(ClientError) -> Watched<NodeData> {
-        try await ask(.getDataAndWatch(path))
+        try await read(.getDataAndWatch(path))
     }
 
     /// Returns the node's stat (nil if it does not exist), and a one-shot watch that fires when the
     /// node is created or deleted, or its data changes.
     public func existsAndWatch(_ path: Path) async throws(ClientError) -> Watched<Stat?> {
-        try await ask(.existsAndWatch(path))
+        try await read(.existsAndWatch(path))
     }
 
     /// Returns the node's children, and a one-shot watch that fires when a child is created or
@@ -160,19 +168,19 @@ extension ZooKeeper {
     public func getChildrenAndWatch(
         _ path: Path
     ) async throws(ClientError) -> Watched<NodeChildren> {
-        try await ask(.getChildrenAndWatch(path))
+        try await read(.getChildrenAndWatch(path))
     }
 
     /// Returns the ensemble's configuration, and a one-shot watch that fires when it changes.
     public func getConfigAndWatch() async throws(ClientError) -> Watched<NodeData> {
-        try await ask(.getConfigAndWatch())
+        try await read(.getConfigAndWatch())
     }
 
     /// Adds a persistent watch on a node or a subtree. The node need not exist.
     public func addWatch(
         _ path: Path, mode: AddWatchMode = .persistent
     ) async throws(ClientError) -> Watch {
-        try await ask(.addWatch(path, mode: mode))
+        try await read(.addWatch(path, mode: mode))
     }
 
     /// Removes all of this session's watches of the given kind on the path. To remove a single

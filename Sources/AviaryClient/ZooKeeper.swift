@@ -21,6 +21,7 @@ public final class ZooKeeper: Sendable {
     let driver: Driver
     let confirmations: Confirmations
     let pathLocks = PathLocks()
+    let retriesReads: Bool
 
     /// - Parameters:
     ///   - connectString: `host:port,[::1]:2181/chroot`: the servers of one ensemble, and an
@@ -54,6 +55,7 @@ public final class ZooKeeper: Sendable {
             settings, loop: group.next(), transport: transport, seed: .random(in: 0 ... .max),
             logger: logger ?? Logger(label: "aviary.client") { _ in SwiftLogNoOpLogHandler() })
         confirmations = Confirmations(driver)
+        retriesReads = configuration.retriesReads
     }
 
     deinit {
@@ -194,6 +196,12 @@ public final class ZooKeeper: Sendable {
         _ request: Request<Reply>, timeout: Duration? = nil
     ) -> Pending<Reply> {
         driver.submit(request, timeout: timeout)
+    }
+
+    /// Like `ask`, for a request that changes no data and is therefore safe to repeat.
+    func read<Reply>(_ request: Request<Reply>) async throws(ClientError) -> Reply {
+        guard retriesReads else { return try await ask(request) }
+        return try await retrying { () throws(ClientError) in try await ask(request) }
     }
 
     /// Submits a request and waits for the reply.

@@ -5,8 +5,8 @@ public enum RecipeError: Error, Hashable, Sendable {
     /// The operation timed out. The recipe's nodes are deleted, at the latest when a server is
     /// reachable again.
     case timedOut
-    /// The lock, leadership or lease was lost, or could not be confirmed in time. The body was
-    /// cancelled, and has ended.
+    /// The lock, leadership, lease, claim or member id was lost, or could not be confirmed in time.
+    /// The body was cancelled, and has ended.
     case lockLost(ClientError?)
     /// The parent's sequence numbers are used up. Leave the parent idle until the server removes
     /// it, or use another path.

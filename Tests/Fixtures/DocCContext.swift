@@ -45,12 +45,14 @@ struct Port: StoredObject {
 }
 
 struct NoInstance: Error {}
+struct PartFailed: Error {}
 
 func apply(_ settings: some Sendable) {}
 func computePart() async throws {}
 func connect(_ address: String?, _ port: Int32?) async throws {}
 func invalidate(_ path: Path) {}
 func lead(_ grant: Grant) async throws {}
+func nextPlan(term: Int64) async throws -> String { "" }
 func readEverythingAgain() async throws {}
 func removeOldEntries() async throws {}
 func schedule(term: Int64) async throws {}

@@ -20,27 +20,13 @@ struct Recipe: Sendable {
     var nodesLeft = 0
     let body: @Sendable (Trial) async throws -> Void
 
-    static let all = locks + timing + ownership + followers + coordination + stores
-
-    /// Retries after errors that leave the session usable.
-    @discardableResult
-    static func again<Result>(_ request: () async throws -> Result) async throws -> Result {
-        while true {
-            do {
-                return try await request()
-            } catch let error as ClientError
-                where [.connectionLost, .timedOut, .queueFull].contains(error.code)
-            {
-                try await Task.sleep(for: .milliseconds(20))
-            }
-        }
-    }
+    static let all = locks + timing + ownership + followers + coordination + stores + manual
 
     /// Nil if the recipe reports that it cannot know the outcome.
     static func unlessUnknown<Result>(_ request: () async throws -> Result) async throws -> Result?
     {
         do {
-            return try await again(request)
+            return try await request()
         } catch RecipeError.outcomeUnknown {
             return nil
         }

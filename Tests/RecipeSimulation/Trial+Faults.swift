@@ -32,12 +32,19 @@ extension Trial {
             try await asOperator { zk in
                 while czxid != nil, ensemble.node(path)?.czxid == czxid {
                     _ = try? await zk.delete(path)
-                    try await Recipe.again { try await zk.sync() }
+                    try await zk.withRetries { try await zk.sync() }
                 }
             }
         }.value
         note("an operator has deleted \(path)")
         count("deletions")
+    }
+
+    /// The node of the first contender, whose name ends with the lowest sequence number.
+    func leaderNode(at path: Path) -> Path? {
+        ensemble.descendants(of: path).min {
+            $0.lastComponent.suffix(10) < $1.lastComponent.suffix(10)
+        }
     }
 
     private func scheduleFault() {

@@ -118,6 +118,19 @@ final class Trial: @unchecked Sendable {
         }
     }
 
+    /// Runs `work` until it ends, or cancels it once the condition holds.
+    func run(
+        _ work: @escaping @Sendable () async throws -> Void,
+        until holds: @escaping @Sendable () -> Bool
+    ) async throws {
+        try await withThrowingTaskGroup { group in
+            group.addTask { try await work() }
+            group.addTask { try await self.eventually(holds) }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
     // MARK: Members
 
     /// Starts the faults, and runs all members until each has returned. One that loses its session or its lock
@@ -140,7 +153,12 @@ final class Trial: @unchecked Sendable {
     private func run(
         _ number: Int, _ zk: ZooKeeper, _ body: (Int, ZooKeeper) async throws -> Void
     ) async throws {
-        if sessions.updateValue(zk, forKey: number) != nil { count("losses") }
+        let previous = sessions.updateValue(zk, forKey: number)
+        if previous === zk {
+            count("restarts")
+            return try await body(number, zk)
+        }
+        if previous != nil { count("losses") }
         deceived.remove(number)
         Task {
             for await state in zk.states {
@@ -192,7 +210,7 @@ final class Trial: @unchecked Sendable {
     func checkThatNothingIsHeld(by zk: ZooKeeper) async throws {
         for _ in 0..<100 {
             if ensemble.ephemerals(of: zk.sessionID).isEmpty { return }
-            try await Recipe.again { try await zk.sync() }
+            try await zk.withRetries { try await zk.sync() }
             try await Task.sleep(for: .milliseconds(20))
         }
         fail("\(ensemble.ephemerals(of: zk.sessionID)) is left by a session that lives")

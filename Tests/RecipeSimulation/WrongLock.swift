@@ -21,7 +21,7 @@ struct WrongLock: Sendable {
     ) async throws {
         let end = ContinuousClock.now + (timeout ?? .seconds(100_000))
         do {
-            _ = try await Recipe.again { try await zk.create(Trial.path) }
+            _ = try await zk.withRetries { try await zk.create(Trial.path) }
         } catch let error as ClientError where error.refusal == .nodeExists {}
         let place = try await zk.createProtected(
             Trial.path / "place-", mode: .ephemeralSequential)
@@ -42,11 +42,11 @@ struct WrongLock: Sendable {
 
     private func waitForTurn(_ own: String, before end: ContinuousClock.Instant) async throws {
         while true {
-            let names = try await Recipe.again { try await zk.getChildren(Trial.path) }
+            let names = try await zk.withRetries { try await zk.getChildren(Trial.path) }
                 .sorted { $0.suffix(10) < $1.suffix(10) }
             guard let index = names.firstIndex(of: own), index > 0 else { return }
             let other = Trial.path / names[index - 1]
-            let found = try await Recipe.again { try await zk.existsAndWatch(other) }
+            let found = try await zk.withRetries { try await zk.existsAndWatch(other) }
             if found.value == nil { continue }
             try await wait(for: found.watch, before: end)
             if mistake == .looksOnce { return }
@@ -55,7 +55,7 @@ struct WrongLock: Sendable {
 
     private func grab(before end: ContinuousClock.Instant) async throws {
         while try await !isGrabbed() {
-            let found = try await Recipe.again { try await zk.existsAndWatch(held) }
+            let found = try await zk.withRetries { try await zk.existsAndWatch(held) }
             if found.value != nil { try await wait(for: found.watch, before: end) }
         }
     }

@@ -232,7 +232,7 @@ extension Driver {
     ///   server has refused connections for a few seconds.
     func waitUntilConnected(_ timeout: Duration?, givesUp: Bool) async throws(ClientError) {
         let subscription = subscribe()
-        let name = "waitUntilConnected"
+        let name = ClientError.connectionWait
         let limit = state.withLock { state in
             if givesUp {
                 state.impatient.append(subscription.queue)

@@ -16,6 +16,12 @@ extension Multi {
         check(node.path, version: -1)
     }
 
+    /// Calls `handler` if the operation that was added last fails with `noNode`, before the caller
+    /// gets the error.
+    package mutating func whenNodeIsMissing(_ handler: @escaping @Sendable () -> Void) {
+        missingNodeHandlers[count - 1] = handler
+    }
+
     /// The operations, with the check of each fence that is no longer held rewritten to fail.
     package var fencedOperations: [MultiRequest.Operation] {
         var multi = self

@@ -17,6 +17,8 @@ public struct Multi: Sendable {
 
     package internal(set) var operations: [MultiRequest.Operation] = []
     var fences: [Fence] = []
+    /// By the index of a check, what to call if its node is missing.
+    var missingNodeHandlers: [Int: @Sendable () -> Void] = [:]
 
     public init() {}
 

@@ -91,8 +91,11 @@ extension Request where Reply == MultiResults {
         var multi = Request(.multi(request)) { (reader, context) throws(WireError) in
             MultiResults(replies: try MultiReply.readList(from: &reader), context)
         }
-        multi.complaint = { results in
-            if let (index, code) = results.failure { return .refused(index: index, code: code) }
+        multi.complaint = { [handlers = operations.missingNodeHandlers] results in
+            if let (index, code) = results.failure {
+                if code == ZooKeeperError.noNode.rawValue { handlers[index]?() }
+                return .refused(index: index, code: code)
+            }
             return results.answers(request.operations) ? nil : .unreadable
         }
         return multi

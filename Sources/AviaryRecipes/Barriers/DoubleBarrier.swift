@@ -33,6 +33,9 @@ public struct DoubleBarrier: Sendable {
     /// A member leaves at once if its session ends, its body throws or its task is cancelled. The
     /// others continue without it.
     ///
+    /// A member that arrives while others are inside enters at once. To repeat a barrier whose
+    /// members can fail, use ``run(round:timeout:_:)``.
+    ///
     /// - Parameter timeout: the limit for entering.
     /// - Throws: ``RecipeError/timedOut`` if there were not enough members in time, the client's
     ///   error, or the error of `body`.
@@ -52,6 +55,25 @@ public struct DoubleBarrier: Sendable {
             return result
         } catch {
             try await zk.release(own, czxid: nil)
+            throw error
+        }
+    }
+
+    /// Runs one round of a repeated barrier. A member that has failed in one round waits for the
+    /// others in the next.
+    ///
+    /// Each round is a barrier of its own at `<path>/round-<round>`, which is also the path for
+    /// Curator and kazoo. Do not use the same path without rounds, or a round's number twice.
+    public func run<Result: Sendable>(
+        round: Int64, timeout: Duration? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable () async throws -> Result
+    ) async throws -> Result {
+        let barrier = DoubleBarrier(zk, at: path / "round-\(round)", count: count)
+        do {
+            return try await barrier.run(timeout: timeout, body)
+        } catch {
+            // No later member would remove `ready` if this was the last. The first error matters more.
+            if zk.state.isConnected { _ = await outcome(of: barrier.removeOldReady) }
             throw error
         }
     }

@@ -6,6 +6,8 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
     struct State: Sendable {
         fileprivate(set) var entries: [Key: Value] = [:]
         fileprivate(set) var isStale = false
+        /// The nodes that are missing because their ACLs do not allow reading them.
+        fileprivate(set) var unreadable: Set<Path> = []
         /// For each reader, the keys that have changed, with the values that the reader saw last.
         fileprivate var unread: [ObjectIdentifier: [Key: Value?]] = [:]
     }
@@ -16,8 +18,9 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
     init(_ zk: ZooKeeper) { self.zk = zk }
 
     /// A nil value removes its key.
-    func apply(_ changes: some Sequence<(key: Key, value: Value?)>) {
+    func apply(_ changes: some Sequence<(key: Key, value: Value?)>, unreadable: Set<Path> = []) {
         state.update { state in
+            state.unreadable = unreadable
             let readers = Array(state.unread.keys)
             for (key, value) in changes {
                 for reader in readers {
@@ -41,23 +44,18 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
         }
     }
 
-    /// Runs `body` concurrently with `follow`. If `follow` fails, the replica stays stale and its
-    /// readers get the error.
-    func run<Result>(
-        at path: Path, _ body: () async throws -> Result,
-        follow: @escaping @Sendable () async throws(ClientError) -> Void
+    /// Runs `body` while the replica follows its source. When the session ends, the replica stays
+    /// stale and its readers get the error.
+    ///
+    /// - Parameter advance: waits for the source's next changes and applies them. After an error
+    ///   it is called again, and must then reload.
+    func run<Source: Sendable, Result>(
+        following source: Source, at path: Path, _ body: () async throws -> Result,
+        advance: @escaping @Sendable (inout Source) async throws(ClientError) -> Void
     ) async throws -> Result {
         try await withThrowingTaskGroup(of: Void.self) { [self] group in
             group.addTask { [self] in
-                do throws(ClientError) {
-                    try await follow()
-                } catch {
-                    if error.refusal != nil {
-                        zk.notice("a cache stays stale: \(error)", about: path)
-                    }
-                    markStale()
-                    state.finish(.failure(error))
-                }
+                state.finish(.failure(await follow(source, at: path, advance)))
             }
             group.addTask { [self] in
                 // Recheck under the lock: the reload that clears `isStale` may have finished
@@ -68,6 +66,30 @@ final class Replica<Key: Hashable & Sendable, Value: Equatable & Sendable>: Send
             }
             defer { group.cancelAll() }
             return try await body()
+        }
+    }
+
+    /// - Returns: the error that ended the session or the task.
+    private func follow<Source>(
+        _ source: Source, at path: Path,
+        _ advance: (inout Source) async throws(ClientError) -> Void
+    ) async -> ClientError {
+        var source = source
+        var delay = RestartDelay(zk.configuration)
+        var isFailing = false
+        while true {
+            do throws(ClientError) {
+                try await advance(&source)
+                isFailing = false
+            } catch {
+                markStale()
+                if Task.isCancelled || error.endsSession || zk.state.isFinal { return error }
+                if !isFailing { zk.notice("a cache is stale, and retries: \(error)", about: path) }
+                isFailing = true
+                guard case .success = await outcome(of: { try await delay.wait() }) else {
+                    return ClientError(.cancelled)
+                }
+            }
         }
     }
 

@@ -12,8 +12,16 @@ public final class TreeCache: Sendable {
     public struct Snapshot: Sendable {
         public internal(set) var nodes: [Path: CachedNode] = [:]
         /// Whether changes may be missing, because the connection is down or has just been
-        /// restored.
+        /// restored, or the root cannot be read.
         public internal(set) var isStale = false
+        /// The nodes that are missing because this session is not allowed to read them.
+        public let unreadable: Set<Path>
+
+        fileprivate init(_ state: Replica<Path, CachedNode>.State) {
+            nodes = state.entries
+            isStale = state.isStale
+            unreadable = state.unreadable
+        }
     }
 
     /// The changes since a reader's previous update.
@@ -36,29 +44,44 @@ public final class TreeCache: Sendable {
     /// Loads the cache, then runs `body`. Do not use the cache afterwards.
     ///
     /// If the session ends, `body` continues with a cache that remains stale.
+    ///
+    /// - Throws: also `.refused(.noAuth)`, if a node is unreadable during the first load.
     public static func withCache<Result>(
         _ zk: ZooKeeper, of root: Path, extent: CacheExtent = .tree,
         _ body: (TreeCache) async throws -> Result
     ) async throws -> Result {
+        try await withCache(zk, of: root, extent: extent, unreadable: .fail, body)
+    }
+
+    /// Loads the cache, then runs `body`.
+    ///
+    /// - Parameter unreadable: what to do about unreadable nodes below the root during the first
+    ///   load. Afterwards they are always skipped.
+    public static func withCache<Result>(
+        _ zk: ZooKeeper, of root: Path, extent: CacheExtent = .tree, unreadable: UnreadableNodes,
+        _ body: (TreeCache) async throws -> Result
+    ) async throws -> Result {
         let cache = TreeCache(zk, root)
         var copy = TreeCopy(zk, root, extent)
-        cache.store(try await copy.next())
-        return try await cache.replica.run(at: root) {
+        copy.whenUnreadable = unreadable
+        cache.store(try await copy.next(), of: copy)
+        copy.whenUnreadable = .skip
+        return try await cache.replica.run(following: copy, at: root) {
             try await body(cache)
-        } follow: {
-            [copy] () throws(ClientError) in
-            var copy = copy
-            while true { cache.store(try await copy.next(willReload: cache.replica.markStale)) }
+        } advance: { copy throws(ClientError) in
+            cache.store(try await copy.next(willReload: cache.replica.markStale), of: copy)
         }
     }
 
-    public var snapshot: Snapshot {
-        replica.state.read { Snapshot(nodes: $0.entries, isStale: $0.isStale) }
+    public var snapshot: Snapshot { replica.state.read(Snapshot.init) }
+
+    func readIfNewer(than seen: inout UInt64, _ body: (Snapshot) -> Void) {
+        replica.state.readIfNewer(than: &seen) { body(Snapshot($0)) }
     }
 
-    func readIfNewer(than seen: inout UInt64, _ body: ([Path: CachedNode]) -> Void) {
-        replica.state.readIfNewer(than: &seen) { body($0.entries) }
-    }
+    /// The nodes that are missing because their ACLs do not allow this session to read them. The
+    /// cache tries them again every five seconds.
+    public var unreadable: Set<Path> { replica.state.read(\.unreadable) }
 
     /// Whether changes may be missing.
     public var isStale: Bool { replica.state.read(\.isStale) }
@@ -83,14 +106,14 @@ public final class TreeCache: Sendable {
                 try await reader.next { state, old in
                     let changes = old.map { CacheChange(path: $0, old: $1, new: state.entries[$0]) }
                     return Update(
-                        snapshot: Snapshot(nodes: state.entries, isStale: state.isStale),
+                        snapshot: Snapshot(state),
                         changes: changes.sorted { $0.path < $1.path })
                 }
             }
         }
     }
 
-    private func store(_ changes: [Path: CachedNode?]) {
+    private func store(_ changes: [Path: CachedNode?], of copy: TreeCopy) {
         childPaths.withLock { index in
             for (path, node) in changes {
                 guard path != .root, let parent = path.parent else { continue }
@@ -101,7 +124,7 @@ public final class TreeCache: Sendable {
                 }
                 if index[parent]?.isEmpty == true { index[parent] = nil }
             }
-            replica.apply(changes)
+            replica.apply(changes, unreadable: copy.unreadable)
         }
     }
 }

@@ -8,6 +8,14 @@ public enum CacheExtent: Sendable {
     case tree
 }
 
+/// What a cache does if a node's ACL does not allow it to read the node during the first load.
+public enum UnreadableNodes: Sendable {
+    /// Throws `.refused(.noAuth)`.
+    case fail
+    /// Leaves out the node and its descendants, and lists it in ``TreeCache/unreadable``.
+    case skip
+}
+
 /// A replica of a subtree, which advances from one server state to a later one.
 ///
 /// An event only names a node to read. The read may reflect a later transaction, whose other nodes
@@ -15,15 +23,25 @@ public enum CacheExtent: Sendable {
 struct TreeCopy {
     /// Under a steady stream of writes, a copy that need not be atomic stops after this many rounds.
     private static let maximumRounds = 4
+    /// An atomic copy gives up once it has tried for this many rounds and for a session timeout.
+    private static let minimumAtomicRounds = 64
+    /// How often unreadable nodes are tried again. Servers send no events for them, or for a new ACL.
+    private static let probeInterval = Duration.seconds(5)
 
     let root: Path
+    /// Applies to the nodes below the root.
+    var whenUnreadable = UnreadableNodes.fail
     private let zk: ZooKeeper
     private let extent: CacheExtent
     private let isAtomic: Bool
     private var events: TreeEvents
     private(set) var nodes: [Path: CachedNode] = [:]
+    private(set) var unreadable: Set<Path> = []
+    /// The nodes that were read since the last result, as they were in that result.
+    private var before: [Path: CachedNode?] = [:]
     /// The highest zxid reflected in `nodes`.
     private var horizon = Zxid.zero
+    private var nextProbe = ContinuousClock.now + probeInterval
 
     init(_ zk: ZooKeeper, _ root: Path, _ extent: CacheExtent, isAtomic: Bool = false) {
         self.zk = zk
@@ -34,43 +52,72 @@ struct TreeCopy {
     }
 
     /// Waits for changes, and applies all that have arrived. The result may be empty on the first
-    /// call and after a reload.
+    /// call, after a reload, and when ``unreadable`` has changed. After an error, the next call reloads.
     ///
     /// - Returns: the changed nodes; nil for deleted ones.
     @discardableResult
     mutating func next(willReload: () -> Void = {}) async throws(ClientError) -> [Path: CachedNode?]
     {
         while true {
-            try await events.wait()
-            var before: [Path: CachedNode?] = [:]
-            var active: Set<Path> = []
-            var hasReloaded = false
-            for round in 1... {
-                horizon = max(horizon, events.pending.last?.zxid ?? .zero)
-                // Nodes that keep changing are read together, which leaves little time for a write in between.
-                if !isAtomic || round == 2 { active = [] }
-                active.formUnion(events.pending.map(\.path))
-                let isReload = events.needsReload
-                if isReload { willReload() }
-                let found =
-                    isReload
-                    ? try await readAll()
-                    : try await zk.readNodes(Array(active), scope: .background)
-                store(found, replacing: isReload ? Set(nodes.keys) : active, before: &before)
-                hasReloaded = hasReloaded || isReload
-                let isWhole = settle { isReload || active.contains($0) }
-                if isWhole || !isAtomic && round >= Self.maximumRounds { break }
+            let wasUnreadable = unreadable
+            let hasReloaded: Bool
+            do throws(ClientError) {
+                try await events.wait(until: unreadable.isEmpty ? nil : nextProbe)
+                try await probeIfDue()
+                hasReloaded = try await catchUp(willReload: willReload)
+            } catch {
+                events.needsReload = true
+                throw error
             }
             let changed = before.filter { $0.value?.stat.mzxid != nodes[$0.key]?.stat.mzxid }.keys
-            if hasReloaded || !changed.isEmpty {
+            before = [:]
+            if hasReloaded || !changed.isEmpty || unreadable != wasUnreadable {
                 return Dictionary(uniqueKeysWithValues: changed.map { ($0, nodes[$0]) })
             }
         }
     }
 
-    private mutating func store(
-        _ found: [CachedNode], replacing paths: Set<Path>, before: inout [Path: CachedNode?]
-    ) {
+    /// - Returns: whether everything was read again.
+    private mutating func catchUp(willReload: () -> Void) async throws(ClientError) -> Bool {
+        let deadline = ContinuousClock.now + zk.negotiatedTimeout
+        var active: Set<Path> = []
+        var hasReloaded = false
+        var history = TreeHistory()
+        if isAtomic { history.record(events.pending) }
+        for round in 1... {
+            horizon = max(horizon, events.pending.last?.zxid ?? .zero)
+            // Nodes that keep changing are read together, which leaves little time for a write in between.
+            if !isAtomic || round == 2 { active = [] }
+            active.formUnion(events.pending.map(\.path))
+            let isReload = events.needsReload
+            if isReload {
+                willReload()
+                history = TreeHistory()
+                hasReloaded = true
+            }
+            let found = isReload ? try await readAll() : try await read(Array(active))
+            if isAtomic {
+                for node in isReload ? [] : active.compactMap({ nodes[$0] }) {
+                    history.record(node)
+                }
+                for node in found { history.record(node) }
+            }
+            store(found, replacing: isReload ? Set(nodes.keys) : active)
+            (events.pending, events.needsReload) = ([], false)
+            events.collect()
+            if isAtomic { history.record(events.pending) }
+            if settle(wasRead: { isReload || active.contains($0) }) { break }
+            if isAtomic ? rewind(in: history) : round >= Self.maximumRounds { break }
+            if round >= Self.minimumAtomicRounds, .now > deadline {
+                throw ClientError(
+                    .timedOut, operation: "read", path: root,
+                    detail: "the nodes change too fast to be read consistently; try again later")
+            }
+        }
+        return hasReloaded
+    }
+
+    private mutating func store(_ found: [CachedNode], replacing paths: Set<Path>) {
         for path in paths.union(found.map(\.path)) {
             let old = nodes.removeValue(forKey: path)
             if before.index(forKey: path) == nil { before[path] = .some(old) }
@@ -86,8 +133,6 @@ struct TreeCopy {
     /// - Returns: whether all of these events are known to be newer than the copy. That cannot be
     ///   shown if the server sends no zxids (before 3.9) or the read found no node.
     private mutating func settle(wasRead: (Path) -> Bool) -> Bool {
-        (events.pending, events.needsReload) = ([], false)
-        events.collect()
         events.pending = events.pending.filter { event in
             event.zxid.map { $0 > nodes[event.path]?.stat.mzxid ?? .zero } ?? true
         }
@@ -97,17 +142,72 @@ struct TreeCopy {
             }
     }
 
-    private func readAll() async throws(ClientError) -> [CachedNode] {
+    /// Goes back to the newest consistent state in the history.
+    ///
+    /// - Returns: false if there is none.
+    private mutating func rewind(in history: TreeHistory) -> Bool {
+        guard !events.needsReload, let cut = history.newestCut(upTo: horizon, current: nodes) else {
+            return false
+        }
+        store(cut.nodes.values.compactMap { $0 }, replacing: Set(cut.nodes.keys))
+        horizon = cut.zxid
+        events.pending = cut.laterEvents
+        return true
+    }
+}
+
+// MARK: Reading
+
+extension TreeCopy {
+    private mutating func readAll() async throws(ClientError) -> [CachedNode] {
         var found: [CachedNode] = []
+        var denied: Set<Path> = []
+        let skips: (Path) -> Bool = { [root, whenUnreadable] path in
+            guard path != root, whenUnreadable == .skip else { return false }
+            denied.insert(path)
+            return true
+        }
         var level =
             extent == .children ? try await zk.childPaths(of: [root], scope: .background) : [root]
         while !level.isEmpty {
-            let read = try await zk.readNodes(level, scope: .background)
+            let read = try await zk.readNodes(level, scope: .background, skipsDenied: skips)
             found += read
             if extent == .children { break }
             let parents = read.filter { $0.stat.numChildren > 0 }.map(\.path)
-            level = try await zk.childPaths(of: parents, scope: .background)
+            level = try await zk.childPaths(of: parents, scope: .background, skipsDenied: skips)
         }
+        setUnreadable(denied)
         return found
+    }
+
+    private mutating func read(_ paths: [Path]) async throws(ClientError) -> [CachedNode] {
+        var denied = unreadable
+        let found = try await zk.readNodes(paths, scope: .background) {
+            [root, whenUnreadable] path in
+            guard path != root, whenUnreadable == .skip else { return false }
+            denied.insert(path)
+            return true
+        }
+        setUnreadable(denied)
+        return found
+    }
+
+    private mutating func setUnreadable(_ paths: Set<Path>) {
+        for path in paths.subtracting(unreadable).sorted() {
+            zk.notice("a cache skips a node that it is not allowed to read", about: path)
+        }
+        unreadable = paths
+    }
+
+    /// Requests a reload if an unreadable node has been deleted or has become readable.
+    private mutating func probeIfDue() async throws(ClientError) {
+        guard !unreadable.isEmpty, .now >= nextProbe else { return }
+        var deniedCount = 0
+        _ = try await zk.readNodes(unreadable.sorted(), scope: .background) { _ in
+            deniedCount += 1
+            return true
+        }
+        if deniedCount < unreadable.count { events.needsReload = true }
+        nextProbe = .now + Self.probeInterval
     }
 }

@@ -19,7 +19,9 @@ struct TreeEvents: Sendable {
 
     /// Returns when the copy has work to do. The watch is set before the first read, so no change
     /// is missed.
-    mutating func wait() async throws(ClientError) {
+    ///
+    /// - Parameter deadline: when to return even without work.
+    mutating func wait(until deadline: ContinuousClock.Instant? = nil) async throws(ClientError) {
         if watch == nil {
             var request = Request.addWatch(root, mode: .persistentRecursive)
             request.keepsFirstZxid = true
@@ -27,7 +29,8 @@ struct TreeEvents: Sendable {
         }
         collect()
         while pending.isEmpty, !needsReload, let watch {
-            add(try await watch.nextEvent())
+            guard let event = try await watch.nextEvent(before: deadline) else { return }
+            add(event)
             collect()
         }
     }

@@ -1,43 +1,54 @@
 import AviaryClient
 
 extension ZooKeeper {
-    /// The maximum number of pipelined reads.
-    private static let readsAtOnce = 256
+    /// The maximum number of pipelined requests.
+    private static let requestsAtOnce = 256
 
     /// Reads the nodes, skipping those that do not exist.
-    func readNodes(_ paths: [Path], scope: Retry.Scope = .request) async throws(ClientError)
-        -> [CachedNode]
-    {
-        let replies = try await read(paths, scope) { .getData($0) }
+    ///
+    /// - Parameter skipsDenied: given a node whose ACL denies the read, returns whether to skip it
+    ///   instead of throwing.
+    func readNodes(
+        _ paths: [Path], scope: Retry.Scope = .request, skipsDenied: (Path) -> Bool = { _ in false }
+    ) async throws(ClientError) -> [CachedNode] {
+        let replies = try await pipeline(paths, scope, skipsDenied: skipsDenied) { .getData($0) }
         return zip(paths, replies).compactMap { path, reply in
             reply.map { CachedNode(path: path, data: $0.data, stat: $0.stat) }
         }
     }
 
-    func childPaths(of paths: [Path], scope: Retry.Scope = .request) async throws(ClientError)
-        -> [Path]
-    {
-        let names = try await read(paths, scope) { .getChildren($0) }
+    func childPaths(
+        of paths: [Path], scope: Retry.Scope = .request,
+        skipsDenied: (Path) -> Bool = { _ in false }
+    ) async throws(ClientError) -> [Path] {
+        let names = try await pipeline(paths, scope, skipsDenied: skipsDenied) { .getChildren($0) }
         return zip(paths, names).flatMap { path, names in (names ?? []).map { path / $0 } }
     }
 
     /// Returns the stat of each path; nil for nodes that do not exist.
     func stats(of paths: [Path]) async throws(ClientError) -> [Stat?] {
-        try await read(paths, .request) { .exists($0) }.map { $0 ?? nil }
+        try await pipeline(paths, .request, request: { .exists($0) }).map { $0 ?? nil }
     }
 
-    /// Returns the reply for each path; nil for nodes that do not exist.
-    private func read<Reply>(
-        _ paths: [Path], _ scope: Retry.Scope, _ request: (Path) -> Request<Reply>
+    /// Sends a request that is safe to repeat for each path. The reply is nil for nodes that do not
+    /// exist or are skipped.
+    func pipeline<Reply>(
+        _ paths: [Path], _ scope: Retry.Scope, skipsDenied: (Path) -> Bool = { _ in false },
+        request: (Path) -> Request<Reply>
     ) async throws(ClientError) -> [Reply?] {
         var replies: [Reply?] = []
         var rest = paths[...]
         while !rest.isEmpty {
-            let pending = rest.prefix(Self.readsAtOnce).map { submit(request($0), scope: scope) }
+            let pending = rest.prefix(Self.requestsAtOnce).map { submit(request($0), scope: scope) }
             for (path, reply) in zip(rest, pending) {
-                replies.append(try await readIfExists(request(path), reply, scope: scope))
+                do throws(ClientError) {
+                    replies.append(try await readIfExists(request(path), reply, scope: scope))
+                } catch {
+                    guard error.refusal == .noAuth, skipsDenied(path) else { throw error }
+                    replies.append(nil)
+                }
             }
-            rest = rest.dropFirst(Self.readsAtOnce)
+            rest = rest.dropFirst(Self.requestsAtOnce)
         }
         return replies
     }

@@ -8,11 +8,21 @@ func supervised<Result: Sendable>(
     _ body: @escaping @Sendable () async throws -> Result,
     by ground: @escaping @Sendable () async throws -> Void
 ) async throws -> Result {
+    try await supervised(body, byAll: [ground])
+}
+
+/// The same with several supervisors, none of which has to end before `body` is cancelled.
+func supervised<Result: Sendable>(
+    _ body: @escaping @Sendable () async throws -> Result,
+    byAll grounds: [@Sendable () async throws -> Void]
+) async throws -> Result {
     try await withThrowingTaskGroup(of: Result?.self) { group in
         group.addTask { try await body() }
-        group.addTask {
-            try await ground()
-            return nil
+        for ground in grounds {
+            group.addTask {
+                try await ground()
+                return nil
+            }
         }
         defer { group.cancelAll() }
         while let outcome = try await group.next() {

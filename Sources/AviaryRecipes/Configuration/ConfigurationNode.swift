@@ -42,32 +42,41 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
         throw ClientError.ofEnd
     }
 
-    /// Stores a value unconditionally, and creates the node and its parents if necessary.
+    /// Stores a value unconditionally, and creates the node and its parents if necessary. Retries
+    /// after a lost reply.
     @discardableResult
     public func store(_ value: Value) async throws -> Stat {
         let data = try codec.encode(value)
-        while true {
+        return try await zk.retrying(conflicts: [.nodeExists]) { () throws(ClientError) in
             do throws(ClientError) {
                 return try await zk.setData(path, data)
             } catch {
                 guard error.refusal == .noNode else { throw error }
-            }
-            do throws(ClientError) {
-                return try await zk.withParents(of: path, parents) { () throws(ClientError) in
-                    try await zk.create(path, data).stat
-                }
-            } catch {
-                guard error.refusal == .nodeExists else { throw error }
+                return try await zk.create(path, data, parents: parents).stat
             }
         }
     }
 
     /// Stores a value if the node still has this version.
     ///
-    /// - Throws: `.refused(.badVersion)` if another client has changed it. Load it again.
+    /// - Throws: `.refused(.badVersion)` if another client has changed it. Load it again. Like a
+    ///   plain write, the client's error with an unknown outcome if the value may have been stored.
     @discardableResult
     public func store(_ value: Value, ifVersion version: Int32) async throws -> Stat {
-        try await zk.setData(path, try codec.encode(value), version: version)
+        let data = try codec.encode(value)
+        var retry = Retry(zk)
+        while true {
+            do throws(ClientError) {
+                return try await zk.setData(path, data, version: version)
+            } catch {
+                if error.outcome == .unknown,
+                    await !zk.isKnownNotApplied(error, to: path, data, version: version)
+                {
+                    throw error
+                }
+                try await retry.wait(after: error)
+            }
+        }
     }
 
     /// The current value, then the newest one after each change; nil while the node does not exist.

@@ -25,7 +25,7 @@ public struct PeriodicGate: Sendable {
 
     /// Passes the gate if a period has elapsed since it was last passed, by the leader's clock.
     ///
-    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection was lost during the write. In
+    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the write may have been applied without a reply. In
     ///   that case it is possible that no process does the work in this period.
     public func pass() async throws -> Passage {
         var retry = Retry(zk)
@@ -50,13 +50,22 @@ public struct PeriodicGate: Sendable {
     }
 
     /// Runs `body` each time that this process passes, until the task is cancelled or `body`
-    /// throws.
+    /// throws. If it is unknown whether this process passed, the period is skipped, and logged.
     public func run(_ body: () async throws -> Void) async throws {
         while true {
-            switch try await pass() {
+            switch try await zk.withRetries(RetryPolicy(), passOrReport) {
             case .passed: try await body()
             case .closed(let rest): try await Task.sleep(for: rest, clock: .continuous)
             }
+        }
+    }
+
+    private func passOrReport() async throws -> Passage {
+        do {
+            return try await pass()
+        } catch RecipeError.outcomeUnknown(let cause) {
+            zk.notice("a reply was lost, so a period may be skipped", about: path)
+            throw RecipeError.outcomeUnknown(cause)
         }
     }
 }

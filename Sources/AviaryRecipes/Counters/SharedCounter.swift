@@ -38,8 +38,8 @@ public struct SharedCounter: Sendable {
     /// Adds a number, which may be negative.
     ///
     /// - Returns: the sum, which no other addition returns.
-    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the connection was lost during the write,
-    ///   because the value does not show whether the number was added.
+    /// - Throws: ``RecipeError/outcomeUnknown(_:)`` if the reply was lost and the value
+    ///   does not show whether the number was added.
     ///   ``RecipeError/numbersExhausted(_:)`` if the sum does not fit the encoding.
     @discardableResult
     public func add(_ amount: Int64) async throws -> Int64 {

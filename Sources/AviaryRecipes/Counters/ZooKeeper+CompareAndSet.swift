@@ -18,7 +18,11 @@ extension ZooKeeper {
             }
             return true
         } catch {
-            if error.outcome == .unknown { throw RecipeError.outcomeUnknown(error) }
+            if error.outcome == .unknown,
+                await !isKnownNotApplied(error, to: path, data, version: old?.version)
+            {
+                throw RecipeError.outcomeUnknown(error)
+            }
             try await retry.wait(
                 after: error, conflicts: old == nil ? [.nodeExists] : [.badVersion, .noNode])
             return false

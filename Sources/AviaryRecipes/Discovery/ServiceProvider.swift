@@ -21,8 +21,8 @@ public final class ServiceProvider: Sendable {
 
     public var instances: ServiceInstances {
         read.withLock { read in
-            cache.readIfNewer(than: &read.revision) { nodes in
-                read.instances = ServiceInstances(nodes.values)
+            cache.readIfNewer(than: &read.revision) { snapshot in
+                read.instances = ServiceInstances(snapshot)
             }
             return read.instances
         }
@@ -43,7 +43,7 @@ public final class ServiceProvider: Sendable {
     public var updates: Updates<ServiceInstances> {
         Updates { [cache] in
             var updates = cache.updates.makeAsyncIterator()
-            return { try await updates.next().map { ServiceInstances($0.snapshot.nodes.values) } }
+            return { try await updates.next().map { ServiceInstances($0.snapshot) } }
         }
     }
 }

@@ -103,7 +103,12 @@ public struct ServiceRegistry: Sendable {
 
     /// The readable instances of a service, including disabled ones.
     public func instances(of name: String) async throws(ClientError) -> ServiceInstances {
-        ServiceInstances(try await zk.readNodes(try await zk.childPaths(of: [base / name])))
+        var denied: Set<Path> = []
+        let nodes = try await zk.readNodes(try await zk.childPaths(of: [base / name])) { path in
+            denied.insert(path)
+            return true
+        }
+        return ServiceInstances(nodes, denied: denied)
     }
 
     /// Watches a service while `body` runs, and returns its instances from memory.
@@ -112,7 +117,8 @@ public struct ServiceRegistry: Sendable {
     public func withProvider<Result>(
         of name: String, _ body: (ServiceProvider) async throws -> Result
     ) async throws -> Result {
-        try await TreeCache.withCache(zk, of: base / name, extent: .children) { cache in
+        try await TreeCache.withCache(zk, of: base / name, extent: .children, unreadable: .skip) {
+            cache in
             try await body(ServiceProvider(name: name, cache: cache))
         }
     }
@@ -125,7 +131,12 @@ public struct ServiceInstances: Hashable, Sendable {
     /// Nodes without a readable instance, with the reason.
     public var unreadable: [Path: String] = [:]
 
-    init(_ nodes: some Sequence<CachedNode>) {
+    init(_ snapshot: TreeCache.Snapshot) {
+        self.init(snapshot.nodes.values, denied: snapshot.unreadable)
+    }
+
+    init(_ nodes: some Sequence<CachedNode>, denied: Set<Path> = []) {
+        for path in denied { unreadable[path] = "the node's ACL does not allow reading it" }
         for node in nodes.sorted(by: { $0.stat.czxid < $1.stat.czxid }) {
             do {
                 instances.append(try ServiceInstance(try JSON(parsing: node.data)))

@@ -45,20 +45,26 @@ public struct MemberGroup: Sendable {
     /// again with another session. Within a session the node is created again if somebody deletes
     /// it.
     ///
+    /// An `id` with ``MemberNames/id`` is exclusive, and is confirmed through the leader as a
+    /// ``Grant`` is: `body` is cancelled before the session can expire.
+    ///
     /// - Parameters:
     ///   - id: nil lets the server assign a sequential id, such as `member-0000000007`.
     ///   - data: information for others, such as an address.
     ///   - whenTaken: whether to wait while another member has the id, as after a quick restart.
     ///   - body: receives the member's node, to change its data.
-    /// - Throws: ``RecipeError/nameTaken(_:)``, the client's error, or the error of `body`.
+    /// - Throws: ``RecipeError/nameTaken(_:)``, ``RecipeError/lockLost(_:)`` if the id was not
+    ///   confirmed in time, the client's error, or the error of `body`.
     public func withMembership<Result: Sendable>(
         _ id: String? = nil, _ data: [UInt8] = [], whenTaken: PersistentNode.WhenTaken = .fail,
         @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
     ) async throws -> Result {
         let (name, isSequential) = names.name(for: id)
+        let naming: PersistentNode.Naming =
+            isSequential ? .sequential : names == .id ? .exclusive : .fixed
         return try await PersistentNode.withNode(
             zk, at: path.child(validating: name), names == .party ? Array((id ?? name).utf8) : data,
-            isSequential: isSequential, whenTaken: whenTaken, parents: parents, body)
+            naming: naming, whenTaken: whenTaken, parents: parents, body)
     }
 
     /// Joins with text as the member's data, runs `body`, and leaves.

@@ -4,12 +4,17 @@ import Synchronization
 /// An ephemeral node that exists while a closure runs: if somebody deletes it, this session creates
 /// it again.
 ///
+/// The node is not a lock: a process that is cut off keeps running until it learns that its session
+/// has expired. For a name that only one process may use, join a ``MemberGroup`` with an id.
+///
 /// Layout: the node itself, ephemeral, as in Curator's `PersistentNode`. Writes: one to create it,
 /// one to delete it. Notifications: one for each change of the node.
 public final class PersistentNode: Sendable {
     private struct State {
         var data: [UInt8]
         var node: CreatedNode
+        /// The same node, if it is confirmed through the leader.
+        var held: HeldNode?
     }
 
     /// What to do if another session has a node with this name.
@@ -38,18 +43,42 @@ public final class PersistentNode: Sendable {
         isSequential: Bool = false, whenTaken: WhenTaken = .fail, parents: Parents = .container,
         @_inheritActorContext _ body: @escaping @Sendable (PersistentNode) async throws -> Result
     ) async throws -> Result {
-        let mode: CreateMode = isSequential ? .ephemeralSequential : .ephemeral
+        try await withNode(
+            zk, at: path, data, acl: acl, naming: isSequential ? .sequential : .fixed,
+            whenTaken: whenTaken, parents: parents, body)
+    }
+
+    enum Naming {
+        case fixed
+        case sequential
+        /// A fixed name, under which only one body may run at a time.
+        case exclusive
+    }
+
+    static func withNode<Result: Sendable>(
+        _ zk: ZooKeeper, at path: Path, _ data: [UInt8], acl: [ACL] = ACL.clientDefault,
+        naming: Naming, whenTaken: WhenTaken, parents: Parents,
+        _ body: @escaping @Sendable (PersistentNode) async throws -> Result
+    ) async throws -> Result {
+        let mode: CreateMode = naming == .sequential ? .ephemeralSequential : .ephemeral
         let created = try await zk.createOwn(
             path, data, acl: acl, mode: mode, whenTaken: whenTaken, parents: parents)
         let node = PersistentNode(zk, created, data, acl, parents)
         let result = await outcome {
-            try await supervised {
+            if naming == .exclusive { return try await node.runConfirmed(body) }
+            return try await supervised {
                 try await body(node)
             } by: {
                 try await node.keep()
             }
         }
         try await zk.release(node.state.withLock { $0.node })
+        // The release has waited for the ensemble, so the reason for a loss may be known by now.
+        if case .failure(RecipeError.lockLost(nil)) = result, naming == .exclusive,
+            zk.state == .expired
+        {
+            throw ClientError(.sessionExpired)
+        }
         return try result.get()
     }
 
@@ -94,6 +123,33 @@ public final class PersistentNode: Sendable {
         }
     }
 
+    /// Runs `body`, and cancels it before the ensemble can expire the session and free the name.
+    private func runConfirmed<Result: Sendable>(
+        _ body: @escaping @Sendable (PersistentNode) async throws -> Result
+    ) async throws -> Result {
+        let first = state.withLock { $0.node }
+        let confirmation = Confirmation(zk, at: first.sentAt)
+        guard confirmation.isValid else { throw RecipeError.lockLost(nil) }
+        state.withLock { $0.held = zk.hold(first) }
+        defer { state.withLock { $0.held = nil } }
+        return try await supervised(
+            { try await body(self) },
+            byAll: [
+                { try await self.keep() },
+                { try await confirmation.renew(self.confirm) },
+                { if await confirmation.untilExpired() { throw RecipeError.lockLost(nil) } },
+            ])
+    }
+
+    /// If the node was deleted, waits until `keep` has created it again.
+    private func confirm(after last: ContinuousClock.Instant) async throws(ClientError)
+        -> ContinuousClock.Instant
+    {
+        try await zk.retrying(.background, conflicts: [.noNode]) { () throws(ClientError) in
+            try await state.withLock { $0.held }?.confirm(after: last) ?? last
+        }
+    }
+
     /// Creates the node again each time that it is deleted.
     private func keep() async throws {
         while true {
@@ -108,6 +164,7 @@ public final class PersistentNode: Sendable {
                 path, data, acl: acl, parents: parents, scope: .background)
             let isOld = state.withLock { state in
                 state.node = node
+                if state.held != nil { state.held = zk.hold(node) }
                 return state.data != data
             }
             if isOld { try await write(.background) }

@@ -31,9 +31,18 @@ public struct Grant: Sendable {
     }
 
     /// Makes a transaction fail unless the lock's node exists. For an ``ExclusiveClaim``, see <doc:Stores>.
+    ///
+    /// A failed fence is a lost lock: the transaction throws `.refused(.noNode)`, the body is
+    /// cancelled, and the call that runs the body throws ``RecipeError/lockLost(_:)``.
     public func fence(_ multi: inout Multi) {
-        guard hold.isNameReused else { return multi.check(node, version: -1) }
-        multi.check(hold.nodes[0]) { [hold] in hold.isValid }
+        if hold.isNameReused {
+            multi.check(hold.nodes[0]) { [hold] in hold.isValid }
+        } else {
+            multi.check(node, version: -1)
+        }
+        multi.whenNodeIsMissing { [hold, node] in
+            hold.lose(ClientError(.refused(.noNode), operation: "fence", path: node))
+        }
     }
 
     /// Yields when another client asks for the lock, as Curator does by writing `__REVOKE__` to the

@@ -3,15 +3,12 @@ import Synchronization
 
 /// A lock that this session holds, and how long it is guaranteed to remain valid.
 final class Hold: Sendable {
-    /// The number of confirmations per session timeout.
-    static let confirmationsInTimeout = 6
     /// The data that an operator or a Curator client writes to request the lock's release.
     private static let revocation = "__REVOKE__"
 
     @TaskLocal static var ofTask: [Hold] = []
 
     private struct State {
-        var confirmed: ContinuousClock.Instant
         var isLost = false
         /// Why the hold was lost. Also nil if the hold was lost because it was not confirmed in
         /// time.
@@ -34,7 +31,7 @@ final class Hold: Sendable {
     let nodes: [CreatedNode]
     let isNameReused: Bool
     let token: Zxid
-    private let timeout: Duration
+    private let confirmation: Confirmation
     private let state: Mutex<State>
     private let lost = OneShotEvent()
     private let unused = OneShotEvent()
@@ -46,15 +43,11 @@ final class Hold: Sendable {
         nodes = ticket.nodes
         isNameReused = ticket.isNameReused
         token = ticket.token
-        timeout = queue.zk.negotiatedTimeout
-        state = Mutex(State(confirmed: ticket.confirmed, watches: ticket.watches))
+        confirmation = Confirmation(queue.zk, at: ticket.confirmed)
+        state = Mutex(State(watches: ticket.watches))
     }
 
-    var isValid: Bool {
-        state.withLock { state in
-            state.isUsed && !state.isLost && .now < state.confirmed + timeout / 2
-        }
-    }
+    var isValid: Bool { state.withLock { $0.isUsed && !$0.isLost } && confirmation.isValid }
 
     var isOver: Bool { state.withLock { $0.isOver } }
 
@@ -72,7 +65,7 @@ final class Hold: Sendable {
         return stream
     }
 
-    private func lose(_ reason: ClientError?) {
+    func lose(_ reason: ClientError?) {
         state.withLock { state in
             if !state.isLost { state.loss = reason }
             state.isLost = true
@@ -158,11 +151,13 @@ extension Hold {
             }
             defer { group.cancelAll() }
             while let outcome = await group.nextResult() {
+                // The loss takes precedence, because it may be what has ended the body.
+                if state.withLock({ $0.isLost }) {
+                    group.cancelAll()
+                    while await group.nextResult() != nil {}
+                    throw RecipeError.lockLost(loss)
+                }
                 if let result = try outcome.get() { return result }
-                guard state.withLock({ $0.isLost }) else { continue }
-                group.cancelAll()
-                while await group.nextResult() != nil {}
-                throw RecipeError.lockLost(loss)
             }
             throw CancellationError()
         }
@@ -170,11 +165,7 @@ extension Hold {
 
     /// Marks the hold as lost when the last confirmation is too old. Returns early if cancelled.
     private func waitUntilUnsure() async {
-        while !Task.isCancelled {
-            let end = state.withLock { $0.confirmed } + timeout / 2
-            if end <= .now { return lose(nil) }
-            await sleep(until: end)
-        }
+        if await confirmation.untilExpired() { lose(nil) }
     }
 }
 
@@ -203,15 +194,10 @@ extension Hold {
         }
     }
 
-    /// Confirms the nodes periodically. A session's holds share one check, by reusing the latest
-    /// result.
     private func confirmAgainAndAgain() async {
         let held = nodes.map(zk.hold)
-        while !Task.isCancelled {
-            let last = state.withLock { $0.confirmed }
-            await sleep(until: last + timeout / Self.confirmationsInTimeout)
-            if Task.isCancelled { return }
-            do throws(ClientError) {
+        do throws(ClientError) {
+            try await confirmation.renew { last throws(ClientError) in
                 var confirmed: ContinuousClock.Instant?
                 for node in held {
                     let moment = try await zk.retrying(.background) { () throws(ClientError) in
@@ -219,11 +205,10 @@ extension Hold {
                     }
                     confirmed = min(confirmed ?? moment, moment)
                 }
-                state.withLock { $0.confirmed = max($0.confirmed, confirmed ?? last) }
-            } catch {
-                if !Task.isCancelled { lose(error) }
-                return
+                return confirmed ?? last
             }
+        } catch {
+            lose(error)
         }
     }
 

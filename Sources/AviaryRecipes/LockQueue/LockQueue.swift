@@ -171,7 +171,7 @@ extension LockQueue {
 
     /// Whether the session was confirmed recently enough to hold the lock without another sync.
     private func isFresh(_ ticket: Ticket) -> Bool {
-        .now < ticket.confirmed + zk.negotiatedTimeout / Hold.confirmationsInTimeout
+        .now < ticket.confirmed + zk.negotiatedTimeout / Confirmation.countInTimeout
     }
 
     /// Lists the children, after a sync if the session has not been confirmed recently.

@@ -40,6 +40,8 @@ public struct ObjectStore: Sendable {
     }
 
     /// A consistent snapshot of all objects of a type, sorted by id.
+    ///
+    /// - Throws: `.timedOut` if the objects change too fast to be read consistently.
     public func all<Object: StoredObject>(_ type: Object.Type = Object.self) async throws
         -> [Object]
     {
@@ -96,8 +98,8 @@ public struct ObjectStore: Sendable {
     /// meanwhile changed an object that it read or wrote, `body` runs again after a backoff.
     ///
     /// - Parameter body: must make its changes only through the transaction that it receives.
-    /// - Throws: ``ObjectStoreError``; ``RecipeError/outcomeUnknown(_:)`` if the connection was
-    ///   lost during the commit; the client's error, or the error of `body`.
+    /// - Throws: ``ObjectStoreError``; ``RecipeError/outcomeUnknown(_:)`` if the commit may have been
+    ///   applied without a reply; the client's error, or the error of `body`.
     public func transaction<Result>(
         attempts: Int = 30, _ body: (ObjectTransaction) async throws -> Result
     ) async throws -> Result {

@@ -181,11 +181,22 @@ public final class ObjectTransaction {
             try await store.zk.multi(multi)
             return true
         } catch {
-            if error.outcome == .unknown { throw RecipeError.outcomeUnknown(error) }
+            if error.outcome == .unknown, try await !isKnownNotApplied(error) {
+                throw RecipeError.outcomeUnknown(error)
+            }
             let isConflict = [.noNode, .nodeExists, .badVersion].contains(error.refusal)
             guard isConflict || Retry(store.zk).isTransient(error) else { throw error }
             return false
         }
+    }
+
+    /// The transaction is atomic, so one of its updates can show that it was not applied. A created
+    /// object cannot: another client may have deleted it since.
+    private func isKnownNotApplied(_ error: ClientError) async throws -> Bool {
+        let changed = entries.filter { $0.value.isChanged && $0.value.version != nil }
+        guard let (path, entry) = changed.min(by: { $0.key < $1.key }) else { return false }
+        let data = try entry.object.map { try JSON(encoding: $0).text }
+        return await store.zk.isKnownNotApplied(error, to: path, data, version: entry.version)
     }
 }
 

@@ -74,13 +74,13 @@ public struct BlockLeases: Sendable {
     /// Removes all blocks, and the order in which they were used, if no block is leased. Call this
     /// method in a ``PeriodicGate``, so that nodes of unused addresses do not accumulate.
     ///
-    /// - Returns: whether the blocks were removed.
+    /// - Returns: whether the blocks were removed; after a lost reply, false even if they were.
     public func removeIfUnused() async throws -> Bool {
         var multi = Multi()
         for block in try await zk.childPaths(of: [path]) { multi.delete(block) }
         multi.delete(path)
         do throws(ClientError) {
-            try await zk.multi(multi)
+            try await zk.retrying { () throws(ClientError) in try await zk.multi(multi) }
             return true
         } catch {
             guard error.refusal == .notEmpty || error.refusal == .noNode else { throw error }

@@ -28,8 +28,27 @@ public struct ExclusiveClaim: Sendable {
         _ data: String,
         @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
     ) async throws -> Result {
-        let node = try await zk.createOwn(
-            path, Array(data.utf8), whenTaken: .wait, parents: .persistent)
+        try await run(data, timeout: nil, body)
+    }
+
+    /// The same with a limit for the wait. With zero, the resource is claimed only if it is free.
+    ///
+    /// - Throws: also ``RecipeError/timedOut``.
+    public func run<Result: Sendable>(
+        _ data: String, timeout: Duration?,
+        @_inheritActorContext _ body: @escaping @Sendable (Grant) async throws -> Result
+    ) async throws -> Result {
+        let node = try await zk.within(timeout) { mayBlock in
+            do {
+                return try await zk.createOwn(
+                    path, Array(data.utf8), whenTaken: mayBlock ? .wait : .fail,
+                    parents: .persistent)
+            } catch RecipeError.nameTaken {
+                throw RecipeError.timedOut
+            }
+        } discard: {
+            try await zk.release($0)
+        }
         return try await zk.whileHolding(node, body) { _ in try await zk.release(node) }
     }
 

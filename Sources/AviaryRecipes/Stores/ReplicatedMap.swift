@@ -54,14 +54,10 @@ public final class ReplicatedMap<Key: MapText, Value: MapText>: Sendable {
         var names = NameCopy(zk, path)
         map.store(try await names.next(), of: names)
         let result = await outcome {
-            try await map.replica.run(at: path) {
+            try await map.replica.run(following: names, at: path) {
                 try await body(map)
-            } follow: {
-                [names] () throws(ClientError) in
-                var names = names
-                while true {
-                    map.store(try await names.next(willReload: map.replica.markStale), of: names)
-                }
+            } advance: { names throws(ClientError) in
+                map.store(try await names.next(willReload: map.replica.markStale), of: names)
             }
         }
         // Delete concurrently, since there may be many.

@@ -2,6 +2,9 @@ public import AviaryClient
 
 /// Cancels work that must not continue without the ensemble, such as an agent whose state other
 /// processes may have removed by now.
+///
+/// The guard sees only the connection, and a server that is cut off keeps its connections for a
+/// while. Work that must stop before another process starts it needs a ``Grant``.
 public struct SessionGuard: Sendable {
     /// The reason why the work was ended.
     public enum Loss: Error, Hashable {

@@ -24,6 +24,34 @@ extension Watch {
         guard let event = try await events.next() else { throw ClientError.ofEnd }
         return event
     }
+
+    /// Like `nextEvent()`, but returns nil at the deadline, without losing an event.
+    func nextEvent(before deadline: ContinuousClock.Instant?) async throws(ClientError)
+        -> WatchEvent?
+    {
+        guard let deadline else { return try await nextEvent() }
+        let result = await withTaskGroup(of: Result<WatchEvent, ClientError>?.self) { group in
+            group.addTask {
+                do throws(ClientError) {
+                    return .success(try await nextEvent())
+                } catch {
+                    return .failure(error)
+                }
+            }
+            group.addTask {
+                await sleep(until: deadline)
+                return nil
+            }
+            let first = await group.next() ?? nil
+            group.cancelAll()
+            let second = await group.next() ?? nil
+            return first ?? second
+        }
+        if case .failure(let error) = result, error.code == .cancelled, !Task.isCancelled {
+            return nil
+        }
+        return try result?.get()
+    }
 }
 
 extension Stat {

@@ -37,6 +37,7 @@ import Testing
         #expect(text.split(separator: "\n").allSatisfy { $0.contains(" breaks") }, "\(text)")
         for fault in [
             "leader changes", "lost replies", "losses", "timeouts", "cancellations", "deletions",
+            "restarts", "bodies failed", "nodes skipped",
         ] {
             #expect(text.contains(try Regex("[1-9][0-9]* \(fault)")), "no \(fault)")
         }

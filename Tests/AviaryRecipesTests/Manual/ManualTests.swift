@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryTesting
+import Foundation
 import Testing
 
 /// The Swift of README.md and docs/*.md. `Scripts/test-docs` compares this folder with the pages.
@@ -8,6 +9,24 @@ struct ManualTests {
     @Test func `the client page's example runs`() async throws {
         try await TestingServer.withServer { server in
             for _ in 0..<2 { try await report(servers: server.connectString) }
+        }
+    }
+
+    @Test func `the simulation runs the examples as the pages have them`() throws {
+        let root = (1...4).reduce(URL(filePath: #filePath)) { url, _ in
+            url.deletingLastPathComponent()
+        }
+        func text(_ path: String) throws -> String {
+            try String(contentsOf: root.appending(path: path), encoding: .utf8)
+        }
+        let snippets = try text("Tests/RecipeSimulation/Models/Snippets.swift")
+            .matches(of: /(?s)\/\/ page: (\w+\.md)\n(.*?)\/\/ end\n/)
+        #expect(snippets.count == 5)
+        for snippet in snippets {
+            let page = try text("Sources/AviaryRecipes/AviaryRecipes.docc/\(snippet.1)")
+            let isOnPage = page.filter { !$0.isWhitespace }.contains(
+                snippet.2.filter { !$0.isWhitespace })
+            #expect(isOnPage, "\(snippet.1) does not have \(snippet.2)")
         }
     }
 

@@ -20,7 +20,7 @@ extension Recipe {
             async let members: Void = trial.withMembers { _, zk in try await read(zk) }
             for step in 1...lastStep {
                 if trial.below(2) == 0 { try await trial.pause(upTo: 300) }
-                try await again { try await write(zk, step) }
+                try await zk.withRetries { try await write(zk, step) }
             }
             try await members
         }

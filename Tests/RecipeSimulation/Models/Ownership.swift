@@ -3,7 +3,7 @@ import AviaryRecipes
 
 /// Recipes whose nodes have names that the next owner uses too.
 extension Recipe {
-    static let ownership = [brokenClaim, leases, member, rendezvous, ownedState]
+    static let ownership = [brokenClaim, leases, member, memberID, rendezvous, ownedState]
 
     private static let brokenClaim = Recipe(name: "broken-claim") { trial in
         let holders = Holders(trial)
@@ -65,6 +65,16 @@ extension Recipe {
         }
     }
 
+    /// One body at a time runs under an id, also while sessions expire.
+    private static let memberID = Recipe(name: "member-id", faults: .expiry) { trial in
+        let holders = Holders(trial)
+        try await takeTurns(trial) { number, zk, _ in
+            try await MemberGroup(zk, at: Trial.path).withMembership("id", whenTaken: .wait) { _ in
+                try await holders.hold(number)
+            }
+        }
+    }
+
     private static let rendezvous = Recipe(name: "rendezvous") { trial in
         try await takeTurns(trial) { number, zk, _ in
             let place = Rendezvous(zk, at: Trial.path / "job")
@@ -73,7 +83,7 @@ extension Recipe {
                 try await place.untilClosed()
                 try await place.whileOpen {
                     async let met = place.meet()
-                    try await again { try await place.fill("\(number)") }
+                    try await place.fill("\(number)")
                     let info = try await met
                     trial.expect(info == "\(number)", "member \(number) meets \(info)")
                     try await trial.pause(upTo: 500)

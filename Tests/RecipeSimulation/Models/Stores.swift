@@ -16,7 +16,7 @@ extension Recipe {
                     isWriting.value = true
                     for _ in 0...trial.below(3) {
                         let (key, value) = (trial.below(2), trial.below(2))
-                        try await again { try await map.put(key, value) }
+                        try await zk.withRetries { try await map.put(key, value) }
                         newest.value[key] = value
                     }
                     isWriting.value = false
@@ -56,7 +56,7 @@ extension Recipe {
             }
         }
         try await trial.asOperator { zk in
-            let count = try await again {
+            let count = try await zk.withRetries {
                 try await ObjectStore(zk, at: Trial.path).get(Tally.self, "t")?.count ?? -1
             }
             trial.expect(
@@ -83,13 +83,13 @@ extension Recipe {
             for step in 0..<3 as Range<UInt8> {
                 let start = ContinuousClock.now
                 try await state.put("\(zk.sessionID)", [step], in: ["group"])
-                let values = try await again { try await state.values(in: "group") }
+                let values = try await zk.withRetries { try await state.values(in: "group") }
                 trial.expect(
                     values["\(zk.sessionID)"] == [step] || .now - start > .seconds(10),
                     "a value is missing")
             }
             try await Task.sleep(for: .seconds(45))
-            let values = try await again { try await state.values(in: "group") }
+            let values = try await zk.withRetries { try await state.values(in: "group") }
             trial.expect(values["\(zk.sessionID)"] == nil, "a value outlives its time to live")
         }
     }

@@ -2,15 +2,15 @@ public import AviaryClient
 public import Logging
 
 extension ZooKeeper {
-    /// Keeps a service running across session expiries: runs `body` with a session, and again with
-    /// a new session whenever `body` has lost its session or a lock.
+    /// Keeps a service running: runs `body` with a session, and again whenever `body` has lost a
+    /// reply, a lock or its session. <doc:Recovery> has the rules.
     ///
     /// `body` is cancelled when its session expires, and always ends before it starts again. Restarts are logged,
-    /// and back off by `ClientConfiguration.backoff`.
+    /// and back off by `ClientConfiguration.backoff`. In these sessions, awaited reads are retried after a lost
+    /// connection.
     ///
     /// - Returns: the result of `body`, once it returns while its session lives.
-    /// - Throws: any error of `body` other than an expired session, a lost connection, ``RecipeError/lockLost(_:)``
-    ///   and ``SessionGuard/Loss``.
+    /// - Throws: any other error of `body`.
     @discardableResult
     public static func withSessionRenewal<Result: Sendable>(
         _ connectString: String, configuration: ClientConfiguration = ClientConfiguration(),
@@ -18,15 +18,15 @@ extension ZooKeeper {
         @_inheritActorContext _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
     ) async throws -> Result {
         var configuration = configuration
+        configuration.retriesReads = true
         var recent: [SessionID] = []
-        var backoff = configuration.backoff.initial
+        var delay = RestartDelay(configuration)
         while true {
-            let start = ContinuousClock.now
             let result: Result? = try await withSession(
                 connectString, configuration: configuration, logger: logger
             ) { zk in
                 do {
-                    return try await zk.runUntilExpiry(body)
+                    return try await zk.runWhileUsable(body, logger: logger)
                 } catch {
                     guard !Task.isCancelled, await zk.isCuredByRenewal(error, predecessors: recent)
                     else { throw error }
@@ -38,15 +38,30 @@ extension ZooKeeper {
             }
             if let result { return result }
             configuration.resuming = nil
-            if .now - start > configuration.sessionTimeout {
-                backoff = configuration.backoff.initial
-            }
-            try await Task.sleep(for: backoff * Double.random(in: 0.5...1), clock: .continuous)
-            backoff = min(backoff * 2, configuration.backoff.maximum)
+            try await delay.wait()
         }
     }
 
     private static let rememberedSessions = 64
+
+    /// Runs `body` again after a lost reply, unless it has left ephemeral nodes behind: it would
+    /// fail to create them again, and only closing the session removes them.
+    private func runWhileUsable<Result: Sendable>(
+        _ body: @escaping @Sendable (ZooKeeper) async throws -> Result, logger: Logger?
+    ) async throws -> Result {
+        var delay = RestartDelay(configuration)
+        while true {
+            do {
+                return try await runUntilExpiry(body)
+            } catch  where !Task.isCancelled && Failure(error, in: self) == .lostReply {
+                try await delay.wait()
+                try await readRetrying(.sync())
+                guard try await readRetrying(.getEphemerals()).isEmpty else { throw error }
+                logger?.notice(
+                    "starting again in the same session", metadata: ["reason": "\(error)"])
+            }
+        }
+    }
 
     private func runUntilExpiry<Result: Sendable>(
         _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
@@ -63,11 +78,13 @@ extension ZooKeeper {
     /// Whether a new session can fix the error. If a node still belongs to an earlier session,
     /// whose life an outage can extend by one timeout, this method waits until the node is deleted.
     private func isCuredByRenewal(_ error: any Error, predecessors: [SessionID]) async -> Bool {
-        switch error {
-        case RecipeError.lockLost, is SessionGuard.Loss:
+        if Failure(error, in: self) != nil {
             return state != .closed && state != .authenticationFailed
-        case let error as ClientError:
-            return error.code == .sessionExpired || error.code == .connectionLost
+        }
+        switch error {
+        // An earlier session has shown that the connect string is right.
+        case let error as ClientError where !predecessors.isEmpty:
+            return error.code == .timedOut && !error.isFromConnectionWait
         case RecipeError.nameTaken(let path) where !predecessors.isEmpty:
             do throws(ClientError) {
                 guard let stat = try await readRetrying(.exists(path)) else { return true }

@@ -1,0 +1,69 @@
+public import AviaryClient
+
+extension ZooKeeper {
+    /// How many times a recursive delete lists a subtree in which other clients keep creating nodes.
+    private static let maximumDeletePasses = 8
+
+    /// Creates a node, and its missing parents with the same ACL.
+    ///
+    /// Only the parents are retried. If the reply for the node itself is lost, the error's outcome
+    /// is unknown, as for a plain create.
+    @discardableResult
+    public func create(
+        _ path: Path, _ data: [UInt8]? = [], acl: [ACL] = ACL.clientDefault,
+        mode: CreateMode = .persistent, ttl: Duration? = nil, parents: Parents
+    ) async throws(ClientError) -> CreatedNode {
+        try await withParents(of: path, parents, acl: acl) { () throws(ClientError) in
+            try await create(path, data, acl: acl, mode: mode, ttl: ttl)
+        }
+    }
+
+    /// Creates a node with text as its data, and its missing parents.
+    @discardableResult
+    @_disfavoredOverload
+    public func create(
+        _ path: Path, _ text: String, acl: [ACL] = ACL.clientDefault,
+        mode: CreateMode = .persistent, ttl: Duration? = nil, parents: Parents
+    ) async throws(ClientError) -> CreatedNode {
+        try await create(path, Array(text.utf8), acl: acl, mode: mode, ttl: ttl, parents: parents)
+    }
+
+    /// Creates an empty node and its parents, unless the node exists, which costs no write. Retries
+    /// after a lost reply.
+    ///
+    /// - Parameter kind: the kind of all nodes that are created.
+    public func ensurePath(_ path: Path, as kind: Parents = .persistent) async throws(ClientError) {
+        if try await stats(of: [path])[0] == nil { try await make(path, kind) }
+    }
+
+    /// Deletes a node and everything below it, deepest nodes first and not atomically. A missing
+    /// node is not an error. Retries after a lost reply.
+    ///
+    /// - Throws: `.invalidArgument` for the root; `.refused(.notEmpty)` if other clients keep
+    ///   creating nodes in the subtree.
+    public func deleteRecursively(_ path: Path) async throws(ClientError) {
+        guard path != .root else {
+            throw ClientError(
+                .invalidArgument, operation: "deleteRecursively", path: path,
+                detail: "the root cannot be deleted; name its children")
+        }
+        for pass in 1...Self.maximumDeletePasses {
+            try await readRetrying(.sync(), scope: .request)
+            var levels = [[path]]
+            while let level = levels.last, !level.isEmpty {
+                levels.append(try await childPaths(of: level))
+            }
+            do throws(ClientError) {
+                // Level by level, so that a retried delete never follows that of its parent.
+                for level in levels.reversed() {
+                    _ = try await pipeline(level, .request, request: { .delete($0) })
+                }
+                return
+            } catch {
+                guard error.refusal == .notEmpty, pass < Self.maximumDeletePasses else {
+                    throw error
+                }
+            }
+        }
+    }
+}
