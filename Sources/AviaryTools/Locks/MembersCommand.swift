@@ -1,7 +1,6 @@
 import ArgumentParser
 import AviaryClient
 import AviaryCommandLine
-import AviaryRecipes
 import AviaryText
 
 package struct MembersCommand: AsyncParsableCommand {
@@ -9,8 +8,8 @@ package struct MembersCommand: AsyncParsableCommand {
         commandName: "members",
         abstract: "Show the members of a group, or who holds a lock or leads, and who waits.",
         discussion: """
-            Lists the ephemeral nodes below PATH: the members of a group, or the holder of a lock \
-            or lead and the clients that wait for it, in order. To break a lock, delete its \
+            Lists the ephemeral nodes below PATH: the members of a group, or the holders of a lock, \
+            lead, semaphore, claim or block and the clients that wait, in order. To break a lock, delete its \
             holder's node with `aviary shell delete`. For the servers of an ensemble, see `aviary ensemble \
             status`.
 
@@ -33,13 +32,7 @@ package struct MembersCommand: AsyncParsableCommand {
     @Argument(help: "The path of the group, lock or election.")
     var path: String
 
-    private struct Member {
-        let node: Path
-        let state: String
-        let text: String
-        let session: SessionID
-        let token: Int64
-    }
+    private typealias Member = MemberListing.Member
 
     func validate() throws { try Path.validate(path) }
 
@@ -47,7 +40,9 @@ package struct MembersCommand: AsyncParsableCommand {
         let servers = try servers.options()
         let members: [Member]
         do {
-            members = try await servers.withSession { zk in try await find(zk) }
+            members = try await servers.withSession { zk in
+                try await MemberListing(zk: zk).members(at: Path(path))
+            }
         } catch let error as ClientError where error.refusal == .noAuth {
             throw ToolExit.unusable(
                 "the ACL of \(Path(path).shown) does not allow it; log in with --auth or AVIARY_AUTH"
@@ -65,44 +60,6 @@ package struct MembersCommand: AsyncParsableCommand {
         if members.isEmpty { throw ToolExit.found }
     }
 
-    private func find(_ zk: ZooKeeper) async throws -> [Member] {
-        let path = Path(path)
-        let line = try await Lock(zk, at: path).contenders().map {
-            Member(
-                node: $0.node, state: $0.isHolding ? "holds" : "waits", text: $0.text,
-                session: $0.session, token: $0.token)
-        }
-        if !line.isEmpty { return line }
-        do throws(ClientError) {
-            var members: [Member] = []
-            for name in try await zk.getChildren(path).sorted() {
-                guard let node = try await data(zk, path / name), node.stat.ephemeralOwner != 0
-                else {
-                    continue
-                }
-                members.append(
-                    Member(
-                        node: path / name, state: "member", text: node.text,
-                        session: SessionID(node.stat.ephemeralOwner),
-                        token: node.stat.czxid.rawValue))
-            }
-            return members
-        } catch {
-            if error.refusal == .noNode { return [] }
-            throw error
-        }
-    }
-
-    /// A member's data; nil if the member has left meanwhile.
-    private func data(_ zk: ZooKeeper, _ path: Path) async throws(ClientError) -> NodeData? {
-        do throws(ClientError) {
-            return try await zk.getData(path)
-        } catch {
-            if error.refusal == .noNode { return nil }
-            throw error
-        }
-    }
-
     private func printTable(_ members: [Member], _ output: Output) {
         var table = TextTable([
             ("STATE", .left), ("DATA", .left), ("TOKEN", .right), ("SESSION", .left),
@@ -110,17 +67,26 @@ package struct MembersCommand: AsyncParsableCommand {
         ])
         for member in members {
             table.add([
-                member.state, Path.shown(Array(member.text.utf8)), "\(member.token)",
-                "\(member.session)", Path.shown(Array(member.node.lastComponent.utf8)),
+                member.state.rawValue, Path.shown(Array(member.text.utf8)), "\(member.token)",
+                "\(member.session)", Path.shown(Array(name(of: member).utf8)),
             ])
         }
         for line in table.lines(emphasize: output.bold) { output.line(line) }
     }
 
+    /// The node's path below PATH, or its name if it is the node at PATH.
+    private func name(of member: Member) -> String {
+        guard let parent = member.node.parent, parent != Path(path), member.node != Path(path)
+        else {
+            return member.node.lastComponent
+        }
+        return "\(parent.lastComponent)/\(member.node.lastComponent)"
+    }
+
     private func write(_ member: Member, _ json: inout JSONWriter) {
         json.beginObject()
         json.add("node", member.node)
-        json.add("state", member.state)
+        json.add("state", member.state.rawValue)
         json.add("data", member.text)
         json.add("session", member.session)
         json.add("token", member.token)

@@ -221,6 +221,27 @@ class Commands(LockCase):
         self.assertEqual((code, errors), (0 if output else 1, ''))
         return [json.loads(line) for line in output.splitlines()]
 
+    def test_holders_and_waiters_are_shown_in_every_layout(self):
+        client = self.server.client(ping_seconds=1)
+        self.addCleanup(client.abandon)
+        for path in ['', '/curator', '/curator/leases', '/curator/locks', '/kazoo', '/kazoo-__lock__', '/blocks',
+                     '/blocks/7', '/blocks/8', '/group']:
+            self.assertEqual(client.create('/layouts' + path).error, rawclient.OK)
+        nodes = {
+            'curator/leases/_c_a-lease-0000000000': 'first', 'curator/leases/_c_b-lease-0000000001': 'second',
+            'curator/locks/_c_c-lock-0000000002': 'third', 'curator/leases/_c_c-lease-0000000002': 'third',
+            'curator/locks/_c_d-lock-0000000003': 'fourth', 'kazoo/0123abcd': 'first',
+            'kazoo-__lock__/4567__lock__0000000001': 'second', 'blocks/7/taken': 'first', 'claim': 'first',
+            'group/a': 'first'}
+        for path, text in nodes.items():
+            self.assertEqual(client.create(f'/layouts/{path}', text.encode(), rawclient.EPHEMERAL).error, rawclient.OK)
+        semaphore = ['holds first', 'holds second', 'waits third', 'waits fourth']
+        expected = {'curator': semaphore, 'curator/leases': semaphore, 'kazoo': ['holds first', 'waits second'],
+                    'blocks': ['holds first'], 'blocks/8': [], 'claim': ['holds first'], 'group': ['member first']}
+        shown = {name: [f"{each['state']} {each['data']}" for each in self.members(f'/layouts/{name}')]
+                 for name in expected}
+        self.assertEqual(shown, expected)
+
     def test_who_leads_and_who_waits_is_shown(self):
         self.assertEqual(self.members(self.path), [])
         first = self.holder('--id', 'first', self.path, command='elect')
