@@ -70,12 +70,12 @@ struct BrokerDomain: Sendable {
     }
 
     func topics() async throws -> [String] {
-        try await zk.makeFolder("/broker/topics")
+        try await zk.ensurePath("/broker/topics")
         return try await zk.getChildren("/broker/topics").sorted()
     }
 
     func open(_ topic: String) async throws {
-        try await zk.makeFolder("/broker/topics" / topic)
+        try await zk.ensurePath("/broker/topics" / topic)
     }
 
     /// Returns when both copies have the message. It may be there twice if a broker failed meanwhile.

@@ -56,7 +56,7 @@ struct BrokerNode: Sendable {
 
     /// In the line of each topic, also of those that come later.
     private func standInLines(_ me: String) async throws {
-        try await domain.zk.makeFolder("/broker/topics")
+        try await domain.zk.ensurePath("/broker/topics")
         try await TreeCache.withCache(domain.zk, of: "/broker/topics", extent: .children) { cache in
             let topics = cache.updates.map { $0.snapshot.nodes.keys.map(\.lastComponent) }
             try await forEach(in: topics) { name in

@@ -25,19 +25,14 @@ public struct Servers: Sendable {
         }
     }
 
-    /// Runs `body` with a connected session, and again with a new one after an outage.
+    /// Runs `body` with a connected session, and again after a failure.
     @discardableResult
     public func withSessionRenewal<Result: Sendable>(
         _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
     ) async throws -> Result {
         try await ZooKeeper.withSessionRenewal(connectString, configuration: configuration) { zk in
             try await zk.waitUntilConnected()
-            do {
-                return try await zk.closingOnCancellation { try await body(zk) }
-            } catch RecipeError.outcomeUnknown(let cause) {
-                // Every example can safely start over.
-                throw cause
-            }
+            return try await zk.closingOnCancellation { try await body(zk) }
         }
     }
 }

@@ -19,9 +19,11 @@ public struct Controller: Sendable {
         let record = cluster.liveRecord(name)
         let text = String(decoding: try Codec.json.encode(record), as: UTF8.self)
         try await ExclusiveClaim(zk, at: cluster.leader).run(text) { grant in
-            let changes = try await zk.addWatch(cluster.root, mode: .persistentRecursive)
-            try await balance(grant)
-            for try await _ in changes { try await balance(grant) }
+            try await zk.withRetries {
+                let changes = try await zk.addWatch(cluster.root, mode: .persistentRecursive)
+                try await balance(grant)
+                for try await _ in changes { try await balance(grant) }
+            }
         }
     }
 

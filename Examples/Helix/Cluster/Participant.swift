@@ -1,5 +1,6 @@
 import AviaryClient
 import AviaryRecipes
+import Synchronization
 
 /// An instance that holds replicas, and brings them into the states that the controller orders.
 public struct Participant: Sendable {
@@ -21,36 +22,46 @@ public struct Participant: Sendable {
     private var zk: ZooKeeper { cluster.zk }
     private var session: String { zk.sessionID.bareHex }
 
-    /// Takes part until the task is cancelled, `transition` throws, or the connection is lost. Then it takes
-    /// all replicas offline, before the session can expire. To take part again, use a new session.
+    /// Takes part until the task is cancelled, `transition` throws, or the ensemble's leader no longer confirms
+    /// that this instance is live. Then it takes all replicas offline, before the session can expire. To take
+    /// part again, use a new session, as `withSessionRenewal` does.
+    ///
+    /// - Throws: `SessionGuard.Loss` if a new session is needed, or `RecipeError.nameTaken`.
     public func run(_ transition: @escaping TransitionHandler) async throws {
         try await cluster.add(name)
-        let data = try Codec<Record>.json.encode(cluster.liveRecord(name))
-        let end = ContinuousClock.now + zk.negotiatedTimeout + patience
-        while true {
-            do {
-                // Gone when this process is, and its partitions get other leaders.
-                return try await PersistentNode.withNode(
-                    zk, at: cluster.liveInstances / name, data
-                ) { _ in
-                    // A silent server is noticed after two thirds of the timeout.
-                    try await SessionGuard(zk, grace: zk.negotiatedTimeout / 5).run {
-                        try await obey(startingWith: try await carryOver(), transition)
-                    }
-                }
-            } catch RecipeError.nameTaken where ContinuousClock.now < end {
-                // A process that crashed and came back meets its own old node.
-                try await Task.sleep(for: .milliseconds(100))
+        // Messages are addressed to a session, so an earlier run's messages would reach this one.
+        let earlier = try await zk.withRetries {
+            try await zk.exists(cluster.currentStates(of: name) / session)
+        }
+        guard earlier == nil else { throw SessionGuard.Loss.graceOver }
+        let record = try Codec<Record>.json.encode(cluster.liveRecord(name))
+        // Gone when this process is, and its partitions get other leaders.
+        let live = ExclusiveClaim(zk, at: cluster.liveInstances / name)
+        let hasJoined = Atomic(false)
+        do {
+            // A process that crashed and came back waits for its own old node.
+            try await live.run(
+                String(decoding: record, as: UTF8.self), timeout: zk.negotiatedTimeout + patience
+            ) { grant in
+                hasJoined.store(true, ordering: .relaxed)
+                let states = try await zk.withRetries { try await carryOver() }
+                try await obey(startingWith: states, grant, transition)
             }
+        } catch RecipeError.timedOut where !hasJoined.load(ordering: .relaxed) {
+            throw RecipeError.nameTaken(live.path)
+        } catch RecipeError.lockLost(let reason?) where reason.code == .sessionExpired {
+            throw SessionGuard.Loss.sessionOver(reason)
+        } catch RecipeError.lockLost {
+            throw SessionGuard.Loss.graceOver
         }
     }
 
-    /// What the instance had in an earlier session it still has, but in the first state again.
+    /// What the instance had in an earlier session it still has, but in the first state again. Safe to repeat.
     private func carryOver() async throws -> Record {
         var states = Record(id: cluster.resource, simpleFields: ["SESSION_ID": session])
         var multi = Multi()
         let path = cluster.currentStates(of: name)
-        for old in try await zk.getChildren(path) where old != session {
+        for old in try await zk.getChildren(path) {
             for resource in try await zk.getChildren(path / old) {
                 let last = try await cluster.load(path / old / resource)
                 for partition in (last?.mapFields ?? [:]).keys {
@@ -67,25 +78,20 @@ public struct Participant: Sendable {
     }
 
     /// Carries out each message, and deletes it in the transaction that tells the new state.
-    private func obey(startingWith states: Record, _ transition: @escaping TransitionHandler)
-        async throws
-    {
+    private func obey(
+        startingWith states: Record, _ grant: Grant, _ transition: @escaping TransitionHandler
+    ) async throws {
         var states = states
         try await TreeCache.withCache(zk, of: cluster.messages(of: name), extent: .children) {
             cache in
             do {
                 for try await update in cache.updates {
                     let messages = update.changes.compactMap(\.new)
-                    if messages.isEmpty { continue }
-                    var multi = Multi()
                     for message in messages {
+                        try grant.check()
                         try await apply(message, to: &states, transition)
-                        multi.delete(message.path)
                     }
-                    multi.setData(
-                        cluster.currentStates(of: name) / session / cluster.resource,
-                        try Codec.json.encode(states))
-                    try await zk.multi(multi)
+                    try await acknowledge(messages, with: states)
                 }
                 throw CancellationError()
             } catch {
@@ -93,6 +99,22 @@ public struct Participant: Sendable {
                 await Task { [states] in await takeOffline(states, transition) }.value
                 throw error
             }
+        }
+    }
+
+    private func acknowledge(_ messages: [CachedNode], with states: Record) async throws {
+        guard let first = messages.first else { return }
+        var multi = Multi()
+        for message in messages { multi.delete(message.path) }
+        multi.setData(
+            cluster.currentStates(of: name) / session / cluster.resource,
+            try Codec.json.encode(states))
+        var wasSent = false
+        try await zk.withRetries {
+            // The partition's next message has the same path.
+            if wasSent, try await zk.exists(first.path)?.czxid != first.stat.czxid { return }
+            wasSent = true
+            try await zk.multi(multi)
         }
     }
 

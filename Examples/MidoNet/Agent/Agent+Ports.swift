@@ -24,7 +24,7 @@ extension Agent {
     /// afterwards, the others send what is new.
     private func prepare(_ port: Port.ID, from saved: ExpiringState) async throws {
         let found = try await withThrowingTaskGroup(of: [String: [UInt8]].self) { group in
-            group.addTask { try await patiently { try await saved.values(in: port) } }
+            group.addTask { try await saved.values(in: port) }
             group.addTask {
                 // Better without them than without a port.
                 try await Task.sleep(for: .seconds(3))

@@ -23,7 +23,7 @@ extension Agent {
     func runBGP(_ zk: ZooKeeper, _ store: ObjectStore) async throws {
         let bound = store.updates(of: Host.self, host).map(\.ports)
         try await forEach(in: bound) { [host, root] id in
-            guard let port = try? await patiently({ try await store.get(Port.self, id) }),
+            guard let port = try? await store.get(Port.self, id),
                 let router = port.router
             else { return }
             try await BGPSpeaker(zk: zk, host: host, root: root, port: id, period: .seconds(1)).run

@@ -113,7 +113,9 @@ actor Agent {
         try await takeHost(zk, patience: settings.patience ?? zk.negotiatedTimeout * 2)
         let store = ObjectStore.topology(zk, root: root)
         self.store = store
-        try await patiently { try await store.register(host: host, tunnelAddress: tunnelAddress) }
+        try await zk.withRetries {
+            try await store.register(host: host, tunnelAddress: tunnelAddress)
+        }
         report("\(host) is there")
         let state = OwnedState(
             zk, at: root.store("state"), namespace: host, objects: store.root)

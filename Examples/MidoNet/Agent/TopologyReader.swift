@@ -69,7 +69,7 @@ struct TopologyReader: Sendable {
                 for try await _ in table.changes { await changed(tag, table) }
             }
         case .natBlocks(let router, let address):
-            try await persistently {
+            try await zk.withRetries(.includingLostLocks) {
                 try await PortLeaser.withLeaser(
                     zk, host: host, root: root, router: router, address: address
                 ) {

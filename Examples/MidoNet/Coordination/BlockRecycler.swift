@@ -11,8 +11,7 @@ struct BlockRecycler {
     /// Runs until the task is cancelled.
     func run() async throws {
         let gate = PeriodicGate(zk, at: root / "nat", every: period)
-        // What is left after a break has time until the next period.
-        try await patiently { try await gate.run { try await recycle() } }
+        try await gate.run { try await zk.withRetries { try await recycle() } }
     }
 
     private func recycle() async throws {

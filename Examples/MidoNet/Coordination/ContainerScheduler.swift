@@ -22,7 +22,7 @@ struct ContainerScheduler {
 
     /// Runs until the task is cancelled or the session over.
     func run() async throws {
-        try await persistently {
+        try await zk.withRetries(.includingLostLocks) {
             try await latch.run { grant in
                 var memory = Memory()
                 try await ClusterView.withView(zk, root: root) { view in

@@ -15,7 +15,7 @@ struct FloodingProxyPlacement {
 
     /// Runs until the task is cancelled or the session over.
     func run() async throws {
-        try await persistently {
+        try await zk.withRetries(.includingLostLocks) {
             try await latch.run { grant in
                 try await ClusterView.withView(zk, root: root) { view in
                     try await view.follow {

@@ -23,7 +23,7 @@ struct HealthMonitor {
     {
         let pools = ObjectStore.topology(zk, root: root).updates(ofAll: Pool.self)
         guard hasHostForEachPool else {
-            return try await persistently {
+            return try await zk.withRetries(.includingLostLocks) {
                 try await latch.run { _ in
                     try await forEach(in: pools) { try await watch($0, isWell) }
                 }
@@ -31,7 +31,9 @@ struct HealthMonitor {
         }
         try await forEach(in: pools) { pool in
             let latch = LeaderLatch(zk, at: latch.path / pool.id, id: host)
-            try await persistently { try await latch.run { _ in try await watch(pool, isWell) } }
+            try await zk.withRetries(.includingLostLocks) {
+                try await latch.run { _ in try await watch(pool, isWell) }
+            }
         }
     }
 

@@ -50,7 +50,7 @@ struct Importer {
 
     /// Works whenever it has the lead among all importers, until the task is cancelled or the session over.
     func run() async throws {
-        try await persistently {
+        try await zk.withRetries(.includingLostLocks) {
             try await LeaderLatch(zk, at: root / "leader-latch", id: node).run { _ in
                 try await work()
             }

@@ -19,7 +19,7 @@ struct VTEPController {
             let claim = ExclusiveClaim(
                 zk,
                 at: root.store("state") / ClusterView.namespace / "Vtep" / vtep.id / "vxgw_manager")
-            try await persistently {
+            try await zk.withRetries(.includingLostLocks) {
                 try await claim.run(node) { grant in try await control(vtep, grant) }
             }
         }

@@ -27,22 +27,11 @@ extension ZooKeeper {
             // All is read again behind the next connection.
             if error.code == .connectionLost { return false }
             if error.refusal == .noNode, error.failedOperation == 1, seen == nil {
-                try await patiently { try await makeParents(of: path) }
+                try await ensurePath(path.parent ?? .root, as: .container)
                 return try await replace(seen, with: text, at: path, while: grant)
             }
             guard [.noNode, .nodeExists, .badVersion].contains(error.refusal) else { throw error }
         }
         return true
-    }
-
-    private func makeParents(of path: Path) async throws {
-        guard let parent = path.parent, try await exists(parent) == nil else { return }
-        try await makeParents(of: parent)
-        do throws(ClientError) {
-            try await create(parent, mode: .container)
-        } catch {
-            // The server may have removed an idle one above it: then this is asked for again.
-            guard error.refusal == .nodeExists || error.refusal == .noNode else { throw error }
-        }
     }
 }

@@ -24,8 +24,10 @@ public struct Registration: Sendable {
         _ body: @escaping @Sendable (inout Registration) async throws -> Result
     ) async throws -> Result {
         try await zk.waitUntilConnected()
-        let managers = MemberGroup(zk, at: "/managers", parents: .persistent)
-        return try await managers.withMembership("\(zk.sessionID)", "\(address)") { _ in
+        // No other process can want this name, so the manager continues until its session ends.
+        return try await PersistentNode.withNode(
+            zk, at: "/managers/\(zk.sessionID)", Array("\(address)".utf8), parents: .persistent
+        ) { _ in
             var registration = Registration(zk)
             return try await body(&registration)
         }
@@ -56,8 +58,8 @@ public struct Registration: Sendable {
         var multi = Multi()
         let share: Path = "/services/\(service)/\(id)"
         if known.isEmpty {
-            for parent: Path in ["/services", "/services/\(service)", "/nf", "/nf/\(service)"] {
-                try await zk.createIfMissing(parent)
+            for parent: Path in ["/services/\(service)", "/nf/\(service)"] {
+                try await zk.ensurePath(parent)
             }
             multi.create(share, Array("\(count)".utf8), mode: .ephemeral)
         } else if count == 0 {

@@ -34,12 +34,4 @@ extension ZooKeeper {
         }
         return values
     }
-
-    /// Creates a persistent node. If it exists, that costs no write.
-    func createIfMissing(_ path: Path) async throws(ClientError) {
-        if try await exists(path) != nil { return }
-        do throws(ClientError) {
-            try await create(path)
-        } catch  where error.refusal == .nodeExists {}
-    }
 }

@@ -41,15 +41,3 @@ public struct Daemon: ParsableArguments, Sendable {
         }
     }
 }
-
-extension ZooKeeper {
-    /// Makes a node without data, and those above it, unless they are there.
-    public func makeFolder(_ path: Path) async throws(ClientError) {
-        if let parent = path.parent, parent != .root { try await makeFolder(parent) }
-        do throws(ClientError) {
-            try await create(path)
-        } catch {
-            guard error.refusal == .nodeExists else { throw error }
-        }
-    }
-}

@@ -34,7 +34,7 @@ extension GatewaySystem {
 
     /// - Returns: the calculation's name.
     func submit(_ calculation: Calculation) async throws -> String {
-        try await zk.makeFolder("/gateway/calculations")
+        try await zk.ensurePath("/gateway/calculations")
         return try await zk.create(
             "/gateway/calculations/c-", try Codec.json.encode(calculation),
             mode: .persistentSequential

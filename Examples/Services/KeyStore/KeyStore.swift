@@ -67,7 +67,7 @@ struct KeyOwner: Sendable {
         folder = keysPath / user
         acl = [.digest(.all, user: user, password: password)] + ACL.readableByAll
         try await zk.addAuth(scheme: "digest", "\(user):\(password)")
-        try await zk.makeFolder(keysPath)
+        try await zk.ensurePath(keysPath)
         do throws(ClientError) {
             try await zk.create(folder, acl: acl)
         } catch {

@@ -36,7 +36,7 @@ struct MetadataServer: Sendable {
     let lead = Newest<Grant?>(nil)
 
     static func run(_ zk: ZooKeeper, on address: NetworkAddress) async throws {
-        try await zk.makeFolder(files)
+        try await zk.ensurePath(files)
         try await TreeCache.withCache(zk, of: files, extent: .children) { copy in
             let server = MetadataServer(zk: zk, copy: copy)
             try await withAnswers(on: address, server.answer) { me in
@@ -82,7 +82,7 @@ struct MetadataServer: Sendable {
             try await zk.multi(multi)
             return "done"
         } catch {
-            return "not done: \(error)"
+            return error.outcome == .unknown ? "unknown: \(error)" : "not done: \(error)"
         }
     }
 }

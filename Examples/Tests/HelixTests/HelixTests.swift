@@ -147,6 +147,36 @@ struct HelixTests {
         }
     }
 
+    @Test func `a participant that is connected but no longer live takes its replicas offline`()
+        async throws
+    {
+        try await withCluster { server, cluster in
+            let states = Newest<[ReplicaState]>([])
+            let controller = Task { try await Controller(cluster: cluster, name: "c").run() }
+            defer { controller.cancel() }
+            try await ZooKeeper.withSession(server.connectString) { zk in
+                let own = Cluster(zk: zk, root: root, resource: "test-db")
+                let participant = Participant(cluster: own, name: instances[0])
+                let run = Task {
+                    try await participant.run { partition, _, new in
+                        if partition == "test-db_0" { states.withLock { $0.append(new) } }
+                    }
+                }
+                defer { run.cancel() }
+                try await eventually("it leads") {
+                    try await cluster.leader(of: "test-db_0") == instances[0]
+                }
+                try await cluster.zk.delete(cluster.liveInstances / instances[0])
+                await #expect(throws: SessionGuard.Loss.graceOver) { try await run.value }
+                #expect(states.withLock { $0 } == [.standby, .leader, .standby, .offline])
+                // The session cannot take part again.
+                await #expect(throws: SessionGuard.Loss.graceOver) {
+                    try await participant.run { _, _, _ in }
+                }
+            }
+        }
+    }
+
     @Test func `an old leader steps down before another leads`() {
         func steps(_ now: [String: String]) -> [String: String] {
             Controller.steps(replicas: ["a", "b"], now: now)

@@ -230,7 +230,7 @@ struct NeutronTests {
     }
 
     private func done(_ store: ObjectStore) async throws -> Int {
-        try await patiently { try await store.get(Importer.Progress.self, "neutron") }?.tasksDone
+        try await store.get(Importer.Progress.self, "neutron")?.tasksDone
             ?? 0
     }
 }

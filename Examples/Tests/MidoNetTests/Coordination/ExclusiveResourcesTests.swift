@@ -65,7 +65,11 @@ struct ExclusiveResourcesTests {
     /// Everything that a host or node does, in one session.
     private func run(_ zk: ZooKeeper, _ host: String, _ history: History) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await persistently { try await useBlock(zk, host, history) } }
+            group.addTask {
+                try await zk.withRetries(.includingLostLocks) {
+                    try await useBlock(zk, host, history)
+                }
+            }
             group.addTask {
                 try await VTEPController(zk: zk, node: host, root: Lab.root).run { _, grant in
                     try await Self.act(on: "switch", history, host, grant)
@@ -78,7 +82,7 @@ struct ExclusiveResourcesTests {
             ]
             for (thing, latch) in latches {
                 group.addTask {
-                    try await persistently {
+                    try await zk.withRetries(.includingLostLocks) {
                         try await latch.run { try await Self.act(on: thing, history, host, $0) }
                     }
                 }
