@@ -19,6 +19,8 @@ extension ServerCore {
         case .request, .revalidate:
             if learnerWindows.admits(message, over: link, committed: tree.lastProcessedZxid) {
                 take(message, over: link)
+            } else if case .revalidate(let session, _) = message {
+                sessions.touch(session, at: now)
             }
         default: break
         }
