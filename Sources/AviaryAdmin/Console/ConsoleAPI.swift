@@ -131,7 +131,7 @@ struct ConsoleAPI: Sendable {
         return .json(
             .object([
                 ("path", .string("\(path)")), ("count", .number(named.count)),
-                ("children", .array(page)),
+                ("start", .number(max(0, start))), ("children", .array(page)),
             ]))
     }
 

@@ -155,6 +155,7 @@ function help() {
     const keys = [
         ...Object.values(pages).map(({title, key}) => [`g ${key}`, title.toLowerCase()]),
         ['/', 'go to a path, or filter'], ['j k', 'down and up in the tree'],
+        ['Home End', 'the first and the last node'],
         ['l h', 'open and close a node'], ['e', 'edit the data'],
         ['a', 'add a child'], ['y', 'copy the path'], ['.', 'reload'],
         ['p', 'pause the activity'], ['?', 'this list'],

@@ -67,6 +67,25 @@ export function hexadecimal(data) {
     return lines.join('\n');
 }
 
+const maximumIndentation = 40;
+
+/** Valid JSON with one value on each line. Only white space changes: parsing would round numbers and merge keys. */
+function indented(json) {
+    let depth = 0;
+    const newLine = () => `\n${'  '.repeat(Math.min(depth, maximumIndentation))}`;
+    return json.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+        if (token[0] === '"') return token;
+        const mark = token.replace(/\s/g, '');
+        switch (mark) {
+        case '{': case '[': depth += 1; return mark + newLine();
+        case '}': case ']': depth -= 1; return newLine() + mark;
+        case ',': return mark + newLine();
+        case ':': return ': ';
+        default: return mark;
+        }
+    });
+}
+
 /** The ways to show some bytes, the most telling first. */
 export function forms(data) {
     const found = [];
@@ -74,7 +93,7 @@ export function forms(data) {
     if (plain !== null) {
         try {
             const value = JSON.parse(plain);
-            if (typeof value === 'object' && value) found.push(['JSON', JSON.stringify(value, null, 2)]);
+            if (typeof value === 'object' && value) found.push(['JSON', indented(plain)]);
         } catch {
             // It is other text.
         }

@@ -19,6 +19,8 @@ function words({scheme, id, permissions}) {
 const happened = {created: 'created', deleted: 'deleted', written: 'data set', secured: 'ACL set',
     ended: 'deleted with its session'};
 
+const headings = () => h('thead', {}, h('tr', {}, ['Time', 'Change', 'Session', 'Zxid'].map((name) => h('th', {}, name))));
+
 /** Reads what the logs know of a node once somebody asks for it. */
 function history(path) {
     const element = h('div', {class: 'history'});
@@ -29,7 +31,7 @@ function history(path) {
             const {changes, isWhole} = await ask('history', {path});
             const rest = isWhole ? '' : 'The logs are long; aviary log --path shows the rest.';
             if (changes.length === 0) return note(rest || 'The logs that are left have no change of this node.');
-            fill(element, h('div', {class: 'scroll'}, h('table', {}, h('tbody', {}, changes.map((change) =>
+            fill(element, h('div', {class: 'scroll'}, h('table', {}, headings(), h('tbody', {}, changes.map((change) =>
                 h('tr', {}, h('td', {}, moment(change.time)), h('td', {}, happened[change.kind]),
                     h('td', {}, change.session, change.address && h('span', {class: 'dim'}, ` ${change.address}`)),
                     h('td', {class: 'dim'}, change.zxid)))))),

@@ -44,18 +44,38 @@ export function tree(page, parameters, go) {
 
     // MARK: Reading
 
-    async function open(branch) {
-        if (branch.list) return;
+    function open(branch) {
+        if (branch.list) return pending.get(`${branch.path}\n0`);
         branch.list = [];
-        await fill(branch, 0);
+        return fill(branch, 0);
     }
 
-    const asked = new Set();
+    /** The pages that are being read. */
+    const pending = new Map();
 
-    async function fill(branch, start) {
+    /** Reads the page that has the child at this index. */
+    function fill(branch, index) {
+        const start = Math.floor(index / pageSize) * pageSize;
         const key = `${branch.path}\n${start}`;
-        if (asked.has(key)) return;
-        asked.add(key);
+        if (!pending.has(key)) pending.set(key, read(branch, start).finally(() => pending.delete(key)));
+        return pending.get(key);
+    }
+
+    /** The child with this name, from whichever page has it; undefined if there is none. */
+    async function child(branch, name) {
+        await open(branch);
+        const find = () => branch.list?.find((each) => each?.name === name);
+        if (find() || !(branch.list?.length > pageSize)) return find();
+        try {
+            const {start} = await ask('children', {path: branch.path, after: name, limit: 0});
+            await fill(branch, Math.max(0, start - 1));
+        } catch (error) {
+            branch.problem = error.message;
+        }
+        return find();
+    }
+
+    async function read(branch, start) {
         try {
             const answer = await ask('children', {path: branch.path, start, limit: pageSize});
             if (!branch.list) return;
@@ -71,8 +91,6 @@ export function tree(page, parameters, go) {
             branch.problem = null;
         } catch (error) {
             branch.problem = error.message;
-        } finally {
-            asked.delete(key);
         }
         arrange();
     }
@@ -118,7 +136,7 @@ export function tree(page, parameters, go) {
     function draw() {
         const [first, last] = onScreen();
         canvas.replaceChildren(...rows.slice(first, last).map((row, offset) => {
-            if (!row.branch) fill(row.parent, Math.floor(row.index / pageSize) * pageSize);
+            if (!row.branch) fill(row.parent, row.index);
             return element(row, first + offset);
         }));
     }
@@ -162,10 +180,8 @@ export function tree(page, parameters, go) {
         let branch = root;
         await open(root);
         for (const name of path.split('/').filter(Boolean)) {
-            const next = known.get(branch.at(name));
-            if (!next) break;
-            if (next.path !== path) await open(next);
-            branch = next;
+            branch = await child(branch, name);
+            if (!branch) break;
         }
         arrange();
         reveal();
@@ -183,9 +199,15 @@ export function tree(page, parameters, go) {
     }
 
     function step(by) {
-        const index = rows.findIndex((row) => row.branch?.path === selected);
-        const next = rows[Math.max(0, index + by)]?.branch;
-        if (next) choose(next);
+        chooseRow(Math.max(0, rows.findIndex((row) => row.branch?.path === selected) + by));
+    }
+
+    async function chooseRow(index) {
+        const row = rows[index];
+        if (!row) return;
+        if (!row.branch) await fill(row.parent, row.index);
+        const branch = row.branch ?? row.parent.list?.[row.index];
+        if (branch) choose(branch);
     }
 
     // MARK: What happens
@@ -250,6 +272,8 @@ export function tree(page, parameters, go) {
             case '/': input.focus(); input.select(); return true;
             case 'j': case 'ArrowDown': step(1); return true;
             case 'k': case 'ArrowUp': step(-1); return true;
+            case 'Home': chooseRow(0); return true;
+            case 'End': chooseRow(rows.length - 1); return true;
             case 'l': case 'ArrowRight': if (branch && !branch.list) toggle(branch); return true;
             case 'h': case 'ArrowLeft':
                 if (branch?.list) toggle(branch);

@@ -54,6 +54,29 @@ class Console(browser.Browser):
         self.open('watches')
         self.wait_for(f'{watcher.session[0]:#x}', 'td')
 
+    def test_json_is_shown_digit_for_digit(self):
+        client = self.start().client(timeout_milliseconds=KEPT_MILLISECONDS)
+        client.create('/ids', rb'{"id":144115359874547713, "2":[1.10,1e400,{ }],"2":"a, \"[b]\u0041"}')
+        self.open('tree', path='/ids')
+        self.wait_for('"id"', 'pre.data')
+        self.assertEqual(['{', '  "id": 144115359874547713,', '  "2": [', '    1.10,', '    1e400,', '    {}', '  ],',
+                          r'  "2": "a, \"[b]\u0041"', '}'], self.texts('pre.data')[0].split('\n'))
+
+    def test_a_link_into_a_large_parent_selects_the_node(self):
+        client = self.start().client(timeout_milliseconds=KEPT_MILLISECONDS)
+        paths = ('/zz', *(f'/zz/n{number:03}' for number in range(900)), '/zz/n599/leaf')
+        for path in paths:
+            client.send(rawclient.CREATE, rawclient.create_record(path, b''))
+        for _ in paths:
+            client.receive()
+        selected = '[aria-selected=true] .label'
+        self.open('tree', path='/zz/n599/leaf')
+        self.wait_for('leaf', selected)
+        for key, name in (('j', 'n600'), ('End', 'n899'), ('k', 'n898'), ('Home', '/')):
+            self.browser.execute_script(
+                "document.body.dispatchEvent(new KeyboardEvent('keydown', {key: arguments[0], bubbles: true}))", key)
+            self.wait_for(name, selected)
+
     def test_names_and_data_of_strangers_stay_text(self):
         client = self.start().client(timeout_milliseconds=KEPT_MILLISECONDS)
         client.authenticate('digest', f'{MARKUP[0]}:secret')
