@@ -30,6 +30,8 @@ package final class Job: Sendable {
     /// How long a suspended program has to restore the terminal.
     private static let suspensionGraceMicroseconds: UInt32 = 100_000
     private static let killIntervalMicroseconds: UInt32 = 10_000
+    /// Processes that outlive the command by less than this are not worth a message.
+    private static let lingeringDelay = DispatchTimeInterval.seconds(1)
 
     /// Children that this process had before its exec, such as the reader of `> >(tee log)`.
     private let outsiders = Set(ProcessTree.descendants())
@@ -74,10 +76,14 @@ package final class Job: Sendable {
 
     /// Runs the job until its last process has ended. Cancelling the task sends SIGTERM, and SIGKILL after `grace`.
     ///
-    /// - Parameter count: how many of this process's last arguments are the command.
+    /// - Parameters:
+    ///   - count: how many of this process's last arguments are the command.
+    ///   - lingering: called once with the processes that keep the job running after the command has
+    ///     ended, parents first.
     /// - Returns: the command's exit status, or 128 plus the signal that ended it.
     package func run(
-        lastArguments count: Int, allowsDaemons: Bool, under lease: Lease, grace: Duration
+        lastArguments count: Int, allowsDaemons: Bool, under lease: Lease, grace: Duration,
+        lingering: @escaping @Sendable ([String]) -> Void
     ) async throws -> Int32 {
         try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
@@ -85,7 +91,9 @@ package final class Job: Sendable {
                 // waits for the command.
                 Self.onOwnThread { [self] in
                     continuation.resume(
-                        with: Result { wait(for: try spawn(count, lease), allowsDaemons) })
+                        with: Result {
+                            wait(for: try spawn(count, lease), allowsDaemons, lingering)
+                        })
                 }
             }
         } onCancel: {
@@ -123,13 +131,19 @@ package final class Job: Sendable {
         }
     }
 
-    private func wait(for command: pid_t, _ allowsDaemons: Bool) -> Int32 {
+    private func wait(
+        for command: pid_t, _ allowsDaemons: Bool,
+        _ lingering: @escaping @Sendable ([String]) -> Void
+    ) -> Int32 {
         defer { running.withLock { $0 = nil } }
         var result: CInt?
         var status: CInt = 0
         while case let child = unsafe aviary_job_reap(&status), child > 0 {
             witness.withLock { $0.childEnded(child, isCommand: child == command) }
-            if child == command, result == nil { result = status }
+            if child == command, result == nil {
+                result = status
+                reportLater(to: lingering)
+            }
             if result == nil { continue }
             if allowsDaemons, !isAborted.load(ordering: .acquiring) { break }
             if !outsiders.isEmpty, ProcessTree.descendants(except: outsiders).isEmpty { break }
@@ -140,6 +154,20 @@ package final class Job: Sendable {
             exitStatus.withLock { $0 = result }
         }
         return result ?? Self.lostStatus
+    }
+
+    private func reportLater(to lingering: @escaping @Sendable ([String]) -> Void) {
+        DispatchQueue(label: "aviary.job").asyncAfter(deadline: .now() + Self.lingeringDelay) {
+            [self] in
+            let names = running.withLock { $0 == nil ? [] : processes }
+                .compactMap(ProcessTree.description)
+            if !names.isEmpty, !isAborted.load(ordering: .acquiring) { lingering(names) }
+        }
+    }
+
+    private var processes: [pid_t] {
+        let witness = witness.withLock { $0.process }
+        return ProcessTree.descendants(except: outsiders.union(witness.map { [$0] } ?? []))
     }
 
     /// Forwards a signal to every process of the job that has not already received it.
@@ -156,9 +184,7 @@ package final class Job: Sendable {
     private func send(_ signal: Signal) -> Bool {
         running.withLock { running in
             if running == nil { return false }
-            let others = outsiders.union(witness.withLock { $0.process }.map { [$0] } ?? [])
-            for process in ProcessTree.descendants(except: others)
-            where !signal.isGroupWide || getpgid(process) != getpgrp() {
+            for process in processes where !signal.isGroupWide || getpgid(process) != getpgrp() {
                 kill(process, signal.number)
             }
             return true

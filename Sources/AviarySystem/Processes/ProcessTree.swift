@@ -52,6 +52,11 @@ package enum ProcessTree {
         return Files.canonical(link)?.hasPrefix("\(directory)/") ?? false
     }
 
+    /// A process as a message names it, such as `4711 (sleep)`; nil if it has exited.
+    static func description(of process: pid_t) -> String? {
+        contents(of: "/proc/\(process)/comm").map { "\(process) (\($0.dropLast()))" }
+    }
+
     /// A bit mask with signal 1 in the lowest bit; nil if the process has exited.
     static func pendingSignals(of process: pid_t) -> UInt64? {
         let line = contents(of: "/proc/\(process)/status")?.split(separator: "\n").first {

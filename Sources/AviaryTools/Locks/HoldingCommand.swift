@@ -99,13 +99,20 @@ struct HoldingRun: Sendable {
                     lastArguments: command.words.count, allowsDaemons: command.allowDaemons,
                     under: Job.Lease(token: "\(grant.token)", node: "\(grant.node)") {
                         try grant.check()
-                    }, grace: zk.negotiatedTimeout / 8)
+                    }, grace: zk.negotiatedTimeout / 8, lingering: report(lingering:))
             }
         } onCancel: {
             // Closing the session also removes its node from the wait queue, and does not wait for
             // a server that is unreachable.
             if job.preventStart() { Task { await zk.close() } }
         }
+    }
+
+    private func report(lingering processes: [String]) {
+        let others = processes.count > 1 ? " and \(processes.count - 1) more" : ""
+        writeToStandardError(
+            "aviary: the command has ended; holding \(path.shown) while waiting for process "
+                + "\(processes[0])\(others), which it started. --allow-daemons does not wait\n")
     }
 
     /// The ACL of the path or of its nearest ancestor, so that a lock below a closed node is closed too.

@@ -36,8 +36,8 @@ class Jobs(locks.LockCase):
             (self.folder / name).unlink(missing_ok=True)
         (self.folder / "worker").write_text(WORKER)
         command = ["env", "--default-signal", *prefix, *self.lock(*options), "sh", "-c", f"ulimit -c 0; {script}"]
-        popen = {"process_group": 0, "stdin": subprocess.DEVNULL, **popen}
-        wrapper = subprocess.Popen(command, cwd=self.folder, stderr=subprocess.DEVNULL, **popen)
+        popen = {"process_group": 0, "stdin": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, **popen}
+        wrapper = subprocess.Popen(command, cwd=self.folder, **popen)
         self.addCleanup(self.end, wrapper)
         return wrapper, wait_until(lambda: self.tokens("pid"), 60, "that the worker runs")[0]
 
@@ -103,6 +103,11 @@ class Jobs(locks.LockCase):
     def test_background_work_and_daemons_keep_the_lock(self):
         for script, status in (("sh worker & exit 3", 3), ("setsid -f sh worker", 0), ("sh worker & kill -9 $$", 137)):
             self.assert_held_until_it_ends(*self.start(script), status, is_signalled=False)
+
+    def test_the_process_that_outlives_the_command_is_named(self):
+        wrapper, worker = self.start("setsid -f sh worker", stderr=subprocess.PIPE)
+        self.assertIn(f"waiting for process {worker} (sh)", wrapper.stderr.readline().decode())
+        self.assert_held_until_it_ends(wrapper, worker, 0, is_signalled=False)
 
     def test_daemons_can_be_allowed(self):
         wrapper, worker = self.start("setsid -f sh worker", "--allow-daemons")
