@@ -20,6 +20,10 @@ package struct ChildCounters: Sendable {
     private static let maximumSteps: Int64 = 10_000_000
     /// The size limit of one request, well below the servers' default limit of 1 MB.
     private static let requestByteCount = 64 << 10
+    /// The size limit for few steps, and for servers with a very low `jute.maxbuffer`.
+    private static let smallRequestByteCount = 1 << 10
+    /// Up to this many steps, larger requests save no time worth the question to the server.
+    private static let fewSteps: Int64 = 1000
     /// The maximum number of requests in flight.
     private static let window = 16
 
@@ -42,7 +46,8 @@ package struct ChildCounters: Sendable {
 
     /// The work that remains to be done.
     package struct Plan: Sendable {
-        fileprivate var advances: [(parent: Path, steps: Int)] = []
+        fileprivate(set) var advances: [(parent: Path, steps: Int)] = []
+        fileprivate var requestByteCount = ChildCounters.smallRequestByteCount
         /// One line for each parent whose counter is advanced, or is too far behind.
         package fileprivate(set) var notes: [String] = []
 
@@ -53,7 +58,9 @@ package struct ChildCounters: Sendable {
             var left = advances.reduce(0) { $0 + $1.steps }
             for (parent, steps) in advances {
                 do throws(ClientError) {
-                    try await ChildCounters.advance(parent, by: steps, zk) { count in
+                    try await ChildCounters.advance(
+                        parent, by: steps, requestByteCount: requestByteCount, zk
+                    ) { count in
                         left -= count
                         progress.show("advancing sequence counters: \(left) steps left")
                     }
@@ -101,14 +108,30 @@ package struct ChildCounters: Sendable {
                 }
             }
         }
+        if Self.maximumSteps - budget > Self.fewSteps,
+            try await zk.acceptsRequest(byteCount: Self.requestByteCount)
+        {
+            plan.requestByteCount = Self.requestByteCount
+        }
         return plan
     }
 
+    /// The shortest unused name, since each step logs the path twice. No reader ever sees the node.
+    private static func temporaryChild(of parent: Path, _ zk: ZooKeeper) async throws(ClientError)
+        -> Path
+    {
+        var name = "~"
+        while try await zk.submit(.exists(parent / name)).value != nil { name += "~" }
+        return parent / name
+    }
+
     private static func advance(
-        _ parent: Path, by steps: Int, _ zk: ZooKeeper, submitted: (Int) -> Void
+        _ parent: Path, by steps: Int, requestByteCount: Int, _ zk: ZooKeeper,
+        submitted: (Int) -> Void
     ) async throws(ClientError) {
-        let child = parent / "import-counts-on"
-        let perRequest = max(1, Self.requestByteCount / (2 * child.bytes.count + 100))
+        let child = try await temporaryChild(of: parent, zk)
+        let pathByteCount = child.bytes.count + (zk.chroot?.bytes.count ?? 0)
+        let perRequest = max(1, requestByteCount / (2 * pathByteCount + 100))
         var left = steps
         var pending: ArraySlice<Pending<MultiResults>> = []
         while left > 0 {
@@ -116,7 +139,7 @@ package struct ChildCounters: Sendable {
             left -= count
             var multi = Multi()
             for _ in 0..<count {
-                multi.create(child, nil)
+                multi.create(child, nil, acl: ACL.openToAll)
                 multi.delete(child)
             }
             pending.append(zk.submit(.multi(multi)))

@@ -4,6 +4,7 @@ import AviarySystem
 @ShellActor
 final class HistoryFile {
     private static let limit = 1000
+    private static let maximumByteCount = 1 << 30
 
     private(set) var lines: [String] = []
     private let file: String?
@@ -12,7 +13,7 @@ final class HistoryFile {
     init(_ file: String?) {
         self.file = file
         // A corrupt or unreadable file must not keep the shell from starting.
-        if let file, let bytes = try? WholeFile.read(file) {
+        if let file, let bytes = try? Files.read(file, limit: Self.maximumByteCount) {
             lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
                 .suffix(Self.limit).map(String.init)
         }

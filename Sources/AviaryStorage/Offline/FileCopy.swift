@@ -55,12 +55,19 @@ enum FileCopy {
     static func copyEpochs<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
         from source: borrowing Source, to target: inout Target
     ) throws(StorageError) -> [String] {
-        var copied: [String] = []
-        for name in EpochFiles.names + [HistoryFile.name, LineageFile.name, RecoveringFile.name] {
-            guard let entry = try source.list().first(where: { $0.name == name }) else { continue }
-            try copy(name, byteCount: entry.size, from: source, to: &target)
-            copied.append(name)
+        let entries = try epochEntries(in: source)
+        for entry in entries {
+            try copy(entry.name, byteCount: entry.size, from: source, to: &target)
         }
-        return copied
+        return entries.map(\.name)
+    }
+
+    /// The files that `copyEpochs` copies.
+    static func epochEntries<Source: FileSystem & ~Copyable>(
+        in source: borrowing Source
+    ) throws(StorageError) -> [FileEntry] {
+        let entries = try source.list()
+        return (EpochFiles.names + [HistoryFile.name, LineageFile.name, RecoveringFile.name])
+            .compactMap { name in entries.first { $0.name == name } }
     }
 }

@@ -108,6 +108,14 @@ package struct Restoration: Sendable {
         return EpochFiles.names
     }
 
+    /// The names that `write` would return.
+    package static func epochFiles<Source: FileSystem & ~Copyable>(
+        epoch: Int64?, epochsFrom source: borrowing Source
+    ) throws(StorageError) -> [String] {
+        if epoch != nil { return EpochFiles.names }
+        return try FileCopy.epochEntries(in: source).map(\.name)
+    }
+
     private mutating func dropEphemerals(of tree: inout DataTree) {
         droppedSessions = tree.sessions.count
         droppedEphemerals = tree.ephemeralCount

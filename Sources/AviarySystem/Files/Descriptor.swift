@@ -34,6 +34,14 @@ package struct Descriptor: Sendable {
             rawValue: try Errno.check { unsafe Glibc.open(path, flags | O_CLOEXEC, permissions) })
     }
 
+    /// Opens a file without a name for reading and writing, in `TMPDIR` or `/tmp`.
+    package static func temporary() throws(Errno) -> Descriptor {
+        var name = Array("\(Environment["TMPDIR"] ?? "/tmp")/aviary-XXXXXX".utf8CString)
+        let file = Descriptor(rawValue: try Errno.check { unsafe mkstemp(&name) })
+        unsafe unlink(name)
+        return file
+    }
+
     package var isTerminal: Bool { isatty(rawValue) == 1 }
 
     /// Whether a read would return within this time.
@@ -74,6 +82,9 @@ package struct Descriptor: Sendable {
             rest = rest.dropFirst(count)
         }
     }
+
+    /// - Throws: for a pipe or a terminal.
+    package func rewind() throws(Errno) { try Errno.check { lseek(rawValue, 0, SEEK_SET) } }
 
     package func truncate(to size: Int) throws(Errno) {
         try Errno.check { ftruncate(rawValue, off_t(size)) }

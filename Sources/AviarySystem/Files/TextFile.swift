@@ -1,3 +1,5 @@
+import Glibc
+
 /// Why a file cannot be used. The reason continues a sentence that starts with the file's name.
 package struct TextFileError: Error {
     package var reason: String
@@ -13,6 +15,16 @@ extension ArraySlice<UInt8> {
     package var withoutByteOrderMark: Self {
         let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
         return starts(with: mark) ? dropFirst(mark.count) : self
+    }
+
+    /// The index of the first line feed. Unlike `firstIndex(of:)`, this is fast for callers that are
+    /// compiled without optimization.
+    package var firstNewline: Int? {
+        unsafe withUnsafeBytes { bytes in
+            guard let base = bytes.baseAddress, let found = unsafe memchr(base, 0x0A, bytes.count)
+            else { return nil }
+            return unsafe startIndex + base.distance(to: UnsafeRawPointer(found))
+        }
     }
 }
 

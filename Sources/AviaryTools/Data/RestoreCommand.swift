@@ -51,7 +51,7 @@ package struct RestoreCommand: ParsableCommand {
     var backup: String
 
     @Argument(
-        help: "The dataDir to fill, absent or empty but for myid; or the zoo.cfg that names it.",
+        help: "A new directory, a dataDir without data, or the zoo.cfg that names one.",
         completion: .file())
     var newDir: String
 
@@ -86,10 +86,8 @@ package struct RestoreCommand: ParsableCommand {
     @Flag(help: "Print one JSON object.")
     var json = false
 
-    /// The entries that a dataDir may have and still count as empty.
-    private static let allowedNames = [
-        "myid", FormerMembers.name, "initialize", "lost+found", Recovery.versionDirectory,
-    ]
+    /// The entries that any directory may have and still count as empty.
+    private static let allowedNames = [FormerMembers.name, "initialize", "lost+found"]
 
     func validate() throws {
         if forgetMembers && keepZxid {
@@ -140,7 +138,7 @@ package struct RestoreCommand: ParsableCommand {
             let members = try members(of: server, source, files, logged: tree.loggedMembers)
             let epochs =
                 dryRun
-                ? []
+                ? try Restoration.epochFiles(epoch: epoch, epochsFrom: files)
                 : try target.write(
                     tree, epoch: epoch, epochsFrom: files, makeRoom: members.carryOut)
             progress.finish()
@@ -172,8 +170,15 @@ package struct RestoreCommand: ParsableCommand {
     /// Logs that are left in a dataLogDir would not belong to the restored state.
     private func emptyTarget() throws(StorageError) -> ServerDirectories {
         let target = try ServerDirectories(newDir, logDir: nil)
-        let allowed = Self.allowedNames + SetAside.names(in: target.dataDir)
         let inner = Recovery.versionDirectory
+        // A server's dataDir has other files beside the data, such as its record of revocations.
+        let names = Files.names(in: target.dataDir) ?? []
+        let isDataDir =
+            target.configuration != nil || names.contains("myid") || names.contains(inner)
+        let allowed =
+            isDataDir
+            ? names.filter { !$0.hasPrefix("log.") && !$0.hasPrefix("snapshot.") }
+            : Self.allowedNames + SetAside.names(in: target.dataDir)
         if let found = NewDirectory.whatIsIn(target.dataDir, besides: allowed)
             ?? NewDirectory.whatIsIn("\(target.dataDir)/\(inner)")
             ?? NewDirectory.whatIsIn("\(target.logDir)/\(inner)")

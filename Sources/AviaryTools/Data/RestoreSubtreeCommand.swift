@@ -18,7 +18,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
             The change is not atomic: after an interruption, run the same command again.
 
             It prints a line for each node: + created, ~ overwritten, ! differs and was kept. \
-            --dry-run prints the same lines and changes nothing. With --json there is one object per \
+            --dry-run makes the same checks, prints the same lines and changes nothing. With --json there is one object per \
             line: path, action (create, overwrite, keep).
 
             Examples:
@@ -82,6 +82,11 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
             try await servers.withSession { zk in try await run(restore, zk) }
         } catch let error as ExitCode {
             throw error
+        } catch let refusal as WriteRehearsal.Refusal {
+            let advice =
+                refusal.cause?.refusal == .noAuth
+                ? "; run the command again as the superuser, with --client-dir or --auth" : ""
+            throw ToolExit.unusable("\(refusal.problem); nothing was restored\(advice)")
         } catch let error as ClientError
             where [.noAuth, .sessionClosedRequireAuth].contains(error.refusal)
             || error.code == .authenticationFailed
@@ -115,6 +120,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         if let problem = try await restore.obstacle(in: zk) { throw ToolExit.unusable(problem) }
         let changes = try await restore.plan(zk)
         let counters = skipCounters ? nil : try await restore.planCounters(after: changes, zk)
+        try await restore.rehearse(changes, counters, zk)
         for note in counters?.notes ?? [] { writeToStandardError("aviary: \(note)\n") }
         if !dryRun {
             try await restore.apply(changes, counters, zk)

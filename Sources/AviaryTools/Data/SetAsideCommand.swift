@@ -66,7 +66,7 @@ struct SetAsideCommand: ParsableCommand {
             return
         }
         if aside.moves.isEmpty {
-            output.line("\(dataDir) holds no data: a server begins with nothing there")
+            output.line("\(dataDir) holds no data: a server would start empty there")
             return
         }
         output.line(

@@ -13,13 +13,11 @@ struct SubtreeRestore: Sendable {
         let acl: [ACL]
         let stat: StatPersisted
 
-        fileprivate var creation: Request<CreatedNode> {
-            if let ttl = stat.owner.ttlMilliseconds {
-                return .create(
-                    path, data, acl: acl, mode: .persistentWithTTL, ttl: .milliseconds(ttl))
-            }
-            return .create(
-                path, data, acl: acl, mode: stat.owner.isContainer ? .container : .persistent)
+        fileprivate var attributes: WriteRehearsal.Attributes {
+            let ttl = stat.owner.ttlMilliseconds.map { Duration.milliseconds($0) }
+            let mode: CreateMode =
+                ttl != nil ? .persistentWithTTL : stat.owner.isContainer ? .container : .persistent
+            return .init(acl: acl, mode: mode, ttl: ttl)
         }
     }
 
@@ -124,6 +122,22 @@ struct SubtreeRestore: Sendable {
             afterCreating: changes.filter { $0.action == .create }.map(\.node.path), zk)
     }
 
+    /// - Throws: `WriteRehearsal.Refusal` if the servers would refuse one of the changes.
+    func rehearse(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper)
+        async throws
+    {
+        var rehearsal = WriteRehearsal()
+        for change in changes {
+            let (node, byteCount) = (change.node, change.node.data?.count ?? 0)
+            switch change.action {
+            case .create: rehearsal.create(node.path, node.attributes, dataByteCount: byteCount)
+            case .overwrite: rehearsal.overwrite(node.path, acl: node.acl, dataByteCount: byteCount)
+            case .keep: break
+            }
+        }
+        try await rehearsal.run(counters: counters, zk)
+    }
+
     /// Applies the changes. If a client has changed a node since the plan was made, this fails
     /// instead of overwriting the node.
     func apply(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper) async throws {
@@ -133,7 +147,7 @@ struct SubtreeRestore: Sendable {
             for change in batch where change.action != .keep {
                 let node = change.node
                 guard let live = change.live else {
-                    creations.append(zk.submit(node.creation))
+                    creations.append(zk.submit(node.attributes.creation(of: node.path, node.data)))
                     continue
                 }
                 updates.append(zk.submit(.setData(node.path, node.data, version: live.version)))

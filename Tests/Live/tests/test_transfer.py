@@ -1,17 +1,21 @@
 """Queues, locks and elections that the shell exports and imports go on where they stood."""
 import json
+import os
 import random
 import re
 import subprocess
+import time
 
 import harness
 from harness import rawclient
-from harness.marks import needs_kazoo
+from harness.marks import needs_kazoo, only_in_full
 
 if harness.optional('kazoo'):
     from kazoo.client import KazooClient
 
 SEQUENTIAL = rawclient.SEQUENCE
+LARGEST_REQUEST = 0xfffff
+STREAMED_MEGABYTES = 300
 SHELL = [harness.command_line(harness.DEFAULT, '{cfg}')[0], 'shell', '--quiet', '-server']
 
 
@@ -153,8 +157,64 @@ class Counts(TransferCase):
                  {'path': '/a', 'kind': 'persistent', 'data': None, 'acl': acl}]
         self.file.write_text(''.join(json.dumps(line) + '\n' for line in lines))
         run = self.shell('import', self.path, self.file, code=1)
-        self.assertIn(self.path, run.stderr)
-        self.assertIn('were imported', run.stderr)
+        self.assertIn(f'cannot advance the sequence counter of {self.path}:', run.stderr)
+        self.shell('stat', self.path, code=1)
+        self.shell('import', '--skip-counters', self.path, self.file)
+
+    def test_a_node_with_the_name_of_the_temporary_one_stays(self):
+        self.file.write_text('{"path":"/","createdChildren":7}\n{"path":"/~","data":"mine"}\n')
+        self.shell('import', self.path, self.file)
+        self.assertEqual(('mine\n', 7), (self.shell('get', f'{self.path}/~').stdout, self.add(self.path)))
+
+
+class Sizes(TransferCase):
+
+    def test_the_largest_request_is_imported_and_a_byte_more_changes_nothing(self):
+        empty = len(self.client.encode(rawclient.CREATE, rawclient.create_record(f'{self.path}/b', b''))) - 4
+        for excess in (1, 0):
+            lines = ({'path': '/'}, {'path': '/b', 'data': 'x' * (LARGEST_REQUEST - empty + excess)})
+            self.file.write_text(''.join(json.dumps(line) + '\n' for line in lines))
+            for options in (['--dry-run'], []):
+                run = self.shell('import', *options, self.path, self.file, code=excess)
+                self.assertEqual(bool(excess), f'line 2: {self.path}/b needs a request' in run.stderr)
+            self.shell('stat', self.path, code=excess)
+
+    def test_a_pipe_is_imported(self):
+        subprocess.run([*SHELL, self.server.hosts, 'import', self.path, '/dev/stdin'], check=True, timeout=100,
+                       input=b'{"path":"/","data":"piped"}', capture_output=True)
+        self.assertEqual('piped\n', self.shell('get', self.path).stdout)
+
+    @only_in_full
+    def test_a_pipe_is_imported_without_keeping_its_values_in_memory(self):
+        with subprocess.Popen([*SHELL, self.server.hosts, 'import', self.path, '/dev/stdin'],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+            for path in ('/', *(f'/{number}' for number in range(STREAMED_MEGABYTES))):
+                shell.stdin.write(json.dumps({'format': 2, 'path': path, 'data': 'x' * 1_000_000}).encode() + b'\n')
+            shell.stdin.close()
+            self.assertIn(b'Created %d nodes' % (STREAMED_MEGABYTES + 1), shell.stdout.read())
+            self.assertLess(os.wait4(shell.pid, 0)[2].ru_maxrss, STREAMED_MEGABYTES * 1000)
+
+    @only_in_full
+    def test_the_session_outlives_a_slow_file(self):
+        command = [*SHELL, self.server.hosts, '--session-timeout', '4s', 'import', self.path, '/dev/stdin']
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+            time.sleep(7)
+            self.assertIn(b'Created 1 node', shell.communicate(b'{"path":"/"}')[0])
+
+    def test_a_file_without_line_ends_is_refused_early(self):
+        with self.file.open('wb') as file:
+            file.write(b'{"path":')
+            file.truncate(4 << 30)
+        self.assertIn('line 1: this is longer than', self.shell('import', self.path, self.file, code=1).stderr)
+
+
+class LowLimit(TransferCase):
+    settings = ('jute.maxbuffer=4000',)
+
+    def test_a_counter_is_advanced_in_requests_that_the_server_accepts(self):
+        self.file.write_text('{"path":"/","createdChildren":1500}\n')
+        self.shell('import', self.path, self.file)
+        self.assertEqual(1500, self.add(self.path))
 
 
 @needs_kazoo

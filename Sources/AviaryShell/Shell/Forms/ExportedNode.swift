@@ -29,8 +29,8 @@ struct ExportedNode {
         }
     }
 
-    func creation(at target: Path) -> Request<CreatedNode> {
-        .create(target, data, acl: acl, mode: mode, ttl: ttl.map { .milliseconds($0) })
+    var attributes: WriteRehearsal.Attributes {
+        .init(acl: acl, mode: mode, ttl: ttl.map { .milliseconds($0) })
     }
 
     func target(below top: Path) -> String {
@@ -65,9 +65,9 @@ struct ExportedNode {
 
     // MARK: From JSON
 
-    /// Whether version 0.1 may have written the file.
-    static func isOld(_ file: ArraySlice<UInt8>) -> Bool {
-        !file.contains(Array("\"format\":".utf8))
+    /// Whether version 0.1 may have written the line.
+    static func isOld(_ line: ArraySlice<UInt8>) -> Bool {
+        !line.contains(Array("\"format\":".utf8))
     }
 
     /// - Parameter isOld: whether the line's file may be from version 0.1.

@@ -1,0 +1,259 @@
+import AviaryClient
+import AviaryCommandLine
+import AviaryText
+
+/// An import whose whole file has been checked, against the live tree and by the servers.
+///
+/// It keeps the paths in memory, but no values: those are read again when they are written.
+struct ImportPlan {
+    struct Options: Sendable {
+        let overwrites: Bool
+        let skipsCounters: Bool
+        let isDryRun: Bool
+    }
+
+    private struct Entry: Sendable {
+        let target: Path
+        let lineNumber: Int
+        /// Shows whether the line is still the one that was checked.
+        let lineHash: Int
+        let attributes: WriteRehearsal.Attributes
+        let dataByteCount: Int
+    }
+
+    /// The limits on requests in flight.
+    private static let maximumPendingRequests = 256
+    private static let maximumPendingByteCount = 8 << 20
+
+    private let file: ExportFile
+    private let client: ZooKeeper
+    /// Whether the file may be from version 0.1.
+    private var isOld = true
+    private var entries: [Entry] = []
+    private var existing: Set<Path> = []
+    private var counters: ChildCounters.Plan?
+    private var notes: [String] = []
+
+    typealias Counts = (created: Int, replaced: Int)
+
+    /// Checks a file, and imports it. This leaves the shell's thread, which must go on sending the
+    /// pings that keep the session alive.
+    static func run(
+        file: String, below top: Path, _ client: ZooKeeper, _ options: Options,
+        note: @ShellActor @Sendable (String) -> Void
+    ) async throws(ShellError) -> Counts {
+        try await withTaskExecutorPreference(globalConcurrentExecutor) {
+            () async throws(ShellError) -> Counts in
+            try await checkAndImport(file, below: top, client, options, note: note)
+        }
+    }
+
+    @concurrent
+    private static func checkAndImport(
+        _ file: String, below top: Path, _ client: ZooKeeper, _ options: Options,
+        note: @ShellActor @Sendable (String) -> Void
+    ) async throws(ShellError) -> Counts {
+        let plan = try await ImportPlan(try ExportFile(file), below: top, client, options)
+        for text in plan.notes { await note(text) }
+        if !options.isDryRun { try await plan.carryOut() }
+        let replaced = plan.entries.count { plan.existing.contains($0.target) }
+        return (plan.entries.count - replaced, replaced)
+    }
+
+    private init(_ file: ExportFile, below top: Path, _ client: ZooKeeper, _ options: Options)
+        async throws(ShellError)
+    {
+        self.file = file
+        self.client = client
+        let wanted = try read(below: top)
+        let found = try await findExisting(among: entries.map(\.target))
+        if !options.overwrites, let first = found.first(where: { $0 != .root }) {
+            throw ShellError(
+                "\(first) exists already; nothing was imported. Take another path, or --overwrite")
+        }
+        existing = Set(found)
+        try await checkParents()
+        do {
+            let created = entries.map(\.target).filter { [existing] in !existing.contains($0) }
+            if !options.skipsCounters {
+                counters = try await wanted.plan(afterCreating: created, client)
+            }
+            try await rehearsal.run(counters: counters, client)
+        } catch {
+            throw failure(error)
+        }
+        notes += counters?.notes ?? []
+    }
+
+    // MARK: Checking
+
+    /// Parses every line.
+    ///
+    /// - Returns: the counters that the nodes need.
+    private mutating func read(below top: Path) throws(ShellError) -> ChildCounters {
+        try file.rewind()
+        while isOld, let line = try file.next() { isOld = ExportedNode.isOld(line.bytes) }
+        try file.rewind()
+        var counters = ChildCounters()
+        var shared: Set<WriteRehearsal.Attributes> = []
+        var doubtful: String?
+        while let line = try file.next() {
+            do throws(ShellError) {
+                let node = try ExportedNode(line.bytes, isOld: isOld)
+                let target = try ShellPath.checked(node.target(below: top))
+                if node.isDoubtful, doubtful == nil { doubtful = node.path }
+                counters.add(
+                    target, createdChildren: node.createdChildren,
+                    isContainer: node.kind == .container)
+                entries.append(
+                    Entry(
+                        target: target, lineNumber: line.number, lineHash: line.hash,
+                        attributes: shared.insert(node.attributes).memberAfterInsert,
+                        dataByteCount: node.data?.count ?? 0))
+            } catch {
+                throw file.error(at: line.number, error.message)
+            }
+        }
+        if entries.isEmpty { throw ShellError("\(file.name) has no nodes in it") }
+        if let doubtful {
+            notes.append(
+                "\(file.name) is read as an export of version 0.1, with base64 in \"data\", as for "
+                    + "\(doubtful); if that is text, add \"format\":2 to its line")
+        }
+        return counters
+    }
+
+    private func findExisting(among paths: [Path]) async throws(ShellError) -> [Path] {
+        var found: [Path] = []
+        for start in stride(from: 0, to: paths.count, by: Self.maximumPendingRequests) {
+            let batch = paths[start...].prefix(Self.maximumPendingRequests)
+            for (path, stat) in batch.map({ ($0, client.submit(.exists($0))) }) {
+                do throws(ClientError) {
+                    if try await stat.value != nil { found.append(path) }
+                } catch {
+                    throw ShellError(error)
+                }
+            }
+        }
+        return found
+    }
+
+    /// Each new node must be listed once, and after its parent unless the parent already exists.
+    private func checkParents() async throws(ShellError) {
+        var known = existing
+        for entry in entries where !existing.contains(entry.target) {
+            let target = entry.target
+            if let parent = target.parent, known.insert(parent).inserted,
+                try await findExisting(among: [parent]).isEmpty
+            {
+                throw refusal(
+                    at: entry,
+                    "\(parent.shown) does not exist, and the file does not create it before \(target.shown)"
+                )
+            }
+            guard known.insert(target).inserted else {
+                throw refusal(at: entry, "\(target.shown) is in the file twice")
+            }
+        }
+    }
+
+    private var rehearsal: WriteRehearsal {
+        var rehearsal = WriteRehearsal()
+        for entry in entries {
+            let (target, byteCount) = (entry.target, entry.dataByteCount)
+            if existing.contains(target) {
+                let acl = target == .root ? nil : entry.attributes.acl
+                rehearsal.overwrite(target, acl: acl, dataByteCount: byteCount)
+            } else {
+                rehearsal.create(target, entry.attributes, dataByteCount: byteCount)
+            }
+        }
+        return rehearsal
+    }
+
+    private func refusal(at entry: Entry?, _ problem: String) -> ShellError {
+        let text = "\(problem); nothing was imported"
+        return entry.map { file.error(at: $0.lineNumber, text) } ?? ShellError(text)
+    }
+
+    private func failure(_ error: any Error) -> ShellError {
+        guard let found = error as? WriteRehearsal.Refusal else {
+            return (error as? ClientError).map(ShellError.init) ?? ShellError("\(error)")
+        }
+        return refusal(at: entries.first { $0.target == found.path }, found.problem)
+    }
+
+    // MARK: Writing
+
+    private func carryOut() async throws(ShellError) {
+        let progress = Progress()
+        defer { progress.finish() }
+        var pending: ArraySlice<(byteCount: Int, write: Write)> = []
+        var pendingByteCount = 0
+        try file.rewind()
+        for (index, entry) in entries.enumerated() {
+            guard let line = try file.next(), line.hash == entry.lineHash else {
+                throw file.error(
+                    at: entry.lineNumber,
+                    "the file has changed during the import, which stopped before this line")
+            }
+            // Requests execute in order, so each parent exists before its children.
+            let data = try ExportedNode(line.bytes, isOld: isOld).data
+            pending.append((entry.dataByteCount, submit(entry, data)))
+            pendingByteCount += entry.dataByteCount
+            while pending.count >= Self.maximumPendingRequests
+                || pendingByteCount > Self.maximumPendingByteCount, let oldest = pending.popFirst()
+            {
+                try await oldest.write.finish()
+                pendingByteCount -= oldest.byteCount
+            }
+            progress.show("importing: \(Words.count(entries.count - index, "node")) left")
+        }
+        for (_, write) in pending { try await write.finish() }
+        progress.finish()
+        try await advanceCounters()
+    }
+
+    private enum Write {
+        case creation(Pending<CreatedNode>)
+        case replacement(data: Pending<Stat>, acl: Pending<Stat>?)
+
+        func finish() async throws(ShellError) {
+            do throws(ClientError) {
+                switch self {
+                case .creation(let creation): _ = try await creation.value
+                case .replacement(let data, let acl):
+                    _ = try await data.value
+                    _ = try await acl?.value
+                }
+            } catch {
+                throw ShellError(error)
+            }
+        }
+    }
+
+    private func submit(_ entry: Entry, _ data: [UInt8]?) -> Write {
+        let target = entry.target
+        guard existing.contains(target) else {
+            return .creation(client.submit(entry.attributes.creation(of: target, data)))
+        }
+        return .replacement(
+            data: client.submit(.setData(target, data)),
+            acl: target == .root ? nil : client.submit(.setACL(target, entry.attributes.acl)))
+    }
+
+    private func advanceCounters() async throws(ShellError) {
+        do throws(ChildCounters.Failure) {
+            try await counters?.apply(client)
+        } catch {
+            throw ShellError(
+                "The nodes were imported, but new sequential ones below \(error.parent.shown) may "
+                    + "fail: \(error.steps) nodes have to be created and deleted there first, and "
+                    + "that is refused (\(ShellError(error.cause).message))")
+        }
+    }
+}
+
+extension ExportFile.Line {
+    fileprivate var hash: Int { String(decoding: bytes, as: UTF8.self).hashValue }
+}
