@@ -167,7 +167,9 @@ package struct ServerCore: ~Copyable, Sendable {
             snapshotPolicy.ended()
         case .storageStalled: sessions.pause()
         case .storageResumed: sessions.resume(at: now)
-        case .quorum(let event): drive(event)
+        case .quorum(let event):
+            expectHandOver(before: event)
+            drive(event)
         case .deadlinePassed:
             closeSessionless()
             sweepAbandonedWatches()

@@ -51,8 +51,9 @@ extension QuorumPeer {
         /// The log has been read, up to the zxid the peer was made with.
         case started
         case deadlinePassed
-        /// An operator has asked the leader of this epoch to let another voter lead.
-        case handOverRequested(epoch: Int64)
+        /// An operator has asked the leader of this epoch to let another voter lead. A follower
+        /// that learns of it yields to `successor` in the next election.
+        case handOverRequested(epoch: Int64, successor: ServerID? = nil)
 
         // The election port.
         indirect case vote(Notification, from: ServerID)

@@ -35,6 +35,14 @@ extension QuorumPeer {
         case committedMissing(Conflict)
         /// A reconfiguration changed this server's role or leader.
         case reconfigured(leader: ServerID)
+
+        /// Whether an operator's command is the cause.
+        var isPlanned: Bool {
+            switch self {
+            case .handOverRequested, .replaced, .reconfigured: true
+            default: false
+            }
+        }
     }
 
     /// Why a leader disconnects a learner.

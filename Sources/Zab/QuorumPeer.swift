@@ -47,6 +47,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private var failures = 0
     /// The leader that a reconfiguration designated, which needs no election.
     private var appointed: ServerID?
+    /// The hand-over that this follower expects, until it next looks for a leader.
+    private var handOver: (epoch: Int64, successor: ServerID?)?
     package private(set) var statistics = QuorumStatistics()
     /// When this server began to look for a leader, and when the election ended.
     private var lookingSince = Instant(milliseconds: 0)
@@ -103,6 +105,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
             return settle(at: now, into: &effects)
         case .voterLost(let server): elect(.lost(server), at: now, into: &effects)
         case .voterFound(let server): elect(.found(server), at: now, into: &effects)
+        case .handOverRequested(let epoch, let successor):
+            if case .following = role, phase.epoch == epoch { handOver = (epoch, successor) }
         case .persisted(let zxid): durable.hasPersisted(zxid)
         case .epochsSaved: durable.haveSavedEpochs()
         case .truncated(let zxid): durable.hasTruncated(after: zxid)
@@ -221,8 +225,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private mutating func look(at now: Instant, into effects: inout [Effect]) {
         beginLooking(at: now)
         election.hasFailedToFollow = failures > 0
+        let successor = handOver.take()?.successor ?? settings.server
         let hasSteppedBack =
             lastResignation == .diskStalled || lastResignation == .handOverRequested
+            || successor != settings.server
         election.start(
             lastZxid: durable.persisted, currentEpoch: durable.historyEpoch,
             summary: durable.summary,
@@ -383,6 +389,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         if role == .looking {
             failures += 1
         } else {
+            if !reason.isPlanned, handOver?.epoch != phase.epoch { statistics.leaderLosses += 1 }
             role = .looking
             effects.append(.changed(.looking))
         }
@@ -476,7 +483,7 @@ extension Leader {
             logRead(durable.verified(log, settings), for: link, at: now, durable, into: &effects)
         case .answerSync(let link): sync(for: link, durable, into: &effects)
         case .confirmLeadership: requestConfirmation(into: &effects)
-        case .handOverRequested(let epoch): handOver(requestedIn: epoch, durable)
+        case .handOverRequested(let epoch, _): handOver(requestedIn: epoch, durable)
         case .digestMismatch: if lastCommitted > epochZxid { hasMismatch = true }
         case .answer(let message, let link): answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)

@@ -84,7 +84,7 @@ struct EnsemblePlanTests {
         let changes =
             (1...count).map { ServerID($0) }.flatMap {
                 [EnsembleChange.remove($0), .demote($0), .replace($0, with: newcomer)]
-            } + [.transfer, .add(newcomer, isObserver: false)]
+            } + [.transfer(to: nil), .add(newcomer, isObserver: false)]
         for mask in 1..<(1 << count) {
             let up = (1...count).filter { mask >> ($0 - 1) & 1 == 1 }
             let view = try Self.view(voters: count, up: up)
@@ -103,7 +103,9 @@ struct EnsemblePlanTests {
         state: EnsembleView.State, remedy: String
     ) throws {
         let view = try Self.view(voters: 3, up: [1, 2], others: state)
-        for change in [.transfer, .demote(ServerID(2)), .remove(ServerID(2))] as [EnsembleChange] {
+        for change in [.transfer(to: nil), .demote(ServerID(2)), .remove(ServerID(2))]
+            as [EnsembleChange]
+        {
             #expect(refusal(of: change, view).contains(remedy))
         }
     }
@@ -117,17 +119,69 @@ struct EnsemblePlanTests {
 
     @Test func `a leader hands over only if the other voters are a quorum`() throws {
         let view = try Self.view(voters: 3, up: [2, 1, 3])
-        let plan = try EnsemblePlan(.transfer, view, leaderHandsOver: true)
+        let plan = try EnsemblePlan(.transfer(to: nil), view, leaderHandsOver: true)
         #expect(plan.isHandOver)
         #expect(plan.steps.map(\.after) == [view.configuration])
         #expect(throws: EnsembleRefusal.self) {
-            try EnsemblePlan(.transfer, Self.view(voters: 3, up: [2, 1]), leaderHandsOver: true)
+            try EnsemblePlan(
+                .transfer(to: nil), Self.view(voters: 3, up: [2, 1]), leaderHandsOver: true)
+        }
+    }
+
+    @Test func `a named successor must be a voter in sync, and needs a hand-over`() throws {
+        let view = try Self.view(voters: 5, observers: [6], up: [2, 1, 3, 4, 6])
+        func plan(_ id: Int64, handsOver: Bool = true) throws -> EnsemblePlan {
+            try EnsemblePlan(.transfer(to: ServerID(id)), view, leaderHandsOver: handsOver)
+        }
+        #expect(
+            try plan(1).steps.map(\.words) == ["server 2 hands over to server 1, and stays a voter"]
+        )
+        for (id, handsOver, reason) in [
+            (5, true, "start server 5"), (6, true, "promote"), (7, true, "no member 7"),
+            (1, false, "only current Aviary"),
+        ] as [(Int64, Bool, String)] {
+            let refusal = #expect(throws: EnsembleRefusal.self) {
+                try plan(id, handsOver: handsOver)
+            }
+            #expect(refusal?.reason.contains(reason) == true)
+        }
+    }
+
+    @Test func `a finished change has no steps when it is repeated`() throws {
+        let view = try Self.view(voters: 3, observers: [4], up: [1, 2, 3, 4])
+        let (three, four, new) = (try Self.member(3), try Self.member(4), try Self.member(9))
+        for change in [
+            EnsembleChange.add(new, isObserver: false), .add(new, isObserver: true),
+            .remove(three.id), .promote(four.id), .demote(three.id), .replace(three.id, with: new),
+        ] {
+            let first = try EnsemblePlan(change, view)
+            #expect(first.completion == nil)
+            let after = try #require(first.steps.last?.after)
+            let again = try EnsemblePlan(
+                change, Self.view(after.members, up: after.ids, others: .down),
+                removed: RemovedMembers(ids: [three.id]))
+            #expect(again.completion != nil && again.steps.isEmpty, "\(change.command)")
+        }
+        #expect(try EnsemblePlan(.transfer(to: ServerID(1)), view).completion != nil)
+    }
+
+    @Test func `a change that only resembles a finished one is refused`() throws {
+        let view = try Self.view(voters: 3, observers: [4], up: [1, 2, 3, 4])
+        let moved = try EnsembleConfiguration.Member(line: "3=other:2888:3888")
+        for change in [
+            EnsembleChange.add(try Self.member(4), isObserver: false),
+            .add(moved, isObserver: false),
+            .replace(ServerID(2), with: try Self.member(3)),
+            .replace(ServerID(8), with: try Self.member(9)),
+            .promote(ServerID(8)), .replace(ServerID(8), with: try Self.member(3)),
+        ] {
+            #expect(refusal(of: change, view) != "")
         }
     }
 
     @Test func `a transfer ends with the voters that it began with`() throws {
         let view = try Self.view(voters: 3, up: [2, 1, 3])
-        #expect(voters(after: .transfer, view) == [[1, 3], [1, 2, 3]])
+        #expect(voters(after: .transfer(to: nil), view) == [[1, 3], [1, 2, 3]])
     }
 
     @Test func `a single voter gets its second without an observer phase`() throws {
@@ -209,7 +263,8 @@ struct EnsemblePlanTests {
 
     @Test func `a journal resumes a change only from one of its own steps`() throws {
         let view = try Self.view(voters: 3, up: [1, 2, 3])
-        let history = try [view.configuration] + EnsemblePlan(.transfer, view).steps.map(\.after)
+        let history =
+            try [view.configuration] + EnsemblePlan(.transfer(to: nil), view).steps.map(\.after)
         let journal = try #require(
             EnsembleJournal(EnsembleJournal(command: "transfer", history: history).bytes))
         #expect(journal.progress(at: history[0]) == nil)

@@ -60,10 +60,21 @@ extension ServerCore {
     /// Hands over leadership if an operator has requested it. This runs at each heartbeat, which
     /// keeps the check off the write path.
     mutating func handOverIfRequested() {
-        guard let node = tree.find(ReservedPath.handOver),
-            tree.data(of: node) == Array(settings.server.description.utf8)
-        else { return }
-        drive(.handOverRequested(epoch: Int64(tree.stat(of: node).mzxid.epoch)))
+        guard let node = tree.find(ReservedPath.handOver) else { return }
+        let ids = String(decoding: tree.data(of: node) ?? [], as: UTF8.self).split(separator: " ")
+            .compactMap { Int64($0).map { ServerID($0) } }
+        guard ids.first == leaderID else { return }
+        let epoch = Int64(tree.stat(of: node).mzxid.epoch)
+        drive(.handOverRequested(epoch: epoch, successor: ids.dropFirst().first))
+    }
+
+    /// A follower looks for the request only when its leader may be stepping down.
+    @inline(__always)
+    mutating func expectHandOver(before event: borrowing QuorumPeer.Event) {
+        switch event {
+        case .leaderLost, .vote: if case .following = peer.role { handOverIfRequested() }
+        default: break
+        }
     }
 
     /// Passes an event to the quorum peer, and executes the resulting effects.

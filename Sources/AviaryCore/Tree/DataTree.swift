@@ -239,7 +239,7 @@ package enum ReservedPath {
     package static let quota: Path = "/zookeeper/quota"
     package static let config: Path = "/zookeeper/config"
     /// An Aviary-specific node that asks a leader to hand over. It holds the leader's id, and
-    /// counts only if it was written in that leader's epoch.
+    /// optionally a space and the successor's. It counts only in the epoch in which it was written.
     package static let handOver: Path = "/zookeeper/config/hand-over"
 
     /// Whether a node is `/zookeeper` or below it.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AviaryDoctor
 import AviaryWire
 import Zab
 
@@ -9,7 +10,8 @@ enum EnsembleChange: Sendable {
     case promote(ServerID)
     case demote(ServerID)
     case replace(ServerID, with: EnsembleConfiguration.Member)
-    case transfer
+    /// Another leader: the named voter, or whichever voter is elected.
+    case transfer(to: ServerID?)
     /// Exactly these members.
     case apply([EnsembleConfiguration.Member])
 
@@ -21,9 +23,37 @@ enum EnsembleChange: Sendable {
         case .promote(let id): "promote \(id)"
         case .demote(let id): "demote \(id)"
         case .replace(let old, let member): "replace \(old) \(member.quoted)"
-        case .transfer: "transfer"
+        case .transfer(let successor): "transfer" + (successor.map { " \($0)" } ?? "")
         case .apply(let members):
             "apply " + members.sorted { $0.id < $1.id }.map(\.quoted).joined(separator: " ")
+        }
+    }
+
+    /// Says that the change is in effect already, as after an earlier run; nil if it is not.
+    func completion(in view: EnsembleView, _ removed: RemovedMembers) -> String? {
+        let current = view.configuration
+        let isRemoved = { (id: ServerID) in current.member(id) == nil && removed.ids.contains(id) }
+        switch self {
+        case .add(let member, let isObserver):
+            guard current.has(member.with(isObserver: isObserver)) else { return nil }
+            return "server \(member.id) is \(isObserver ? "an observer" : "a voter") already"
+        case .remove(let id):
+            return isRemoved(id) ? "server \(id) has been removed already" : nil
+        case .promote(let id):
+            return current.member(id)?.isObserver == false ? "server \(id) is a voter already" : nil
+        case .demote(let id):
+            return current.member(id)?.isObserver == true
+                ? "server \(id) is an observer already" : nil
+        case .replace(let old, let member):
+            guard isRemoved(old), current.has(member.with(isObserver: false)) else {
+                return nil
+            }
+            return "server \(member.id) has replaced server \(old) already"
+        case .transfer(let successor):
+            return successor.flatMap {
+                $0 == view.leader ? "server \($0) is the leader already" : nil
+            }
+        case .apply: return nil
         }
     }
 
@@ -35,8 +65,8 @@ enum EnsembleChange: Sendable {
             return current.with(member.with(isObserver: isObserver))
         case .remove(let id):
             return current.with(nil, without: try current.require(id).id)
-        case .promote(let id): return try current.changingRole(of: id, toObserver: false)
-        case .demote(let id): return try current.changingRole(of: id, toObserver: true)
+        case .promote(let id): return current.with(try current.require(id).with(isObserver: false))
+        case .demote(let id): return current.with(try current.require(id).with(isObserver: true))
         case .replace(let old, let member):
             try current.requireUnused(member)
             return current.with(
@@ -64,7 +94,12 @@ extension EnsembleConfiguration {
             members: others + (member.map { [$0] } ?? []), version: version)
     }
 
-    fileprivate func require(_ id: ServerID) throws -> Member {
+    /// Whether a member has this role and these addresses. Its line may leave out the client addresses.
+    fileprivate func has(_ listed: Member) -> Bool {
+        member(listed.id).map { $0.isObserver == listed.isObserver && $0.matches(listed) } ?? false
+    }
+
+    func require(_ id: ServerID) throws -> Member {
         guard let member = member(id) else {
             throw EnsembleRefusal(
                 reason: "there is no member \(id); the members are \(members.map(\.id).listed)")
@@ -75,27 +110,15 @@ extension EnsembleConfiguration {
     fileprivate func requireUnused(_ new: Member) throws {
         guard let member = member(new.id) else { return }
         throw EnsembleRefusal(
-            reason: member.addresses == new.addresses
-                ? "server \(new.id) is \(member.isObserver ? "an observer" : "a voter") at this address already, so there is nothing to add"
+            reason: member.matches(new)
+                ? "server \(new.id) is \(member.isObserver ? "an observer" : "a voter") at this address already; promote and demote change its role"
                 : "there is a member \(new.id) already; a new server needs an id of its own")
-    }
-
-    fileprivate func changingRole(of id: ServerID, toObserver: Bool) throws -> Self {
-        let member = try require(id)
-        guard member.isObserver != toObserver else {
-            throw EnsembleRefusal(
-                reason: "server \(id) is \(toObserver ? "an observer" : "a voter") already")
-        }
-        return with(member.with(isObserver: toObserver))
     }
 
     /// A listed member as it is now, in its new role. Its line may leave out the client addresses.
     fileprivate func keepingAddresses(of listed: Member) throws -> Member {
         guard let member = member(listed.id) else { return listed }
-        guard listed.addresses == member.addresses,
-            [nil, member.clientAddress].contains(listed.clientAddress),
-            [nil, member.secureClientAddress].contains(listed.secureClientAddress)
-        else {
+        guard member.matches(listed) else {
             throw EnsembleRefusal(
                 reason: "server \(member.id) is \(member.text), and cannot change its address; "
                     + "give the server at the new address a new id")
@@ -123,6 +146,11 @@ extension EnsembleConfiguration.Member {
         EnsembleConfiguration.Member(
             id: id, addresses: addresses, isObserver: isObserver, clientAddress: clientAddress,
             secureClientAddress: secureClientAddress)
+    }
+
+    fileprivate func matches(_ listed: Self) -> Bool {
+        listed.addresses == addresses && [nil, clientAddress].contains(listed.clientAddress)
+            && [nil, secureClientAddress].contains(listed.secureClientAddress)
     }
 
     fileprivate var quoted: String { "'\(id)=\(text)'" }

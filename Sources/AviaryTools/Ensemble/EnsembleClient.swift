@@ -15,6 +15,10 @@ struct EnsembleClient: Sendable {
         let description: String
     }
 
+    struct Overtaken: Error, CustomStringConvertible {
+        var description: String { "someone else has changed the members meanwhile" }
+    }
+
     static let pollInterval = Duration.milliseconds(200)
     private static let retryLimit = Duration.seconds(30)
 
@@ -31,11 +35,17 @@ struct EnsembleClient: Sendable {
             .map(\.facts.name).joined(separator: ",")
     }
 
-    /// The committed members and the change in progress. Fails at once if no server is reachable.
-    func read() async throws -> (members: EnsembleConfiguration, journal: EnsembleJournal?) {
+    /// The committed members, the change in progress and earlier removals. Fails at once if no server
+    /// is reachable.
+    func read() async throws -> (
+        members: EnsembleConfiguration, journal: EnsembleJournal?, removed: RemovedMembers
+    ) {
         try await options.withSession { zk in
             try await Self.retrying {
-                (try await Self.committed(zk), try await EnsembleJournal.read(zk))
+                (
+                    try await Self.committed(zk), try await EnsembleJournal.read(zk),
+                    try await RemovedMembers.read(zk)
+                )
             }
         }
     }
@@ -85,9 +95,7 @@ struct EnsembleClient: Sendable {
                     throw EnsembleRefusal(reason: "\(error)")
                 }
             }
-            guard current.hasSameVotes(as: next) else {
-                throw Failure(description: "someone else has changed the members meanwhile")
-            }
+            guard current.hasSameVotes(as: next) else { throw Overtaken() }
             return current
         }
     }
@@ -135,7 +143,7 @@ struct EnsembleClient: Sendable {
 
     private static func isTransient(_ error: any Error) -> Bool {
         guard let error = error as? ClientError else {
-            return !(error is Failure || error is EnsembleRefusal)
+            return !(error is Failure || error is Overtaken || error is EnsembleRefusal)
         }
         return error.outcome == .unknown
             || [.connectionLost, .sessionExpired, .timedOut].contains(error.code)

@@ -16,7 +16,7 @@ package struct EnsembleCommand: AsyncParsableCommand {
 
             Each command checks and prints its plan, and refuses one that would lose quorum; \
             --dry-run stops there. If a step fails, the earlier ones are rolled back. An \
-            interrupted command finishes when it is run again.
+            interrupted command finishes when it is run again, and a finished one changes nothing.
 
             Only the administrator may change members: pass the admin certificate, or a login with \
             --auth or in AVIARY_AUTH, which other users of the machine cannot see.
@@ -109,8 +109,7 @@ struct EnsembleChangeOptions: ParsableArguments {
             do {
                 try await carryOut(EnsembleRun(change, client))
             } catch is HandOver.Unsupported {
-                writeToStandardError(
-                    "aviary: the leader did not hand over on request; demoting it instead\n")
+                writeToStandardError("aviary: the leader did not hand over on request\n")
                 try await carryOut(EnsembleRun(change, client, triesHandOver: false))
             }
         } catch let refusal as EnsembleRefusal {
@@ -237,11 +236,16 @@ struct EnsembleTransferCommand: AsyncParsableCommand {
             Aviary's leader steps down and stays a voter; that needs no reconfigEnabled. A leader of \
             Apache or of an earlier release is demoted instead, and promoted again at once. If the \
             command is interrupted in between, run it again.
+
+            To name the new leader, all voters must be Aviary servers of this release or a later one.
             """)
 
     @OptionGroup var options: EnsembleChangeOptions
 
-    func run() async throws { try await options.run(.transfer) }
+    @Argument(help: "The number of the voter that is to lead. By default the others elect one.")
+    var successor: Int64?
+
+    func run() async throws { try await options.run(.transfer(to: successor.map { ServerID($0) })) }
 }
 
 struct EnsembleApplyCommand: AsyncParsableCommand {

@@ -55,6 +55,11 @@ extension EnsembleJournal {
         try await zk.putBelowMembers(Self.path, bytes)
     }
 
+    /// Deletes this journal, unless another command has replaced it.
+    func withdraw(_ zk: ZooKeeper) async throws(ClientError) {
+        if try await Self.read(zk)?.bytes == bytes { try await Self.delete(zk) }
+    }
+
     static func delete(_ zk: ZooKeeper) async throws(ClientError) {
         try await zk.removeBelowMembers(path)
     }

@@ -20,6 +20,11 @@ struct EnsemblePlan: Sendable {
     /// Servers that are not members yet. The plan assumes that they run.
     private(set) var newcomers: [EnsembleConfiguration.Member] = []
 
+    /// Says that the change is in effect already; nil if it is not.
+    private(set) var completion: String?
+    /// The voter that is to lead after a hand-over; nil if any may.
+    private(set) var successor: ServerID?
+
     private let view: EnsembleView
     /// The members after the steps so far.
     private var configuration: EnsembleConfiguration
@@ -28,7 +33,10 @@ struct EnsemblePlan: Sendable {
 
     /// - Parameter leaderHandsOver: whether the leader may step down on request, as Aviary's does.
     /// - Throws: `EnsembleRefusal` if no safe sequence of steps is found.
-    init(_ change: EnsembleChange, _ view: EnsembleView, leaderHandsOver: Bool = false) throws {
+    init(
+        _ change: EnsembleChange, _ view: EnsembleView, leaderHandsOver: Bool = false,
+        removed: RemovedMembers = RemovedMembers()
+    ) throws {
         guard view.configuration.groups.isEmpty else {
             throw EnsembleRefusal(
                 reason: "the ensemble has groups; change all members at once with "
@@ -40,10 +48,15 @@ struct EnsemblePlan: Sendable {
         self.view = view
         configuration = view.configuration
         inSync = Set(view.members(.inSync))
+        completion = change.completion(in: view, removed)
+        if completion != nil { return }
         let target = try change.target(from: configuration)
         newcomers = target.members.filter { configuration.member($0.id) == nil }
         try checkNewcomers()
-        if case .transfer = change { try moveLeadership(byHandOver: leaderHandsOver) }
+        if case .transfer(let successor) = change {
+            self.successor = successor
+            try moveLeadership(byHandOver: leaderHandsOver)
+        }
         try bringIn(target)
         try changeVoters(to: target)
         for member in configuration.members where target.member(member.id) == nil {
@@ -78,17 +91,42 @@ struct EnsemblePlan: Sendable {
             throw EnsembleRefusal(reason: "the leader is unknown; see `aviary ensemble status`")
         }
         let voters = configuration.voters
-        if byHandOver,
-            2 * voters.count(where: { $0 != leader && inSync.contains($0) }) > voters.count
-        {
+        let areOthersQuorum = configuration.verifier.isQuorum(
+            voters.filter { $0 != leader && inSync.contains($0) })
+        if let successor {
+            try check(
+                successor: successor, byHandOver: byHandOver, areOthersQuorum: areOthersQuorum)
+        }
+        if byHandOver, areOthersQuorum {
+            let next = successor.map { "server \($0)" } ?? "another leader"
             return steps.append(
                 Step(
-                    words: "server \(leader) hands over to another leader, and stays a voter",
+                    words: "server \(leader) hands over to \(next), and stays a voter",
                     after: configuration, awaited: leader, isHandOver: true))
         }
         try take(
             "another server becomes the leader, and \(leader) an observer",
             member.with(isObserver: true))
+    }
+
+    private func check(successor: ServerID, byHandOver: Bool, areOthersQuorum: Bool) throws {
+        let absent = configuration.voters.filter { !inSync.contains($0) }
+        let reason: String
+        if try configuration.require(successor).isObserver {
+            reason = "it is an observer; promote it first"
+        } else if !inSync.contains(successor) {
+            reason = remedy(for: successor)
+        } else if !byHandOver {
+            reason = "only current Aviary servers can elect a named leader; leave out its number"
+        } else if !areOthersQuorum {
+            reason =
+                absent.isEmpty
+                ? "the other voters are no quorum without the leader; leave out its number"
+                : absent.map(remedy).joined(separator: "; ")
+        } else {
+            return
+        }
+        throw EnsembleRefusal(reason: "server \(successor) cannot take over: \(reason)")
     }
 
     /// Gets every new member and future voter in sync, as an observer, so that no write waits for it.

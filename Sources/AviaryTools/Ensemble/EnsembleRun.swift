@@ -25,7 +25,7 @@ struct EnsembleRun: Sendable {
         async throws
     {
         self.client = client
-        let (current, earlier) = try await client.read()
+        let (current, earlier, removed) = try await client.read()
         var survey = await EnsembleSurvey(client.probe, members: current)
         self.client.use(survey)
         let deadline = ContinuousClock.now + Self.startLimit / 2
@@ -36,7 +36,12 @@ struct EnsembleRun: Sendable {
         view = survey.view(of: current)
 
         let leader = survey.servers.map(\.facts.now).first { $0.mode == "leader" }
-        let handsOver = triesHandOver && leader?.version?.isAviary == true
+        var handsOver = triesHandOver && leader?.version?.isAviary == true
+        if case .transfer(to: .some) = change {
+            // Apache's voters do not yield to the successor.
+            let followers = survey.servers.map(\.facts.now).filter { $0.mode == "follower" }
+            handsOver = handsOver && followers.allSatisfy { $0.version?.isAviary == true }
+        }
 
         var done: ArraySlice = [current]
         if let earlier, let progress = earlier.progress(at: current),
@@ -44,14 +49,17 @@ struct EnsembleRun: Sendable {
         {
             let isResumed = earlier.command == change.command
             plan = try EnsemblePlan(
-                isResumed ? .apply(goal.members) : change, view, leaderHandsOver: handsOver)
+                isResumed ? .apply(goal.members) : change, view, leaderHandsOver: handsOver,
+                removed: removed)
             if isResumed { done = progress }
-            notes = [
-                "this \(isResumed ? "resumes" : "abandons") the interrupted change: \(earlier.command)"
-            ]
+            let effect = isResumed ? "resumes" : plan.completion == nil ? "abandons" : "leaves"
+            notes =
+                plan.completionNotes + ["this \(effect) the interrupted change: \(earlier.command)"]
         } else {
-            plan = try EnsemblePlan(change, view, leaderHandsOver: handsOver)
-            notes = plan.steps.isEmpty ? ["the members are already as listed"] : []
+            plan = try EnsemblePlan(change, view, leaderHandsOver: handsOver, removed: removed)
+            notes =
+                plan.completion == nil && plan.steps.isEmpty
+                ? ["the members are already as listed"] : plan.completionNotes
         }
         journal = EnsembleJournal(command: change.command, history: done + plan.steps.map(\.after))
         start = done.count - 1
@@ -85,14 +93,19 @@ struct EnsembleRun: Sendable {
 
     /// - Throws: `EnsembleRefusal` if a step failed and the change was rolled back, or `HandOver.Unsupported`.
     func carryOut(catchUpLimit: Duration, asJSON: Bool) async throws {
-        if plan.isHandOver, let leader = view.leader {
-            try await HandOver(leader: leader, view: view, client: client).run()
+        if plan.completion != nil { return }
+        if plan.isHandOver {
+            try await HandOver(successor: plan.successor, view: view, client: client).run()
         } else if !plan.steps.isEmpty,
             try await !client.withSession({ try await journal.write($0) })
         {
             writeToStandardError(
                 "aviary: not allowed to create \(EnsembleJournal.path); if this command is "
                     + "interrupted, finish with `aviary ensemble apply`\n")
+        }
+        let leaving = view.configuration.ids.filter { journal.history.last?.member($0) == nil }
+        if !leaving.isEmpty {
+            try await client.withSession { try await RemovedMembers.add(leaving, $0) }
         }
         var current = view.configuration
         for (index, step) in plan.steps.enumerated() {
@@ -102,6 +115,11 @@ struct EnsembleRun: Sendable {
                         from: current, to: step.after, quorumLimit: catchUpLimit)
                 }
                 try await wait(for: step.awaited, in: current, limit: catchUpLimit)
+            } catch is EnsembleClient.Overtaken where start + index == 0 {
+                try await client.withSession { try await journal.withdraw($0) }
+                throw EnsembleRefusal(
+                    reason: "someone else has changed the members meanwhile, and this command has "
+                        + "changed nothing; see `aviary ensemble status`")
             } catch {
                 let reason =
                     "step \(index + 1) failed: \((error as? EnsembleRefusal)?.reason ?? "\(error)")"
@@ -265,6 +283,10 @@ struct EnsembleRun: Sendable {
             try await Task.sleep(for: EnsembleClient.pollInterval)
         }
     }
+}
+
+extension EnsemblePlan {
+    fileprivate var completionNotes: [String] { completion.map { ["nothing to do: \($0)"] } ?? [] }
 }
 
 extension EnsembleView {

@@ -14,38 +14,70 @@ struct HandOver {
     /// The leader is of an earlier release, or this client may not create the request.
     struct Unsupported: Error {}
 
-    let leader: ServerID
+    /// The voter that the others yield to; nil if any may win.
+    let successor: ServerID?
     let view: EnsembleView
     let client: EnsembleClient
 
     /// A leader checks for a request several times a second.
     private static let reactionLimit = Duration.seconds(5)
     private static let electionLimit = Duration.seconds(60)
+    /// The successor loses an election if another voter has logged more than it has.
+    private static let maximumElections = 3
 
-    /// - Throws: `Unsupported`, or `EnsembleRefusal` if the same server was elected again.
+    /// - Throws: `Unsupported`, or `EnsembleRefusal` if the wrong server was elected.
     func run() async throws {
-        let request = Array(leader.description.utf8)
+        var view = view
+        for _ in 0..<Self.maximumElections {
+            guard let leader = view.leader else { break }
+            view = try await election(replacing: leader, in: view)
+            if let successor {
+                if view.leader == successor { return }
+                if view[successor].state != .inSync { break }
+            } else if view.leader == leader {
+                throw EnsembleRefusal(
+                    reason: "server \(leader) was elected again; check the other voters with "
+                        + "`aviary doctor`")
+            } else {
+                return
+            }
+        }
+        throw EnsembleRefusal(
+            reason:
+                "\(view.leader.map { "server \($0)" } ?? "another server") was elected instead; "
+                + "check the voters with `aviary doctor`")
+    }
+
+    /// - Returns: the members' states afterwards.
+    private func election(replacing leader: ServerID, in view: EnsembleView) async throws
+        -> EnsembleView
+    {
+        let request = Array(
+            ([leader] + [successor].compactMap(\.self)).map(\.description)
+                .joined(separator: " ").utf8)
         guard
             try await client.withSession({
                 try await $0.putBelowMembers(ReservedPath.handOver, request)
             })
         else { throw Unsupported() }
-        let failure = try await outcome()
+        let after = try await outcome(leader, before: view)
         try await client.withSession { try await $0.removeBelowMembers(ReservedPath.handOver) }
-        if let failure { throw failure }
+        guard let after else { throw Unsupported() }
+        return after
     }
 
-    /// Waits for the hand-over. Returns nil once the former leader follows, or else the error.
-    private func outcome() async throws -> (any Error)? {
+    /// Waits until the former leader and the successor serve in a new epoch.
+    ///
+    /// - Returns: nil if the leader ignores the request.
+    private func outcome(_ leader: ServerID, before: EnsembleView) async throws -> EnsembleView? {
         let began = ContinuousClock.now
         while ContinuousClock.now - began < Self.electionLimit {
-            let status = await client.view(of: view.configuration)[leader]
-            if status.mode == "follower" { return nil }
-            if status.mode == "leader", ContinuousClock.now - began > Self.reactionLimit {
-                if status.zxid?.epoch == view[leader].zxid?.epoch { return Unsupported() }
-                return EnsembleRefusal(
-                    reason: "server \(leader) was elected again; check the other voters with "
-                        + "`aviary doctor`")
+            let now = await client.view(of: view.configuration)
+            let isOverdue = ContinuousClock.now - began > Self.reactionLimit
+            let isSettled = successor.map { now.leader != nil && now[$0].state == .inSync } ?? true
+            if now[leader].mode == "follower", isSettled || isOverdue { return now }
+            if now[leader].mode == "leader", isOverdue {
+                return now[leader].zxid?.epoch == before[leader].zxid?.epoch ? nil : now
             }
             try await Task.sleep(for: EnsembleClient.pollInterval)
         }

@@ -4,6 +4,8 @@ package import AviaryWire
 package struct QuorumStatistics: Sendable {
     /// How often this server went looking for a leader.
     package internal(set) var lookingCount = 0
+    /// How often this server stopped serving, other than for a hand-over or a reconfiguration.
+    package internal(set) var leaderLosses = 0
     /// The time from entering LOOKING until a leader is elected.
     package internal(set) var elections = Distribution()
     /// The time from the election until a follower, or an observer, serves.

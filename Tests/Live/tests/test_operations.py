@@ -182,7 +182,7 @@ class Membership(Secured):
         self.assertEqual((len(voters) - 1) // 2, self.view()["mayFail"])
         journal = subprocess.run([*self.command("shell"), "-q", "ls", "/zookeeper/config"], capture_output=True,
                                  text=True, timeout=WAIT_SECONDS)
-        self.assertEqual("[]\n", journal.stdout)
+        self.assertIn(journal.stdout, ("[]\n", "[removed]\n"))
 
     def test_every_command_that_changes_members_is_interrupted_here(self):
         listed = self.aviary("ensemble", "--help").stdout.decode().partition("SUBCOMMANDS:")[2]

@@ -2,6 +2,7 @@
 
 By default a part of it; all of it with AVIARY_ENSEMBLES=full.
 """
+import concurrent.futures
 import json
 import os
 import random
@@ -90,13 +91,26 @@ class Reconfigured(unittest.TestCase):
     def test_what_would_break_an_ensemble_is_refused(self):
         ensemble = self.start([AVIARY] * 3, [AVIARY])
         self.assertIn('cannot be reached', self.refuses(ensemble, 'add', ensemble.line(4)))
-        self.assertIn('already', self.refuses(ensemble, 'add', ensemble.line(3)))
+        self.assertIn('already', self.refuses(ensemble, 'add', '--observer', ensemble.line(3)))
         self.assertIn('has an address', self.refuses(ensemble, 'add', f'9={ensemble.lines[2]}'))
         self.assertIn('there is no member 7', self.refuses(ensemble, 'remove', 7))
         ensemble[1].kill()
         self.assertIn('would lose quorum', self.refuses(ensemble, 'remove', 2))
         self.does(ensemble, 'remove', 1)
+        status, text = ensemble.command('remove', 1)
+        self.assertEqual((0, '- nothing to do: server 1 has been removed already\n'), (status, text))
         self.assertIn('only voter', self.refuses(ensemble, 'remove', 2))
+
+    def test_of_two_simultaneous_changes_the_loser_leaves_no_trace(self):
+        ensemble = self.start([AVIARY] * 3, [AVIARY] * 2)
+        for new in (4, 5):
+            ensemble.join(new)
+        ensemble.wait_until_serving()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            results = list(pool.map(lambda new: ensemble.command('add', '--observer', ensemble.line(new)), (4, 5)))
+        for new, (status, text) in zip((4, 5), results, strict=True):
+            self.assertEqual(0 if new in ensemble.roles() else 1, status, text)
+            self.assertNotIn('rollback', text)
 
     def test_a_single_voter_grows_to_three(self):
         ensemble = self.start([AVIARY], [AVIARY] * 2)
@@ -116,6 +130,9 @@ class Reconfigured(unittest.TestCase):
             old = ensemble.leader()
             self.does(ensemble, 'transfer')
             self.assertEqual('follower', old.mode())
+        # Left to themselves, the voters never elect the lowest number.
+        self.does(ensemble, 'transfer', 1)
+        self.assertEqual('leader', ensemble[1].mode())
         writer.stop()
         for member in ensemble.members:
             self.assertRegex(member.words('conf'), r'version=[0-9a-f]*0{8}\b')
@@ -160,7 +177,8 @@ class Reconfigured(unittest.TestCase):
         one, other = (choose.randint(1, len(ensemble.members)) for _ in range(2))
         return choose.choice((
             ('add', ensemble.line(one)), ('add', '--observer', ensemble.line(one)), ('remove', one),
-            ('promote', one), ('demote', one), ('replace', one, ensemble.line(other)), ('transfer',)))
+            ('promote', one), ('demote', one), ('replace', one, ensemble.line(other)), ('transfer',),
+            ('transfer', one)))
 
     @staticmethod
     def write(ensemble):

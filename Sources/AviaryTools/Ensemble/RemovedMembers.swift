@@ -1,0 +1,30 @@
+import AviaryClient
+import AviaryWire
+import Zab
+
+/// The members that `aviary ensemble` has removed, which tells a repeated command from a mistyped
+/// number. An id is recorded before its removal, so it means nothing while it is a member's.
+struct RemovedMembers: Sendable {
+    private static let path: Path = "/zookeeper/config/removed"
+    private static let maximumCount = 256
+
+    /// Oldest first.
+    var ids: [ServerID] = []
+
+    static func read(_ zk: ZooKeeper) async throws(ClientError) -> RemovedMembers {
+        do {
+            let words = try await zk.getData(path).text.split(separator: " ")
+            return RemovedMembers(ids: words.compactMap { Int64($0).map { ServerID($0) } })
+        } catch {
+            guard error.refusal == .noNode || error.refusal == .noAuth else { throw error }
+            return RemovedMembers()
+        }
+    }
+
+    /// Records nothing if this client may not create the node.
+    static func add(_ leaving: [ServerID], _ zk: ZooKeeper) async throws(ClientError) {
+        let all = try await read(zk).ids.filter { !leaving.contains($0) } + leaving
+        let text = all.suffix(maximumCount).map(\.description).joined(separator: " ")
+        _ = try await zk.putBelowMembers(path, Array(text.utf8))
+    }
+}
