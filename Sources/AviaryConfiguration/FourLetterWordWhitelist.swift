@@ -4,6 +4,9 @@ package enum FourLetterWordWhitelist: Sendable, Hashable {
     case all
     case words([String])
 
+    /// The default. A whitelist that is set, even to nothing, has at least `srvr`.
+    package static let unset = words([])
+
     package static let known: Set<String> = [
         "conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "mntr", "ruok",
         "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",
@@ -11,7 +14,7 @@ package enum FourLetterWordWhitelist: Sendable, Hashable {
 
     init(commaSeparated list: String) {
         let words = list.split(separator: ",").map { String($0).trimmed }.filter { !$0.isEmpty }
-        self = words.contains("*") ? .all : .words(words)
+        self = words.contains("*") ? .all : .words(words.isEmpty ? ["srvr"] : words)
     }
 
     /// - Complexity: O(*n*) in the length of the list.

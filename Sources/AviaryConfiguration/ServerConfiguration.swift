@@ -47,7 +47,7 @@ package struct ServerConfiguration: Sendable, Hashable {
     package var clientSocket: String?
     /// Values below 1 select the default of 8192.
     package var clientPortListenBacklog = -1
-    package var fourLetterWords = FourLetterWordWhitelist.words([])
+    package var fourLetterWords = FourLetterWordWhitelist.unset
 
     // MARK: The ensemble
 

@@ -144,8 +144,8 @@ extension DoctorCheck {
                 guard needed > allowed / 2 else { return nil }
                 return (
                     .soon,
-                    "To load the tree takes \(member.name) about \((needed / 1000).whole) s; it is given "
-                        + "\((allowed / 1000).whole).",
+                    "\(member.name) needs about \((needed / 1000).whole) s to load the tree; initLimit "
+                        + "allows \((allowed / 1000).whole) s.",
                     "Raise initLimit on all members now, before one restarts."
                 )
             })

@@ -132,6 +132,9 @@ extension DoctorCheck {
             let isHidden = facts.serving.contains { $0.now.mode == "follower" }
             return isHidden ? .missing("add the leader to --server") : .nothing
         }
+        if let view = facts.view, !view.configuration.groups.isEmpty {
+            return noSpare(withGroups: view)
+        }
         let seen = facts.view.flatMap { view -> Int? in
             let states = view.configuration.voters.map { view[$0].state }
             return states.contains(.unknown) ? nil : states.count { $0 == .inSync }
@@ -154,6 +157,23 @@ extension DoctorCheck {
                 "Add a voter, or make one an observer."
             )
         ])
+    }
+
+    private static func noSpare(withGroups view: EnsembleView) -> Result {
+        if view.spareVoters > 0 { return .nothing }
+        let states = view.configuration.voters.map { view[$0].state }
+        if states.contains(.unknown) { return .missing("add the other members to --server") }
+        let ids = view.indispensableVoters.map(\.description).joined(separator: " or ")
+        let problem =
+            view.spareVoters < 0
+            ? "With these groups and weights, the voters in sync are no quorum."
+            : "With these groups and weights, the failure of server \(ids) loses quorum."
+        if states.allSatisfy({ $0 == .inSync }) {
+            return .all([
+                (.soon, problem, "Change the weights or add voters, so that any one may fail.")
+            ])
+        }
+        return .all([(.serious, problem, "Bring the missing voters back before any other work.")])
     }
 
     private static let unfinishedChange = DoctorCheck("unfinished-change") { facts in
@@ -305,7 +325,7 @@ extension DoctorCheck {
         }
         let tenure = facts.leader?.now.value("leader_uptime") ?? 0
         let often = known.compactMap { member -> (count: Double, minutes: Double)? in
-            guard let count = member.now.value("looking_count"), count > expected,
+            guard let count = member.now.unplannedElections, count > expected,
                 let uptime = member.now.value("uptime"), uptime > tenure
             else { return nil }
             let minutes = uptime / 60_000

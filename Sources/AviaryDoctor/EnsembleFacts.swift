@@ -45,7 +45,7 @@ package struct EnsembleFacts: Sendable {
     }
 
     /// Whether a named server is known not to be a member: it says so, or all members were found elsewhere.
-    func isOutsider(_ server: MemberFacts) -> Bool {
+    package func isOutsider(_ server: MemberFacts) -> Bool {
         guard let view, server.listedAs == nil, server.now.mode != "standalone",
             server.now.mode != "leader"
         else { return false }
@@ -185,6 +185,12 @@ package struct MemberSample: Sendable {
 
     /// The leader that a follower names; only Aviary's followers report this.
     var leaderID: ServerID? { values?["leader_id"].flatMap { Int64($0) }.map { ServerID($0) } }
+
+    /// The elections that the server has entered, including its first. Apache's servers also count
+    /// those for reconfigurations, and their attempts to join.
+    var unplannedElections: Double? {
+        value("leader_losses").map { $0 + 1 } ?? value("looking_count")
+    }
 
     /// False if the disk is full or hung. Apache's servers do not report that.
     package var isLogWritable: Bool { server["Log"] == nil && value("log_writable") != 0 }

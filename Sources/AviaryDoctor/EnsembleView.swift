@@ -94,11 +94,36 @@ package struct EnsembleView: Sendable {
         configuration.members.map(\.id).filter { self[$0].state == state }
     }
 
-    /// How many more voters may fail without losing a majority; negative if it is lost. A lower
-    /// bound while voters are unknown.
+    /// How many more voters may fail, whichever they are, without losing the quorum; negative if it
+    /// is lost. A lower bound while voters are unknown.
     package var spareVoters: Int {
         let voters = configuration.voters
-        return voters.count { self[$0].state == .inSync } - (voters.count / 2 + 1)
+        if configuration.groups.isEmpty {
+            return voters.count { self[$0].state == .inSync } - (voters.count / 2 + 1)
+        }
+        let verifier = configuration.verifier
+        let groups = configuration.groups.filter {
+            $0.servers.contains { verifier.weight(of: $0) > 0 }
+        }
+        let costs = groups.map { failuresToLose($0, verifier) }.sorted()
+        // The quorum is lost with half of the groups.
+        return costs.prefix((costs.count + 1) / 2).reduce(0, +) - 1
+    }
+
+    /// The fewest failures that leave a group with at most half of its weight.
+    private func failuresToLose(_ group: EnsembleConfiguration.Group, _ verifier: QuorumVerifier)
+        -> Int
+    {
+        let half = group.servers.map(verifier.weight).reduce(0, +) / 2
+        let weights = group.servers.filter { self[$0].state == .inSync }.map(verifier.weight)
+            .sorted()
+        return weights.indices.count { weights[...$0].reduce(0, +) > half }
+    }
+
+    /// The voters in sync without each of which there is no quorum.
+    var indispensableVoters: [ServerID] {
+        let inSync = configuration.voters.filter { self[$0].state == .inSync }
+        return inSync.filter { id in !configuration.verifier.isQuorum(inSync.filter { $0 != id }) }
     }
 
     /// Ranks several leaders. The view uses the leader that has the view's member list and the most

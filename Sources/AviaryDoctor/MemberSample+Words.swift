@@ -4,9 +4,14 @@ extension MemberSample {
     /// The four letter words that the checks use.
     package static let words = ["srvr", "mntr", "conf", "cons", "dump", "dirs", "hash"]
 
+    /// Whether an answer says that the whitelist lacks the word.
+    package static func isRefusal(_ answer: String) -> Bool {
+        answer.contains("is not executed because")
+    }
+
     /// Parses a server's answer to a four letter word.
     package mutating func take(_ answer: String, to word: String) {
-        if answer.contains("is not executed because") { return }
+        if Self.isRefusal(answer) { return }
         let lines = answer.split(whereSeparator: \.isNewline)
         if answer.contains("not currently serving") {
             isWithoutQuorum = true

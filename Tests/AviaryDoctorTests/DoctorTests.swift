@@ -166,6 +166,49 @@ import Zab
             ])
     }
 
+    @Test func `a voter whose weight makes it indispensable is named`() {
+        var facts = Self.healthy
+        let ids = [1, 2, 3].map { ServerID($0) }
+        facts.configuration = EnsembleConfiguration(
+            voters: ids, groups: [.init(id: 1, servers: ids)], weights: [ids[0]: 10])
+        #expect(
+            Self.findings(facts).map(\.problem) == [
+                "With these groups and weights, the failure of server 1 loses quorum."
+            ])
+    }
+
+    @Test(arguments: UInt64(1)...20)
+    func `with groups and weights, the spare voters are what the worst failures allow`(seed: UInt64)
+    {
+        var random = SeededRandom(seed: seed)
+        let ids = (Int64(1)...7).map { ServerID($0) }
+        let byGroup = Dictionary(grouping: ids) { _ in Int64.random(in: 1...3, using: &random) }
+        let weights = ids.dropFirst().map { ($0, Int64.random(in: 0...3, using: &random)) }
+        let configuration = EnsembleConfiguration(
+            voters: ids, groups: byGroup.map { .init(id: $0, servers: $1) },
+            weights: Dictionary(uniqueKeysWithValues: weights))
+        let sets = (0..<128).map { mask in ids.filter { mask >> ($0.rawValue - 1) & 1 == 1 } }
+        let lost = sets.filter { !configuration.verifier.isQuorum($0) }
+        for up in sets {
+            let statuses = ids.map { ($0, EnsembleView.Status(up.contains($0) ? .inSync : .down)) }
+            let view = EnsembleView(
+                configuration, statuses: Dictionary(uniqueKeysWithValues: statuses))
+            let largest = lost.filter { $0.allSatisfy(up.contains) }.map(\.count).max() ?? 0
+            #expect(view.spareVoters == up.count - largest - 1)
+        }
+    }
+
+    @Test(arguments: [("0", []), ("5", ["elections"])] as [(String, [String])])
+    func `planned elections raise no alarm`(losses: String, found: [String]) {
+        #expect(
+            Self.checks {
+                $0.members[0].now.values?["looking_count"] = "7"
+                $0.members[0].now.values?["leader_losses"] = losses
+                $0.members[0].now.values?["uptime"] = "120000"
+                $0.members[1].now.values?["leader_uptime"] = "1000"
+            } == found)
+    }
+
     @Test func `full and hung disks are found`() {
         #expect(
             Self.checks { $0.members[0].now.server["Log"] = "not writable" } == [

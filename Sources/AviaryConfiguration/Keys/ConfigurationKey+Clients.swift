@@ -23,7 +23,10 @@ extension ConfigurationKey {
             "4lw.commands.whitelist", .whitelist,
             "The four letter words that are answered, comma-separated; `*`: all.",
             default: "`srvr`",
-            example: "ruok, mntr", note: "`srvr` is always answered.")
+            example: "ruok, mntr",
+            note:
+                "`srvr` is always answered. Without this key, `aviary doctor` can also examine the server over loopback."
+        )
         ConfigurationKey(
             "tickTime",
             .number(\.core.tickTimeMilliseconds, in: Setting.tickTime, of: "milliseconds"),

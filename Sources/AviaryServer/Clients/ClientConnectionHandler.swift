@@ -331,6 +331,13 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             sendSnapshot()
             return true
         }
+        if word == LocalDiagnosis.prefix, let channel = context?.channel {
+            guard let inner = pending.getString(at: pending.readerIndex + 4, length: 4) else {
+                return nil
+            }
+            close(after: LocalDiagnosis.answer(to: inner, on: channel, id, words.monitor))
+            return true
+        }
         let mask = pending.getInteger(at: pending.readerIndex + 4, as: Int64.self)
         if word == "stmk" && mask == nil && words.allows(word) { return nil }
         guard

@@ -2,7 +2,7 @@
 enum MetricHelp {
     /// Aviary's own metrics, which get the prefix `aviary_` in Prometheus.
     static let own: Set<String> = [
-        "data_dir_writable", "possible_data_loss",
+        "data_dir_writable", "possible_data_loss", "leader_losses",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
         "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
         "tenant_requests", "tenant_bytes",
@@ -80,6 +80,7 @@ enum MetricHelp {
         "learners": "Members connected to this leader.",
         "local_sessions": "Sessions that only this server knows.",
         "log_writable": "1 if transactions can be written, 0 if the disk refuses.",
+        "leader_losses": "Times that this member left its quorum, other than for planned changes.",
         "looking_count": "Leader elections that this server entered.",
         "max_client_response_size": "Bytes of the longest reply.",
         "max_file_descriptor_count": "Limit on open file descriptors.",

@@ -13,8 +13,9 @@ package struct DoctorCommand: AsyncParsableCommand {
             the other members are found from its member list. It opens and closes sessions, and \
             changes nothing else.
 
-            Most checks need four letter words from 4lw.commands.whitelist. Skipped checks, and \
-            members that could not be examined, are reported as unknown.
+            Most checks need four letter words from 4lw.commands.whitelist. An Aviary server \
+            without that key can be examined completely over loopback. Skipped checks, and members \
+            that could not be examined, are reported as unknown.
 
             Examples:
               aviary doctor zk1:2181

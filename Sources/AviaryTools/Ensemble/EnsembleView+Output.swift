@@ -34,7 +34,7 @@ extension EnsembleView {
             output.line(
                 "\(voters.count) voters; the state of server \(unknown.listed) is unknown: name "
                     + "each member's client address in --server")
-        } else if configuration.groups.isEmpty {
+        } else {
             let failures =
                 spareVoters < 0
                 ? "quorum is lost" : "\(spareVoters > 0 ? "\(spareVoters)" : "no") more may fail"

@@ -57,11 +57,12 @@ package struct StatusCommand: AsyncParsableCommand {
                 to: state, at: .init(host: host, isEncrypted: probe.isEncrypted))
         }
         let leaders = rivals(among: states, at: probe.hosts)
+        let outsiders = await outsiders(among: states, probe)
         let output = Output()
         if json {
             for state in states { output.json { state.write(to: &$0, rivals: leaders) } }
         } else {
-            print(states, to: output)
+            print(states, outsiders: outsiders, to: output)
             if !leaders.isEmpty {
                 let names = leaders.joined(separator: " and ")
                 let verb =
@@ -86,7 +87,21 @@ package struct StatusCommand: AsyncParsableCommand {
         return names.count > 1 ? names : []
     }
 
-    private func print(_ states: [MemberFacts], to output: Output) {
+    /// The names of the unreachable servers that are known not to be members.
+    private func outsiders(among states: [MemberFacts], _ probe: ServerProbe) async -> [String] {
+        guard !json, states.contains(where: { $0.reach != .answers }),
+            let index = states.firstIndex(where: { $0.now.mode != nil }),
+            let members = await probe.identify(
+                .init(host: probe.hosts[index], isEncrypted: probe.isEncrypted)
+            ).facts.now.memberList
+        else { return [] }
+        let servers = await EnsembleSurvey(probe, members: members).servers.map(\.facts)
+        var facts = EnsembleFacts(members: servers, seconds: 0)
+        facts.configuration = members
+        return servers.filter { $0.reach != .answers && facts.isOutsider($0) }.map(\.name)
+    }
+
+    private func print(_ states: [MemberFacts], outsiders: [String], to output: Output) {
         var table = TextTable([
             ("SERVER", .left), ("ROLE", .left), ("ZXID", .left), ("CLIENTS", .right),
             ("VERSION", .left),
@@ -104,6 +119,11 @@ package struct StatusCommand: AsyncParsableCommand {
         for state in states {
             guard let reason = state.reasonNotServing else { continue }
             output.line(output.bad("\(state.name) \(reason)"))
+            if outsiders.contains(state.name) {
+                output.line(
+                    "  it is not a member; update --server or servers.txt from `aviary ensemble status`"
+                )
+            }
             if let waiting = state.now.waiting { output.line("  \(waiting)") }
         }
     }

@@ -92,12 +92,25 @@ struct ServerProbe: Sendable {
         _ words: [String], _ endpoint: MemberLocator.Endpoint, into sample: inout MemberSample
     ) async {
         for word in words {
-            if let answer = await question(endpoint).ask(word), !answer.isEmpty {
+            if let answer = await answer(to: word, endpoint, sample), !answer.isEmpty {
                 sample.take(answer, to: word)
             } else {
                 sample.failedWords.append(word)
             }
         }
+    }
+
+    /// An Aviary server without a whitelist answers its own machine, if the word follows `diag`.
+    private func answer(to word: String, _ endpoint: MemberLocator.Endpoint, _ sample: MemberSample)
+        async -> String?
+    {
+        let answer = await question(endpoint).ask(word)
+        let isLocal = endpoint.host.isSocket || HostAddresses.isLoopback(endpoint.host.name)
+        guard let answer, MemberSample.isRefusal(answer), isLocal, sample.version?.isAviary == true
+        else { return answer }
+        // Earlier releases close the connection.
+        return await question(endpoint).ask("diag" + word).flatMap { $0.isEmpty ? nil : $0 }
+            ?? answer
     }
 
     /// The member list of a server that does not allow `conf`.

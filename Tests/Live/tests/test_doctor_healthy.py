@@ -1,12 +1,13 @@
 """`aviary doctor` finds nothing in ten healthy ensembles, of Aviary's servers, of Apache's, and of both."""
 import contextlib
+import re
 import subprocess
 import threading
 import unittest
 from collections.abc import Iterator
 
 import harness
-from harness import doctor, ensembles, rawclient
+from harness import doctor, ensembles, private_network, rawclient
 from harness.ensembles import APACHE_39, AVIARY
 from harness.marks import needs_apache_39
 from harness.tls import KEYS, SecureServer
@@ -71,6 +72,21 @@ class HealthyAviary(Healthy):
     def test_a_server_that_is_alone(self) -> None:
         directory = doctor.directory_in_memory(self.addCleanup)
         self.assert_healthy(self.start(harness.Server(directory=directory)).hosts)
+
+    def test_a_server_without_a_whitelist_is_examined_completely_from_its_own_machine(self) -> None:
+        with private_network.private_network():
+            directory = doctor.directory_in_memory(self.addCleanup)
+            server = harness.Server(['clientPortAddress=0.0.0.0'], directory=directory)
+            written = server.configuration.read_text()
+            server.configuration.write_text(re.sub(r'4lw.*\n', '', written))
+            self.start(server)
+            run = subprocess.run([doctor.PROGRAM, 'doctor', '--json', '--seconds', '0', server.hosts], check=False,
+                                 capture_output=True, text=True, timeout=doctor.LONGEST_SECONDS)
+            self.assertEqual((0, ''), (run.returncode, run.stdout))
+            for host, word in ((private_network.ADDRESS, 'diagmntr'), ('127.0.0.1', 'mntr'), ('127.0.0.1', 'diagdump')):
+                self.assertIn('not in the whitelist', rawclient.ask((host, server.port), word))
+            server.configuration.write_text(re.sub(r'(4lw.*=).*', r'\1', written))
+            self.assertIn('not in the whitelist', rawclient.ask(server.restart().address, 'diagmntr'))
 
     def test_a_server_with_tls(self) -> None:
         server = self.start(SecureServer())
