@@ -1,14 +1,15 @@
-"""JAAS files, `java.env` and flags in the forms that deployment tools write, read by Aviary and by Apache 3.9."""
+"""JAAS files, `java.env`, keytabs and flags as deployment tools write them, read by Aviary and by Apache 3.9."""
 import hashlib
 import re
 import shlex
+import subprocess
 import unittest
 
 import harness
-from harness import rawclient
+from harness import gssapi, rawclient
 from harness.gssapi import SASL
 from harness.marks import needs_apache_39, only_aviary, only_in_full
-from harness.realm import SASL_PROVIDER
+from harness.realm import MODULE, SASL_PROVIDER, Realm, needs_kdc
 
 DIGEST = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
 FOREIGN = 'com.sun.security.auth.module.UnixLoginModule required'
@@ -18,6 +19,8 @@ BOTH = f'{LOGIN}$ZOOCFGDIR/jaas {REQUIRE}'
 PASSWORDS = ('pw', '${secret}', 'p\tw', 'ptw')
 ANONYMOUS = 'anonymous'
 REFUSES_TO_START = 'does not start'
+TICKET = 'a ticket'
+SERVICE = 'zookeeper/localhost'
 # As zkEnv.sh and zkServer.sh do it.
 APACHE_SCRIPT = ('ZOOCFGDIR=${1%/*}; for name in zookeeper-env.sh java.env; do '
                  '[ ! -f "$ZOOCFGDIR/$name" ] || . "$ZOOCFGDIR/$name"; done; '
@@ -37,6 +40,15 @@ def script(text, name='java.env', **others):
     return {'jaas': section('user_app="pw"'), name: text + '\n', **others}
 
 
+def keytab(*entries, options=f'keyTab="${{folder}}/keytab" principal="{SERVICE}"'):
+    """Each entry has a principal, a key version and a password. The KDC has version 2, from the password `new`."""
+    commands = ''.join(f'addent -password -p {name} -k {version} -e aes256-cts\n{password}\n'
+                       for name, version, password in entries)
+    login = section(f'useKeyTab=true storeKey=true doNotPrompt=true {options}', f'{MODULE} required')
+    return {**jaas(login, '-Dfolder=$ZOOCFGDIR -Djava.security.krb5.conf=$KRB5_CONFIG'), 'ktutil': commands}
+
+
+CURRENT = (SERVICE, 2, 'new')
 # The files, who gets in at Apache, and who gets in at Aviary if that differs.
 FORMS = {
     'a quoted password': (jaas(section('user_app="pw"')), ['pw']),
@@ -74,6 +86,16 @@ FORMS = {
     'a condition': (script(f'[ -f "$ZOOCFGDIR/jaas" ] && JVMFLAGS="{BOTH}"'), ['pw'], REFUSES_TO_START),
     'the output of a command': (script(f'JVMFLAGS=$(echo {BOTH})'), ['pw'], REFUSES_TO_START),
     "Java's own variable": (script(f'export JAVA_TOOL_OPTIONS="{BOTH}"'), ['pw'], REFUSES_TO_START),
+    'a keytab': (keytab(CURRENT), [TICKET]),
+    'another key version': (keytab((SERVICE, 1, 'new')), [TICKET]),
+    'an old and a new key': (keytab((SERVICE, 1, 'old'), CURRENT), [TICKET]),
+    'a keytab of several services': (keytab(('HTTP/localhost', 5, 'web'), CURRENT), [TICKET]),
+    'a principal with its realm': (keytab(CURRENT, options=f'keyTab="${{folder}}/keytab" '
+                                                           f'principal="{SERVICE}@AVIARY.TEST"'), [TICKET]),
+    'a keytab with a prefix': (keytab(CURRENT, options=f'keyTab="FILE:${{folder}}/keytab" principal="{SERVICE}"'),
+                               [TICKET]),
+    'only an old key': (keytab((SERVICE, 1, 'old')), REFUSES_TO_START, []),
+    "only another service's key": (keytab(('HTTP/localhost', 2, 'new')), REFUSES_TO_START),
 }
 
 
@@ -93,10 +115,13 @@ def logs_in(client, password):
     return client.call(SASL, rawclient.text(answer)).error == rawclient.OK
 
 
-def gets_in(server, password):
+def gets_in(server, password, realm):
     client = server.client()
     try:
         if password == ANONYMOUS:
+            return client.create('/node').error == rawclient.OK
+        if password == TICKET:
+            gssapi.Caller(realm, 'alice', SERVICE).log_in(client)
             return client.create('/node').error == rawclient.OK
         return logs_in(client, password)
     except OSError:
@@ -105,13 +130,17 @@ def gets_in(server, password):
         client.abandon()
 
 
-def admitted(files, template):
+def admitted(files, template, realm):
     server = harness.Server((SASL_PROVIDER,), template=template)
     try:
         for name, text in files.items():
             (server.directory / name).write_text(text)
+        if 'ktutil' in files:
+            subprocess.run(['ktutil'], input=f'{files["ktutil"]}wkt {server.directory}/keytab\nquit\n', text=True,
+                           check=True, capture_output=True)
         server.start()
-        return [password for password in (ANONYMOUS, *PASSWORDS) if gets_in(server, password)]
+        logins = [TICKET] if 'ktutil' in files else PASSWORDS
+        return [login for login in (ANONYMOUS, *logins) if gets_in(server, login, realm)]
     except harness.StartRefused:
         return REFUSES_TO_START
     finally:
@@ -119,12 +148,20 @@ def admitted(files, template):
 
 
 @only_aviary
+@needs_kdc
 class Forms(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.realm = Realm()
+        cls.addClassCleanup(cls.realm.stop)
+        cls.realm.administer(SERVICE, 'addprinc', '-pw', 'old')
+        cls.realm.administer(SERVICE, 'cpw', '-pw', 'new')
 
     def test_aviary_admits_those_whom_apache_admits_or_does_not_start(self):
         for name, (files, *expected) in FORMS.items():
             with self.subTest(name):
-                self.assertEqual(expected[-1], admitted(files, harness.DEFAULT))
+                self.assertEqual(expected[-1], admitted(files, harness.DEFAULT, self.realm))
 
     @only_in_full
     @needs_apache_39
@@ -132,7 +169,7 @@ class Forms(unittest.TestCase):
         template = shlex.join(['bash', '-c', APACHE_SCRIPT, harness.OTHER_JARS]) + ' {cfg}'
         for name, (files, expected, *_) in FORMS.items():
             with self.subTest(name):
-                self.assertEqual(expected, admitted(files, template))
+                self.assertEqual(expected, admitted(files, template, self.realm))
 
 
 if __name__ == '__main__':
