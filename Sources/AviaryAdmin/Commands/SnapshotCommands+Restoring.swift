@@ -24,7 +24,7 @@ extension SnapshotCommands {
             return (
                 .conflict,
                 "cannot restore a single member: stop all members, and use aviary restore for each; see "
-                    + "docs/operate.md"
+                    + "docs/backup.md"
             )
         }
         return nil

@@ -24,7 +24,7 @@ struct EnsembleGrowth {
         let known = ensemble.clients
         for client in clients.withoutRepetitions {
             guard !known.contains(client) else {
-                report.notes.append("\(client) is there already, and keeps its certificate")
+                report.notes.append(note(onExisting: client))
                 continue
             }
             var folder = NewFolder()
@@ -34,6 +34,16 @@ struct EnsembleGrowth {
             report.clients.append(client)
         }
         return report
+    }
+
+    private func note(onExisting client: String) -> String {
+        let holder = SecuredEnsemble.folder(ofClient: client)
+        guard ensemble.certificateFiles.contains(where: { $0.holder == holder && !$0.isActive })
+        else {
+            return "\(client) is there already, and keeps its certificate"
+        }
+        return "\(client) is there already, but is revoked; to let it back in, run: "
+            + "aviary certificates renew \(ensemble.path) \(client)"
     }
 
     private func addServers(_ hosts: String, to report: inout InitReport) throws {

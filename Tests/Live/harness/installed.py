@@ -258,3 +258,26 @@ class InstalledCase(DeploymentCase):
         self.writer = Writer(self.application())
         self.addCleanup(self.writer.ending.set)
         self.writer.start()
+
+    def assert_nothing_lost(self):
+        """At every member, on a new connection."""
+        writer = self.writer
+        count = len(writer.acknowledged)
+        wait(lambda: len(writer.acknowledged) > count, "another write")
+        self.assertEqual(writer.session, writer.client.client_id[0])
+        acknowledged = set(writer.acknowledged)
+        for host in self.hosts:
+            client = self.connect(host, self.deployed / "app/app.pem")
+            client.call(rawclient.SYNC, rawclient.text("/app"))
+            body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record("/app")).body
+            self.assertEqual(set(), acknowledged - {body.text() for _ in range(body.unpack(">i"))})
+            lock = client.call(rawclient.EXISTS, rawclient.watch_record(f"/app/lock/{writer.lock.node}"))
+            self.assertEqual(writer.session, lock.body.stat()["ephemeralOwner"])
+            client.close_session()
+
+    def follow_the_runbook_for_a_disk(self, host, *disks):
+        ((stop, *commands),) = manual.blocks("backup.md", "Replace a disk or a machine")
+        host.run(stop)
+        host.run(f"rm -r {' '.join(disks)}")
+        for command in commands:
+            host.run(command)

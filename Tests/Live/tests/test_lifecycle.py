@@ -19,22 +19,6 @@ APP = "--client-dir orders/clients/app"
 
 
 class LifecycleCase(InstalledCase):
-    def assert_nothing_lost(self):
-        """At every member, on a new connection."""
-        writer = self.writer
-        count = len(writer.acknowledged)
-        wait(lambda: len(writer.acknowledged) > count, "another write")
-        self.assertEqual(writer.session, writer.client.client_id[0])
-        acknowledged = set(writer.acknowledged)
-        for host in self.hosts:
-            client = self.connect(host, self.deployed / "app/app.pem")
-            client.call(rawclient.SYNC, rawclient.text("/app"))
-            body = client.call(rawclient.GET_CHILDREN2, rawclient.watch_record("/app")).body
-            self.assertEqual(set(), acknowledged - {body.text() for _ in range(body.unpack(">i"))})
-            lock = client.call(rawclient.EXISTS, rawclient.watch_record(f"/app/lock/{writer.lock.node}"))
-            self.assertEqual(writer.session, lock.body.stat()["ephemeralOwner"])
-            client.close_session()
-
     def assert_refused(self, certificate):
         for host in self.hosts:
             self.assertRaises(OSError, self.connect, host, certificate)
@@ -56,6 +40,7 @@ class Lifecycle(LifecycleCase):
             self.rotate_the_cas,
             self.back_up,
             self.undo_a_deleteall,
+            self.replace_a_disk,
             self.restart_in_turn,
             self.shrink,
             self.lose_a_majority,
@@ -69,6 +54,8 @@ class Lifecycle(LifecycleCase):
         self.writer.lock.release()
         waiting.join(WAIT_SECONDS)
         self.assertTrue(rival.is_acquired)
+        self.restore_in_place()
+        self.readmit_a_server()
 
     def assert_all_vote(self):
         view = json.loads(self.workstation.run(f"aviary ensemble status --json {ADMIN}"))
@@ -182,7 +169,7 @@ class Lifecycle(LifecycleCase):
         lines = [json.dumps({"path": f"/n{number}", "data": "x" * 500_000}) for number in range(20)]
         self.workstation.path("large.jsonl").write_text("\n".join(lines))
         run(f"aviary shell {ADMIN} import /vault large.jsonl")
-        before = run(f"aviary shell -q {ADMIN} export /vault")
+        self.backed_up = before = run(f"aviary shell -q {ADMIN} export /vault")
 
         ((mkdir, local),) = manual.blocks("backup.md", "Back up")
         self.hosts[0].run(f"{mkdir}; {local}; aviary data verify /backup/*", "/etc/aviary")
@@ -228,6 +215,34 @@ class Lifecycle(LifecycleCase):
         self.assertIn("\npostgres\n", member.run("\n".join([variables, *commands]), "/etc/aviary"))
         self.assertEqual(exported, run(f"aviary shell -q {APP} export /app/config"))
 
+    def replace_a_disk(self):
+        """Of the first member, whose zoo.cfg lists a server that was replaced, and none of those that were added."""
+        self.follow_the_runbook_for_a_disk(self.hosts[0], DATA, LOG)
+
+    def restore_in_place(self):
+        """From a backup that is older than two changes of members and the recovery of the quorum."""
+        self.writer.ending.set()
+        self.writer.join()
+        stop, first, others, start, check = manual.blocks("backup.md", "Restore a server or an ensemble")
+        for host in self.hosts:
+            shutil.copytree(self.workstation.path("/backup/today"), host.path("/backup/today"))
+            host.run(*stop)
+        printed = [self.hosts[0].run("\n".join(first))]
+        epoch = re.search(r"epoch +(\d+)", printed[0])[1]
+        printed += [host.run("\n".join(others).replace("46669", epoch)) for host in self.hosts[1:]]
+        for text in printed:
+            self.assertRegex(text, r"(?s)holds everything.*members    1, 7, 8,")
+        for host in self.hosts:
+            host.run(*start)
+        self.workstation.run("\n".join(check))
+        self.assert_all_vote()
+        for host in self.hosts:
+            shell = f"aviary shell -q {APP} --server {host.name}"
+            self.assertEqual(self.backed_up, self.workstation.run(f"{shell} export /vault"))
+            self.workstation.run(f"{shell} get /app/config/db", code=1)
+        self.assertEqual("[]\n", self.workstation.run(f"aviary shell -q {APP} ls /app/lock"))
+        self.assert_as_installed()
+
     def shrink(self):
         _, (apply, revoke) = manual.blocks("security.md", "Replace or remove a server")
         self.workstation.run(apply)
@@ -246,7 +261,7 @@ class Lifecycle(LifecycleCase):
                 host.kill()
         wait(lambda: not self.mode(survivor), "the loss of quorum")
         self.set_members([survivor])
-        (commands,) = manual.blocks("operate.md", "A majority is lost for good")
+        (commands,) = manual.blocks("backup.md", "A majority is lost for good")
         printed = ""
         for command in commands:
             confirmation = re.search(r"--lost \S+", printed)
@@ -258,8 +273,10 @@ class Lifecycle(LifecycleCase):
         self.follow(self.workstation.run(f"aviary certificates revoke orders {names}"))
         servers = ",".join("=".join(NAMES[number]) for number in (7, 8))
         self.set_members(self.hosts + self.follow(self.workstation.run(f"aviary init orders --servers {servers}")))
-        self.workstation.run(f"aviary doctor {ADMIN} --seconds 0 --only gone,no-leader,no-spare,trees-differ")
-        # A renewal lets a revoked server back in.
+        self.workstation.run(f"aviary doctor {ADMIN} --seconds 0 --only gone,no-leader,no-spare,trees-differ,elections")
+
+    def readmit_a_server(self):
+        """A renewal lets a revoked server back in."""
         listed = self.orders / "clients/servers.txt"
         before = listed.read_text().strip()
         self.workstation.run(f"aviary certificates renew orders {self.lost[0].name}")
