@@ -77,7 +77,7 @@ extension Metrics {
         case .looking: break
         }
         gauge("quorum_size", core.voterCount)
-        counter("leader_losses", core.quorumStatistics.leaderLosses)
+        gauge("leader_losses", core.quorumStatistics.leaderLosses)
         guard core.role == .leading, let learners = core.learnerCounts else {
             if case .following = core.role { gauge("synced_observers", 0) }
             return
