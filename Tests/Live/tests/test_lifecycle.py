@@ -223,15 +223,13 @@ class Lifecycle(LifecycleCase):
         """From a backup that is older than two changes of members and the recovery of the quorum."""
         self.writer.ending.set()
         self.writer.join()
-        stop, first, others, start, check = manual.blocks("backup.md", "Restore a server or an ensemble")
+        stop, preview, (restore,), start, check = manual.blocks("backup.md", "Restore a server or an ensemble")
         for host in self.hosts:
             shutil.copytree(self.workstation.path("/backup/today"), host.path("/backup/today"))
             host.run(*stop)
-        printed = [self.hosts[0].run("\n".join(first))]
-        epoch = re.search(r"epoch +(\d+)", printed[0])[1]
-        printed += [host.run("\n".join(others).replace("46669", epoch)) for host in self.hosts[1:]]
-        for text in printed:
-            self.assertRegex(text, r"(?s)holds everything.*members    1, 7, 8,")
+        epoch = max(int(re.search(r"epoch +(\d+)", host.run("\n".join(preview)))[1]) for host in self.hosts)
+        for host in self.hosts:
+            self.assertIn("members    1, 7, 8,", host.run(restore.replace("46669", str(epoch))))
         for host in self.hosts:
             host.run(*start)
         self.workstation.run("\n".join(check))

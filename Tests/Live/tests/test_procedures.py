@@ -92,7 +92,7 @@ class Procedures(InstalledCase):
 
         # The server has not been stopped.
         shutil.copytree(self.workstation.path("/backup/today"), member.path("/backup/today"))
-        (stop,), (set_aside, restore), *_ = manual.blocks(*RESTORE)
+        (stop,), (set_aside, _), (restore,), *_ = manual.blocks(*RESTORE)
         ((*_, recover, start),) = manual.blocks("backup.md", "A majority is lost for good")
         for command in (restore, set_aside, recover):
             self.refused(member, command)
