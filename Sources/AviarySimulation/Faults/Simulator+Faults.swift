@@ -50,8 +50,15 @@ extension Simulator {
         note("\(members[index].id) is asked to hand over")
         statistics[.leaderTransfers] += 1
         availability.changedAt = now
-        let event = QuorumPeer.Event.handOverRequested(epoch: Int64(server.last.epoch))
-        step(server) { core, now, effects in core.step(.quorum(event), at: now, into: &effects) }
+        let successor = oneIn(2) ? nil : members[random.below(members.count)].id
+        let event = QuorumPeer.Event.handOverRequested(
+            epoch: Int64(server.last.epoch), successor: successor)
+        // Followers find the request in their trees, unless they lag.
+        let informed = members.filter { $0.index == index || $0.pausedUntil == nil && !oneIn(8) }
+        for member in informed.compactMap(\.server) {
+            step(member) { core, now, effects in core.step(.quorum(event), at: now, into: &effects)
+            }
+        }
     }
 
     private func crashSomebody() {
