@@ -36,7 +36,9 @@ struct QuorumGoldenTests {
             }
             #expect(Array(again.readableBytesView) == message.bytes, "\(message.type)")
         }
-        let aviaryOnly: [QuorumPacket.Kind] = [.catchingUp, .digestMismatch, .echo, .audited]
+        let aviaryOnly: [QuorumPacket.Kind] = [
+            .catchingUp, .digestMismatch, .echo, .audited, .treeLimit,
+        ]
         #expect(kinds == Set(QuorumPacket.Kind.allCases).subtracting(aviaryOnly))
     }
 
@@ -101,7 +103,7 @@ struct QuorumGoldenTests {
                 #expect(session.description == message.fields["session"] as? String)
                 #expect(timeout == (message.fields["timeout"] as? Int).map(Int32.init))
             case .ack: break
-            case .unknown, .catchingUp, .digestMismatch, .echo, .audited:
+            case .unknown, .catchingUp, .digestMismatch, .echo, .audited, .treeLimit:
                 Issue.record("a learner's packet is not known")
             }
         }

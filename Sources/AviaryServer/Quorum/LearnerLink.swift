@@ -193,7 +193,8 @@ final class LearnerLink: ChannelInboundHandler {
     private func count(_ message: LearnerMessage) {
         switch message {
         case .ack(_, let count): received.all += count
-        case .followerInfo, .observerInfo, .ackEpoch, .catchingUp, .digestMismatch, .echo, .audited:
+        case .followerInfo, .observerInfo, .ackEpoch, .catchingUp, .digestMismatch, .echo, .audited,
+            .treeLimit:
             received.all += 1
         case .ping, .revalidate, .request, .unknown:
             received.all += 1

@@ -26,6 +26,8 @@ package enum LearnerMessage: Hashable, Sendable {
     /// The learner keeps an audit log, and has written its clients' audit records up to this
     /// transaction.
     case audited(Zxid, writer: Int64)
+    /// The size, in bytes, beyond which the tree would not fit into this follower's memory.
+    case treeLimit(Int64)
     /// A packet type that a leader does not handle.
     case unknown(type: Int32)
 
@@ -65,6 +67,7 @@ package enum LearnerMessage: Hashable, Sendable {
         case .catchingUp: self = .catchingUp(progress: packet.zxid.rawValue)
         case .digestMismatch: self = .digestMismatch
         case .echo: self = .echo(packet.zxid.rawValue)
+        case .treeLimit: self = .treeLimit(packet.zxid.rawValue)
         case .audited:
             let writer = try packet.payload { reader throws(WireError) in try reader.readLong() }
             self = .audited(packet.zxid, writer: writer)
@@ -116,6 +119,7 @@ package enum LearnerMessage: Hashable, Sendable {
         case .echo(let time): QuorumPacket(.echo, Zxid(time))
         case .audited(let zxid, let writer):
             QuorumPacket(.audited, zxid, data: ByteBuffer(integer: writer))
+        case .treeLimit(let bytes): QuorumPacket(.treeLimit, Zxid(bytes))
         case .ack, .unknown: nil
         }
     }

@@ -48,6 +48,7 @@ package struct QuorumPacket: Hashable, Sendable {
         case digestMismatch = 0x4156_0002
         case echo = 0x4156_0003
         case audited = 0x4156_0004
+        case treeLimit = 0x4156_0010
     }
 
     package var kind: Kind? { Kind(rawValue: type) }

@@ -84,7 +84,7 @@ extension Leader {
                 handlers[index].received = zxid
             }
             fallthrough
-        case .request, .revalidate, .audited:
+        case .request, .revalidate, .audited, .treeLimit:
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         case .followerInfo, .observerInfo, .ackEpoch: refuse(message, from: index, into: &effects)
