@@ -17,6 +17,8 @@ final class LoadedCore {
         settings.globalOutstandingLimit = .max
         settings.maximumTurnWork = .max
         settings.maximumReplyBatchBytes = .max
+        settings.outboxPieceBytes = .max
+        settings.memoryLimitBytes = 1 << 40
         core = ServerCore(
             settings: settings, tree: DataTree(hashSeed: 42, extendedTypes: true),
             authentication: Authentication(digest: nil), randomSeed: 7, at: now)

@@ -6,12 +6,12 @@ import AviaryWire
 /// Copies of the server's lists, without the paths that the visitor could not discover as a client.
 extension Monitor {
     func ephemerals(for principal: AdminPrincipal) -> [(session: SessionID, paths: [Path])] {
-        read { $0.ephemerals }
+        read { $0.sessionsSnapshot }.ephemerals
             .map { ($0.session, $0.paths.filter { isVisible($0, to: principal) }) }
     }
 
     func watches(for principal: AdminPrincipal) -> [(path: Path, sessions: [SessionID])] {
-        read { $0.watchesByPath }.filter { isVisible($0.path, to: principal) }
+        watchesByPath.filter { isVisible($0.path, to: principal) }
     }
 
     func branch(

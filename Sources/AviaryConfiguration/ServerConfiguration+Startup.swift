@@ -19,6 +19,7 @@ extension ServerConfiguration {
         settings.trustsEmpty = snapshotTrustEmpty
         if ensemble != nil {
             settings.historyLimit = quorum.historyLimit
+            settings.historyByteLimit = core.effectiveBudget.historyBytes
             settings.trustsEmptyDatabase = databaseAutocreate || Files.exists(initializeFile)
         }
         return settings

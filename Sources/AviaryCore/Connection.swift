@@ -40,18 +40,21 @@ struct Connection: Sendable {
     enum Waiting: Sendable {
         /// A write or a sync in flight; its reply comes when it is committed.
         case inFlight(cost: Int)
-        /// A request that must observe the requests before it.
-        case frame([UInt8], cost: Int)
+        /// A request that must observe the requests before it, and the expected size of its reply.
+        case frame([UInt8], expected: Int)
         /// A rejected request whose error reply waits for its turn.
         case refusal(xid: Int32, ZooKeeperError)
 
-        /// Estimated bytes of the pending request and its reply.
+        /// The bytes of the pending request.
         var cost: Int {
             switch self {
-            case .inFlight(let cost), .frame(_, let cost): cost
+            case .inFlight(let cost): cost
+            case .frame(let frame, _): frame.count
             case .refusal: 0
             }
         }
+
+        var expectedReplyBytes: Int { if case .frame(_, let bytes) = self { bytes } else { 0 } }
     }
 
     let id: ConnectionID
@@ -71,9 +74,9 @@ struct Connection: Sendable {
     var outbox = ByteBuffer()
     /// Whether the connection is in `StepEffects.clients` and its outbox has not been taken yet.
     var isListed = false
-    /// The time since which the client has had output waiting and has read none of it, in monotonic
-    /// milliseconds.
-    var unreadSince: Int64 = 0
+    var buffers = ConnectionBuffers()
+    /// The work of reads that were answered at a commit; it is added to the next turn.
+    var unchargedWork = 0
     /// Whether to drop unsent replies on close. Set if the session has expired or moved, or this
     /// server has lost its role, since the replies would hide that from the client.
     var discardsBacklog = false
@@ -84,10 +87,12 @@ struct Connection: Sendable {
     private(set) var waiting: Deque<Waiting> = []
     /// The total cost of `waiting`.
     private(set) var waitingCost = 0
+    private(set) var expectedReplyBytes = 0
     /// The number of entries in `waiting` that are not in flight.
     private(set) var parkedCount = 0
     var input = Input.consumed
-    /// The size of the next frame that was left with the driver; 0 if there is none.
+    /// The size of the next frame that was left with the driver, or of its expected reply if the
+    /// buffers were full; 0 if there is none.
     var leftFrameBytes = 0
     /// Whether the connection is in `RequestThrottle.held`.
     var isHeld = false
@@ -123,6 +128,11 @@ struct Connection: Sendable {
 
     var exists: Bool { phase != .vacant && phase != .departed }
 
+    /// Whether the next frame waits for the session, a login, or the client's reading.
+    @inline(__always) var isSuspended: Bool {
+        phase == .establishing || kerberos.isChecking || buffers.blocksRequests || !overdue.isEmpty
+    }
+
     func ended(_ end: ConnectionEnd) -> EndedConnection {
         EndedConnection(remote: remote, session: session, end: end)
     }
@@ -131,6 +141,7 @@ struct Connection: Sendable {
         if case .inFlight = next {} else { parkedCount += 1 }
         waiting.append(next)
         waitingCost += next.cost
+        expectedReplyBytes += next.expectedReplyBytes
     }
 
     mutating func popWaiting() -> Waiting? {
@@ -140,6 +151,7 @@ struct Connection: Sendable {
         case .inFlight, nil: break
         }
         waitingCost -= first?.cost ?? 0
+        expectedReplyBytes -= first?.expectedReplyBytes ?? 0
         return first
     }
 }

@@ -43,8 +43,8 @@ package enum ConnectionEnd: Hashable, Sendable {
     case authenticationFailed(scheme: ByteString)
     /// The client sent a request before authenticating.
     case notAuthenticated
-    /// The client is not reading its replies, or requests too much data at once.
-    case unreadReplies(limit: Int)
+    /// Memory is short, and the client has left this many bytes unread.
+    case unreadReplies(bytes: Int)
 }
 
 /// A client connection that was refused or closed by the server.

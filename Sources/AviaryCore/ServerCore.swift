@@ -1,6 +1,6 @@
 package import AviaryWire
 import DequeModule
-package import NIOCore
+import NIOCore
 package import Zab
 
 /// A complete server without I/O: the tree, sessions, watches and requests in flight.
@@ -16,6 +16,8 @@ package struct ServerCore: ~Copyable, Sendable {
     var connections = ConnectionTable()
     var sessions: SessionTracker
     var closedSessions = ClosedSessions()
+    /// The last transaction of a full slice of expiries. The next slice waits until it is applied.
+    var expiryBarrier = Zxid.zero
     /// Sessions that may not reconnect here for now; tests use this to cut a client off.
     package var barred: Set<SessionID> = []
     var preparer: WritePreparer
@@ -32,6 +34,9 @@ package struct ServerCore: ~Copyable, Sendable {
     var entries = EntryPool()
     var lastProposed: Zxid
     var throttle: RequestThrottle
+    var buffers: BufferLedger
+    /// The tree limits that the other members have announced to this leader.
+    var learnerTreeLimits: [ServerID: Int] = [:]
     var connectionThrottle: ConnectionThrottle
     var peer: QuorumPeer
     /// When the role last changed, or this server started; in monotonic milliseconds.
@@ -100,6 +105,7 @@ package struct ServerCore: ~Copyable, Sendable {
         self.authentication = authentication
         frames = FrameDecoder(maximumLength: settings.maximumFrameLength)
         throttle = RequestThrottle(settings)
+        buffers = BufferLedger(MemoryBudget(limitBytes: settings.memoryLimitBytes, settings))
         tenants = TenantTable(settings.tenants)
         audits = AuditTracker(seed: randomSeed)
         watches = WatchTable(hashSeed: randomSeed)
@@ -132,6 +138,9 @@ package struct ServerCore: ~Copyable, Sendable {
         if let time { now = time }
         swap(&effects, &output)
     }
+
+    @inline(__always)
+    mutating func advance(to time: Now) { now = time }
 
     @inline(__always)
     mutating func leave(_ output: inout StepEffects) { swap(&effects, &output) }
@@ -171,6 +180,7 @@ package struct ServerCore: ~Copyable, Sendable {
         case .deadlinePassed:
             closeSessionless()
             sweepAbandonedWatches()
+            sweepBacklogs()
             tree.freeDeletedNodes()
             resumeDelayed()
             if let due = peer.deadline, due.milliseconds <= now.monotonicMilliseconds {
@@ -180,7 +190,7 @@ package struct ServerCore: ~Copyable, Sendable {
             if let readOnlyFrom, readOnlyFrom <= now.monotonicMilliseconds {
                 beginReadOnly()
             }
-            for id in sessions.expired(at: now) { expire(id) }
+            expireSessions()
             if isLeading { reap() }
             if isLeading { settleAudits() }
         }
@@ -190,10 +200,10 @@ package struct ServerCore: ~Copyable, Sendable {
     package var deadline: Int64 {
         let due = min(
             sessionless.first?.due ?? .max, peer.deadline?.milliseconds ?? .max,
-            readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline,
+            readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline, buffers.deadline,
             tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
-        if isLeading { return min(due, sessions.deadline ?? .max, reaper.deadline) }
-        return makesLocalSessions ? min(due, sessions.deadline ?? .max) : due
+        if isLeading { return min(due, expiryDeadline, reaper.deadline) }
+        return makesLocalSessions ? min(due, expiryDeadline) : due
     }
 
     /// Requests a snapshot of the current tree, unless one is being written.
@@ -262,76 +272,13 @@ package struct ServerCore: ~Copyable, Sendable {
             sessions.detach(connections[slot].session, from: id)
         }
         while throttle.popWaiting(on: &connections[slot]) != nil {}
+        discardBuffers(of: slot)
         connections.remove(id)
         removeWatches(watched, ofDeparted: slot)
         // Source: NIOServerCnxn.handleFailedRead, ZooKeeper 3.9.5.
         if byClient && former.end == nil { statistics.connectionsDropped += 1 }
         releaseHeld()
         return former
-    }
-
-    /// The bytes to send to a client now, and what the driver does with the connection next.
-    package mutating func takeOutbox(of id: ConnectionID, at now: Now) -> Outbox {
-        self.now = now
-        guard connections.contains(id) else { return Outbox(bytes: ByteBuffer(), next: .close) }
-        var bytes = ByteBuffer()
-        swap(&bytes, &connections[id.slot].outbox)
-        connections[id.slot].isListed = false
-        let isClosing = connections[id.slot].phase == .closing
-        return Outbox(
-            bytes: bytes, next: isClosing ? .close : next(on: id.slot),
-            discardsBacklog: connections[id.slot].discardsBacklog)
-    }
-
-    package struct Outbox: Sendable {
-        package enum Next: Sendable {
-            case read
-            /// Pass the buffered frames to `receive` again, once these bytes have been sent.
-            case takeMore
-            /// Pause reading until the connection is listed again.
-            case wait
-            case close
-        }
-
-        package let bytes: ByteBuffer
-        package let next: Next
-        /// With `close`: reset the connection rather than deliver a long backlog.
-        package var discardsBacklog = false
-    }
-
-    /// Whether a connection's outbox is still to be taken.
-    package func isListed(_ id: ConnectionID) -> Bool {
-        connections.contains(id) && connections[id.slot].isListed
-    }
-
-    /// Whether a connection must be reset if it has a backlog. If so, the driver takes its outbox
-    /// even while it is unwritable.
-    package func discardsBacklog(_ id: ConnectionID) -> Bool {
-        connections.contains(id) && connections[id.slot].discardsBacklog
-    }
-
-    /// Notes that a connection has something for the driver to do.
-    mutating func list(_ slot: UInt32) {
-        if connections[slot].isListed { return }
-        connections[slot].isListed = true
-        connections[slot].unreadSince = now.monotonicMilliseconds
-        effects.clients.append(connections[slot].id)
-    }
-
-    /// Closes a connection after its outbox has been sent.
-    mutating func close(_ slot: UInt32, _ end: ConnectionEnd) {
-        if connections[slot].end == nil {
-            connections[slot].end = end
-            if !end.isOrdinary {
-                effects.notices.append(.connectionEnded(connections[slot].ended(end)))
-            }
-        }
-        if end.discardsBacklog, ![.ending, .closing].contains(connections[slot].phase) {
-            // List the connection again: the driver may have skipped it as unwritable.
-            (connections[slot].discardsBacklog, connections[slot].isListed) = (true, false)
-        }
-        connections[slot].phase = .closing
-        list(slot)
     }
 
     private mutating func closeSessionless() {

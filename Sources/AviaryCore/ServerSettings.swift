@@ -43,11 +43,15 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum number and total size of one connection's identities.
     package var maximumIdentities = 100
     package var maximumIdentityBytes = 1 << 20
-    /// Maximum bytes of one connection's pending requests and their estimated replies; above it,
+    /// Maximum bytes of one connection's pending requests and their expected replies; above it,
     /// the connection is not read.
     package var maximumWaitingBytes = 8 << 20
-    /// Maximum bytes of pending requests and their estimated replies over all connections.
-    package var maximumOutstandingBytes = 128 << 20
+    /// `memoryLimit`, from which the `MemoryBudget` is derived; 0 if the driver supplies the limit.
+    package var memoryLimitBytes = 0
+    /// `refuseGrowthWhenFull`.
+    package var refusesGrowthWhenFull = true
+    /// The most that the `MemoryBudget` sets aside for the buffers of connections.
+    package var maximumBufferBytes = 512 << 20
     /// Bytes of this server's writes in flight beyond which a connection with pending requests is
     /// not read; at twice this amount, every large request is held back. This bounds the backlog on
     /// links between members, and the work of a commit.
@@ -58,15 +62,13 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum work that one socket read may cause before other connections get a turn, in units of
     /// about 100 ns.
     package var maximumTurnWork = 5000
-    /// Maximum bytes of replies and events that a client has not read; above it, the connection is
-    /// closed. A multiRead with a larger reply is rejected.
-    package var maximumOutboxBytes = 32 << 20
-    /// How long a client whose outbox exceeds `maximumOutboxBytes` may read nothing before it is
-    /// disconnected.
-    package var stalledReaderMilliseconds: Int64 = 1000
-    /// The outbox size at which even a reading client is disconnected, because it cannot keep up
-    /// with its events.
-    package var maximumBacklogBytes = 256 << 20
+    /// A multiRead with a larger reply is rejected.
+    package var maximumMultiReadBytes = 32 << 20
+    /// An outbox of this size is queued, and counts against the budget. Just below a power of two,
+    /// to which buffers round their capacity.
+    package var outboxPieceBytes = 60 << 10
+    /// How long a client may read nothing before it is dropped, if memory is short.
+    package var stalledReaderMilliseconds: Int64 = 2000
     /// Maximum entries in one ACL; a longer one is invalid.
     package var maximumACLEntries = 1024
     /// Maximum size of a transaction in the log, including header and digest. A request that would

@@ -21,6 +21,10 @@ package struct Statistics: Sendable {
     package var throttleWaits = 0
     /// Requests rejected because they were throttled for too long.
     package var throttledOperations = 0
+    /// Connections dropped to free their unread replies and events.
+    package var backlogsDropped = 0
+    /// Writes rejected because the tree has reached its memory limit.
+    package var growthRefused = 0
     package var revalidations = 0
     package var unsuccessfulHandshakes = 0
     package var authFailures = 0

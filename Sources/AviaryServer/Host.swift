@@ -52,7 +52,6 @@ final class Host: Sendable {
     private let clients: [NIOLoopBoundBox<LoopClients>]
     private let disk: DiskThreads
     let learnerQueues = LearnerQueues()
-    let readAhead = ReadAheadBudget()
     private let ports = Mutex(PortStatistics())
     /// The links to the other servers, on loop 0; nil in a standalone server.
     let links: NIOLoopBoundBox<PeerLinks?>
@@ -114,13 +113,13 @@ final class Host: Sendable {
     /// Passes the bytes of a socket read to the core.
     ///
     /// - Returns: the outbox to send immediately, and the work spent on the input.
-    func receive(_ input: inout ByteBuffer, on id: ConnectionID) -> (
+    func receive(_ input: inout ByteBuffer, on id: ConnectionID, isHeard: Bool = true) -> (
         outbox: ServerCore.Outbox, work: Int
     ) {
         var wakeUps = WakeUps()
         let turn = state.withLock { state in
             let now = Clock.now
-            state.core.receive(&input, on: id, at: now, into: &state.effects)
+            state.core.receive(&input, on: id, isHeard: isHeard, at: now, into: &state.effects)
             let outbox = state.core.takeOutbox(of: id, at: now)
             file(&state, &wakeUps)
             return (outbox: outbox, work: state.core.turnWork)
@@ -132,6 +131,16 @@ final class Host: Sendable {
     /// The outbox of a connection that has become writable again.
     func takeOutbox(of id: ConnectionID) -> ServerCore.Outbox {
         state.withLock { $0.core.takeOutbox(of: id, at: Clock.now) }
+    }
+
+    /// See `ServerCore.report`.
+    func report(_ report: BacklogReport, of id: ConnectionID) -> Int? {
+        enter { core, effects, now in core.report(report, of: id, at: now, into: &effects) }
+    }
+
+    /// Runs `body` on a loop, from a thread that may outlive it.
+    func execute(on loop: any EventLoop, _ body: @escaping @Sendable () -> Void) {
+        state.withLock { if !$0.isStopped { loop.execute(body) } }
     }
 
     /// Registers a client connection. Returns nil if a connection limit is reached.
@@ -359,6 +368,10 @@ final class Host: Sendable {
                     "path": "\(excess.root)", "limit": "\(excess.limit.rawValue)",
                     "allowed": "\(excess.allowed)", "wanted": "\(excess.wanted)",
                 ])
+        case .treeFull(let bytes, let limit):
+            logger.error(
+                "the tree has reached a member's memory limit, so writes that add to it are refused; delete nodes, or raise the limit",
+                metadata: ["treeMiB": "\(bytes >> 20)", "limitMiB": "\(limit >> 20)"])
         case .sequenceNumbers(let parent, 0):
             logger.warning(
                 "sequential creates are refused, as their parent's sequence counter is exhausted; replace it",
@@ -421,21 +434,22 @@ final class Host: Sendable {
     }
 
     /// Sends the listed outboxes, all taken under one lock acquisition. An unwritable client's
-    /// bytes stay in its outbox, which the core bounds. Call on the loop.
+    /// bytes stay in the core, which gets a report instead. Call on the loop.
     private func emptyOutboxes(ofLoop loop: Int) {
         let clients = clients[loop].value
         let outboxes = state.withLock { state in
             var listed: [ConnectionID] = []
             swap(&listed, &state.listed[loop])
             let now = Clock.now
-            return listed.compactMap { id -> (ConnectionID, ServerCore.Outbox)? in
-                guard state.core.isListed(id),
-                    clients.isWritable(id) || state.core.discardsBacklog(id)
-                else { return nil }
-                return (id, state.core.takeOutbox(of: id, at: now))
+            return listed.compactMap { id -> (ConnectionID, ServerCore.Outbox?)? in
+                guard state.core.isListed(id) else { return nil }
+                let takes = clients.isWritable(id) || state.core.discardsBacklog(id)
+                return (id, takes ? state.core.takeOutbox(of: id, at: now) : nil)
             }
         }
-        for (id, outbox) in outboxes { clients.send(outbox, to: id) }
+        for (id, outbox) in outboxes {
+            if let outbox { clients.send(outbox, to: id) } else { clients.refresh(id) }
+        }
     }
 
     // MARK: The timer

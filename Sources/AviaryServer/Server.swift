@@ -62,6 +62,7 @@ package struct Server: Sendable {
             core: core, loops: Array(group.makeIterator()).map { $0 as any EventLoop }, disk: disk,
             logger: logger, reports: configuration.clientReports, auditLog: auditLog,
             failed: failed)
+        host.refreshMemoryLimit()
         let words = FourLetterWords(
             whitelist: configuration.answeredWords,
             Monitor(host, ConfigurationText(configuration, [tls?.context, memberTLS?.context])))
@@ -78,7 +79,7 @@ package struct Server: Sendable {
             core.step(.started, at: now, into: &effects)
             if replayed > 0 { core.orderSnapshot(into: &effects) }
         }
-        lookAfter(host, disk, on: loop, logger)
+        lookAfter(host, disk, on: loop)
         reloadCertificates(tls, memberTLS, configuration, host, on: loop, logger)
         do throws(LaunchError) {
             await InitialTreeWriter(words.monitor, on: loop, logger)?.start()
@@ -127,9 +128,9 @@ package struct Server: Sendable {
 
     /// Schedules the server's periodic housekeeping.
     private static func lookAfter(
-        _ host: Host, _ disk: DiskThreads, on loop: any EventLoop, _ logger: Logger
+        _ host: Host, _ disk: DiskThreads, on loop: any EventLoop
     ) {
-        MemoryWarning.start(on: loop, logger)
+        MemoryWarning.start(on: loop, host)
         let interval = TimeAmount.seconds(Memory.intervalSeconds)
         loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
             disk.tidyMemory()

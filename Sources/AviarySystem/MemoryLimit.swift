@@ -1,4 +1,4 @@
-/// The memory that this process may use before the kernel kills it: the lowest limit of its cgroup and that
+/// The memory that this process may use before the kernel kills or throttles it: the lowest limit of its cgroup and that
 /// group's ancestors, in cgroup v1 or v2, or else the machine's memory.
 package struct MemoryLimit: Sendable {
     /// A process stays in its cgroup, but the limits may change while it runs.
@@ -20,10 +20,10 @@ package struct MemoryLimit: Sendable {
             guard fields.count == 3 else { continue }
             let isVersion2 = fields[1].isEmpty
             guard isVersion2 || Self.hasMemory(fields[1]) else { continue }
-            let name = isVersion2 ? "memory.max" : "memory.limit_in_bytes"
+            let names = isVersion2 ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"]
             for mount in mounts.split(separator: "\n") {
                 files += Self.directories(of: fields[2], in: mount, isVersion2: isVersion2)
-                    .map { "\($0)/\(name)" }
+                    .flatMap { directory in names.map { "\(directory)/\($0)" } }
             }
         }
     }

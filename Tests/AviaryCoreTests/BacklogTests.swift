@@ -4,10 +4,11 @@ import Testing
 
 @testable import AviaryCore
 
-/// Replies and events that exceed `maximumOutboxBytes`.
+/// Clients that are behind with their replies and events.
 struct BacklogTests {
     private let harness = CoreHarness {
-        ($0.maximumOutboxBytes, $0.maximumReplyBatchBytes) = (50_000, 20_000)
+        ($0.maximumBufferBytes, $0.maximumReplyBatchBytes) = (400_000, 20_000)
+        $0.outboxPieceBytes = 5000
     }
     private let value = String(repeating: "x", count: 10_000)
 
@@ -33,9 +34,9 @@ struct BacklogTests {
         #expect(!client.isClosed)
     }
 
-    @Test func `one reply may exceed the limit, also behind a write`() {
+    @Test func `one reply may exceed the budget, also behind a write`() {
         let client = harness.client()
-        _ = client.create("/a", String(repeating: "x", count: 60_000))
+        _ = client.create("/a", String(repeating: "x", count: 600_000))
         harness.persistsAtOnce = false
         client.send(.create) { $0.writeCreate("/b") }
         client.send(.getData) { $0.writeRead("/a", watch: false) }
@@ -43,36 +44,104 @@ struct BacklogTests {
         #expect(client.replies().map(\.error) == [0, 0] && !client.isClosed)
     }
 
-    enum Reader: CaseIterable {
-        case prompt, slow, stalled
+    @Test func `reads between two writes are all answered, and share a value that has grown`() {
+        let client = harness.client()
+        _ = client.create("/a")
+        harness.persistsAtOnce = false
+        client.send(.setData) { $0.writeSet("/a", value) }
+        for _ in 0..<100 { client.send(.getData) { $0.writeRead("/a", watch: false) } }
+        client.send(.setData) { $0.writeSet("/a", "") }
+        #expect(harness.core.outstandingCount == 102)
+        harness.persist()
+        #expect(harness.core.bufferedBytes < 5 * value.count)
+        let replies = client.replies()
+        #expect(replies.map(\.xid) == Array(2...103) && !client.isClosed)
+        #expect(replies.dropFirst().dropLast().allSatisfy { $0.text == value })
+        #expect(harness.core.bufferedBytes == 0)
     }
 
-    @Test(arguments: Reader.allCases)
-    func `a burst of events costs only a stalled watcher its connection`(reader: Reader) {
-        let (watcher, writer) = (harness.client(), harness.client())
+    private func watcher() -> TestClient {
+        let watcher = harness.client(timeout: 40_000)
         _ = watcher.ask(.addWatch) {
             $0.writeText("/")
             $0.writeInteger(Int32(1))
         }
-        for number in 0..<10 { _ = writer.create("/\(value)\(number)") }
-        if reader != .prompt { harness.advance(milliseconds: 1000) }
-        if reader == .slow { harness.core.hasDrainedSome(of: watcher.id, at: harness.now) }
-        _ = writer.create("/last")
-        #expect(watcher.replies().count == (reader == .stalled ? 0 : 11))
-        #expect(watcher.isClosed == (reader == .stalled))
+        return watcher
     }
 
-    @Test func `a watcher that reads and falls ever further behind is disconnected`() {
-        let harness = CoreHarness {
-            ($0.maximumOutboxBytes, $0.maximumBacklogBytes) = (20_000, 50_000)
+    /// Fires events of about 10 kB.
+    private func fire(_ count: Int) {
+        let writer = harness.client(timeout: 40_000)
+        for _ in 0..<count { _ = writer.create("/\(value)", flags: 2) }
+    }
+
+    @Test(arguments: [(3, false), (12, true)])
+    func `only a stalled watcher is dropped, and only under pressure`(events: Int, isDropped: Bool)
+    {
+        let (slow, stalled) = (watcher(), watcher())
+        fire(events)
+        for _ in 0..<20 {
+            slow.report(unsent: 1000, hasProgressed: true)
+            stalled.report(unsent: 1000)
+            harness.advance(milliseconds: 250)
         }
-        let (watcher, writer) = (harness.client(), harness.client())
-        _ = watcher.ask(.addWatch) {
-            $0.writeText("/")
-            $0.writeInteger(Int32(1))
+        #expect(slow.replies().count == events && !slow.isClosed)
+        #expect(stalled.replies().count == (isDropped ? 0 : events))
+        #expect(stalled.isClosed == isDropped)
+        harness.core.checkInvariants()
+    }
+
+    @Test func `at the ceiling the watcher that is furthest behind is dropped`() {
+        let (prompt, behind) = (watcher(), watcher())
+        var received = 0
+        for _ in 0..<10 {
+            fire(5)
+            received += prompt.replies().count
+            #expect(harness.core.bufferedBytes <= 400_000)
         }
-        for number in 0..<5 { _ = writer.create("/\(value)\(number)") }
-        #expect(watcher.replies().isEmpty && watcher.isClosed)
+        #expect(received == 50 && !prompt.isClosed)
+        #expect(behind.replies().isEmpty && behind.isClosed)
+    }
+
+    @Test func `a request is answered behind the events so far, however many follow`() {
+        let watcher = watcher()
+        fire(6)
+        let xid = watcher.send(.exists) { $0.writeRead("/", watch: false) }
+        fire(6)
+        #expect(watcher.replies().map(\.xid).firstIndex(of: xid) == 6)
+    }
+
+    @Test func `large reads wait while the buffers are full, and small ones do not`() {
+        let (slow, large, quiet) = (harness.client(), harness.client(), harness.client())
+        _ = quiet.create("/a", value)
+        slow.report(unsent: 250_000, hasProgressed: true)
+        #expect(large.get("/a") == nil && large.next == .wait)
+        #expect(quiet.exists("/a")?.error == 0 && quiet.set("/", "x")?.error == 0)
+        slow.report(hasProgressed: true)
+        #expect(large.isListed && large.replies().map(\.text) == [value])
+    }
+
+    @Test func `a client leaves half of the read-ahead budget, and a closed one frees its share`() {
+        let (greedy, other) = (harness.client(), harness.client())
+        let own = BacklogReport.ownInputBytes
+        #expect(greedy.report(input: own + 100_000, unsent: 1) == own + 100_000)
+        #expect(other.report(input: own + 50_000, unsent: 1) == own + 50_000)
+        greedy.send(.closeSession)
+        #expect(!other.isListed)
+        #expect(greedy.report(input: own + 100_000, unsent: 1) == nil)
+        #expect(other.isListed)
+        #expect(other.report(input: own + 50_000, unsent: 1) == own + 150_000)
+    }
+
+    @Test func `frames that were read ahead do not renew a session again`() {
+        let client = harness.client(timeout: 10_000)
+        for _ in 0..<3 {
+            var ping = client.frame(.ping, xid: SpecialXid.ping)
+            harness.core.receive(
+                &ping, on: client.id, isHeard: false, at: harness.now, into: &harness.effects)
+            harness.advance(milliseconds: 4000)
+        }
+        #expect(harness.core.sessionCount == 0)
     }
 
     @Test
@@ -83,15 +152,26 @@ struct BacklogTests {
         readBehindAWrite(client)
         for _ in 0..<5 {
             harness.advance(milliseconds: 5000)
-            harness.core.hasHeard(client.id, at: harness.now)
+            client.report(unsent: 1000, isHeard: true)
         }
         #expect(harness.core.connections[client.id.slot].phase == .established)
         for _ in 0..<3 {
             harness.advance(milliseconds: 5000)
-            harness.core.hasDrainedSome(of: client.id, at: harness.now)
+            client.report(unsent: 1000, hasProgressed: true)
         }
         let outbox = harness.core.takeOutbox(of: client.id, at: harness.now)
         #expect(outbox.next == .close && outbox.discardsBacklog)
+    }
+
+    @Test func `an orderly close delivers a long backlog first`() {
+        let watcher = watcher()
+        fire(6)
+        let xid = watcher.send(.closeSession)
+        #expect(
+            watcher.replies().map(\.xid) == Array(repeating: SpecialXid.notification, count: 6) + [
+                xid
+            ])
+        #expect(watcher.isClosed)
     }
 
     @Test func `a session that its client closes gets its replies`() {

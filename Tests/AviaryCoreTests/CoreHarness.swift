@@ -123,6 +123,13 @@ final class CoreHarness {
         appended = []
     }
 
+    var watchedPaths: [PathWatchers] {
+        sequence(first: core.watchedPaths(from: 0)) {
+            $0.next.map { self.core.watchedPaths(from: $0) }
+        }
+        .flatMap(\.paths)
+    }
+
     // MARK: Clients
 
     func connect(host: ByteString = "127.0.0.1") -> TestClient? {
@@ -244,6 +251,19 @@ final class TestClient {
         send(code, body)
         return replies().last
     }
+
+    /// What a driver reports while this client's socket is unwritable.
+    @discardableResult
+    func report(input: Int = 0, unsent: Int = 0, hasProgressed: Bool = false, isHeard: Bool = false)
+        -> Int?
+    {
+        var report = BacklogReport()
+        (report.inputBytes, report.unsentBytes) = (input, unsent)
+        (report.hasProgressed, report.isHeard) = (hasProgressed, isHeard)
+        return harness.core.report(report, of: id, at: harness.now, into: &harness.effects)
+    }
+
+    var isListed: Bool { harness.core.isListed(id) }
 
     func disconnect() { harness.disconnect(id) }
 

@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test func `a multiRead that would answer more than an outbox holds is refused`() throws {
-        let harness = CoreHarness({ $0.maximumOutboxBytes = 1 << 20 })
+        let harness = CoreHarness({ $0.maximumMultiReadBytes = 1 << 20 })
         let client = harness.client()
         _ = client.create("/big", String(repeating: "x", count: 100_000))
         let body = multi(100) { body, _ in

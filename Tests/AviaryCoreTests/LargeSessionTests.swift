@@ -18,7 +18,7 @@ struct LargeSessionTests {
         _ = successor.exists("/n1", watch: true)
         _ = writer.create("/n0")
         #expect(successor.replies().isEmpty)
-        #expect(harness.core.watchesByPath.flatMap(\.sessions).count == 1)
+        #expect(harness.watchedPaths.flatMap(\.watchers).count == 1)
 
         harness.advance(milliseconds: 2)
         #expect(harness.core.watches.count == count - AbandonedWatches.sliceSize)

@@ -65,6 +65,8 @@ struct PipelineTests {
         client?.send(.exists) { $0.writeRead("/a", watch: false) }
         harness.persist()
         #expect(client?.connectResponse()?.session != SessionID.none)
+        harness.persist()
+        #expect(client?.replies().map(\.error) == [0, 0])
         #expect(harness.core.tree.find("/a") != nil)
     }
 

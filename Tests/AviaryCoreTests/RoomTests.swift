@@ -90,7 +90,9 @@ extension CoreHarness {
         }
         for client in crowd { client.disconnect() }
         advance(milliseconds: 60_000)
-        persist()
+        // Sessions and watches go in slices.
+        for _ in 0..<count / 100 { advance(milliseconds: 2) }
+        precondition(core.sessionCount == 0 && core.watches.isEmpty, "the crowd is gone")
         forgetDisk()
     }
 }

@@ -43,6 +43,23 @@ struct TenantTests {
     }
 
     @Test(arguments: [byAddress, byPath])
+    func `a read behind a write is charged its real bytes`(scope: Tenant.Scope) {
+        let harness = server(scope) { _ in }
+        let client = harness.client(host: "10.0.0.1")
+        let before = usage(harness).bytes
+        harness.persistsAtOnce = false
+        client.send(.create) { $0.writeCreate("/app/a") }
+        client.send(.multiRead) { body in
+            MultiHeader(type: OpCode.getData.rawValue, done: false, error: -1).write(to: &body)
+            body.writeRead("/app", watch: false)
+            MultiHeader.end.write(to: &body)
+        }
+        harness.persist()
+        #expect(client.replies().map(\.error) == [0, 0])
+        #expect((1000...1300).contains(usage(harness).bytes - before))
+    }
+
+    @Test(arguments: [byAddress, byPath])
     func `connections share a request rate evenly, and others do not wait`(scope: Tenant.Scope) {
         let harness = server(scope) { $0.requestsPerSecond = 100 }
         let clients = (1...4).map { harness.client(host: ByteString("10.0.0.\($0)")) }

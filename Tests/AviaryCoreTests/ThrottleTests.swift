@@ -220,6 +220,39 @@ import Zab
         return (harness, client)
     }
 
+    @Test func `a hard limit holds through pipelining`() {
+        let (harness, client) = limited("count=-1,bytes=-1=;countHardLimit=3", enforced: true)
+        harness.persistsAtOnce = false
+        for number in 0..<5 { client.send(.create) { $0.writeCreate("/q/\(number)") } }
+        harness.persist()
+        let refused = ZooKeeperError.quotaExceeded.rawValue
+        #expect(client.replies().map(\.error) == [0, 0, refused, refused, refused])
+    }
+
+    @Test func `a multi cannot pass a hard limit, but can replace a node at it`() {
+        let (harness, client) = limited("count=-1,bytes=-1=;countHardLimit=3", enforced: true)
+        func multi(deleting: [String] = [], creating: [String]) {
+            _ = client.ask(.multi) { body in
+                for path in deleting {
+                    MultiHeader(type: OpCode.delete.rawValue, done: false, error: -1).write(
+                        to: &body)
+                    body.writeVersion(path)
+                }
+                for path in creating {
+                    MultiHeader(type: OpCode.create.rawValue, done: false, error: -1).write(
+                        to: &body)
+                    body.writeCreate(path)
+                }
+                MultiHeader.end.write(to: &body)
+            }
+        }
+        multi(creating: ["/q/a", "/q/b", "/q/c"])
+        #expect(harness.core.tree.find("/q/a") == nil)
+        multi(creating: ["/q/a", "/q/b"])
+        multi(deleting: ["/q/a"], creating: ["/q/c"])
+        #expect(["/q/a", "/q/b", "/q/c"].map { client.exists($0)?.error } == [-101, 0, 0])
+    }
+
     @Test func `a soft limit is told to the operator once a minute, and stops nobody`() {
         let (harness, client) = limited("count=1,bytes=-1", enforced: true)
         #expect(client.create("/q/a")?.error == 0)

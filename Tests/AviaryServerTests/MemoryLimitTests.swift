@@ -9,10 +9,11 @@ import Testing
     @Test func `the limit of a systemd unit may be that of its slice`() {
         let limit = MemoryLimit(groups: "0::/system.slice/aviary.service\n", mounts: Self.version2)
         #expect(
-            limit.files == [
-                "/sys/fs/cgroup/system.slice/aviary.service/memory.max",
-                "/sys/fs/cgroup/system.slice/memory.max", "/sys/fs/cgroup/memory.max",
-            ])
+            limit.files
+                == [
+                    "/sys/fs/cgroup/system.slice/aviary.service", "/sys/fs/cgroup/system.slice",
+                    "/sys/fs/cgroup",
+                ].flatMap { ["\($0)/memory.max", "\($0)/memory.high"] })
     }
 
     @Test func `a container's mount of version 1 begins at its own group`() {

@@ -9,12 +9,14 @@ import Testing
 /// What a member of an ensemble needs of its past.
 struct MemberRecoveryTests {
     private func recovery(
-        of directory: TemporaryDirectory, historyLimit: Int = 0, keepsOrphans: Bool = false,
+        of directory: TemporaryDirectory, historyLimit: Int = 0, historyByteLimit: Int = .max,
+        keepsOrphans: Bool = false,
         trustsEmpty: Bool = true
     ) throws -> (Recovery, TreeSnapshot) {
         var settings = Recovery.Settings(hashSeed: 42)
         settings.extendedTypes = true
         settings.historyLimit = historyLimit
+        settings.historyByteLimit = historyByteLimit
         settings.keepsOrphans = keepsOrphans
         settings.trustsEmptyDatabase = trustsEmpty
         var recovery = Recovery(settings)
@@ -39,6 +41,18 @@ struct MemberRecoveryTests {
         let (recovery, _) = try recovery(of: member.directory, historyLimit: limit)
         #expect(recovery.history == logged(member.history.entries.suffix(limit)))
         #expect(recovery.floor == .zero)
+    }
+
+    @Test(arguments: [0, 5])
+    func `the entries are limited in bytes too, except for the last`(count: Int) throws {
+        var member = try MemberDirectory(seed: 1, preallocating: 4096)
+        try member.append(30)
+        let bytes = logged(member.history.entries.suffix(count)).reduce(0) {
+            $0 + $1.payload.readableBytes
+        }
+        let (recovery, _) = try recovery(
+            of: member.directory, historyLimit: 100, historyByteLimit: bytes)
+        #expect(recovery.history == logged(member.history.entries.suffix(max(1, count))))
     }
 
     @Test func `entries of the snapshot's own epoch count, which the tree does not need`() throws {

@@ -18,9 +18,8 @@ extension AdminCommands {
 
     func dump(for principal: AdminPrincipal) -> Answer {
         let ephemerals = monitor.ephemerals(for: principal)
-        let (due, learnerSessions) = monitor.read { core in
-            (core.sessionDueTimes, core.learnerSessions)
-        }
+        let sessions = monitor.read { $0.sessionsSnapshot }
+        let (due, learnerSessions) = (sessions.dueTimes, sessions.learnerSessions)
         var times: Members = due.map { at, sessions in ("\(at)", Self.list(sessions)) }
         // A follower does not know when sessions expire.
         if let learnerSessions, !learnerSessions.isEmpty {
@@ -36,7 +35,7 @@ extension AdminCommands {
     }
 
     var watchSummary: Answer {
-        let summary = monitor.read { $0.watches.dataSummary }
+        let summary = monitor.status.watches
         return .members([
             ("num_connections", .number(summary.connections)),
             ("num_paths", .number(summary.paths)),

@@ -68,7 +68,7 @@ struct AdminCommands: Sendable {
             ])
         },
         Command("is_read_only", "isro") { commands, _ in
-            let isReadOnly = commands.monitor.read { $0.isReadOnly }
+            let isReadOnly = commands.monitor.status.isReadOnly
             return .members([("read_only", .bool(isReadOnly))])
         },
         Command("last_snapshot", "lsnp", isAlwaysThere: true) { commands, _ in
@@ -124,8 +124,7 @@ struct AdminCommands: Sendable {
             return .command(name, error: "Unknown command: \(name)")
         }
         let name = command.names[0]
-        let isServing = monitor.read { core in core.role != .looking || core.isReadOnly }
-        guard isServing || command.isAlwaysThere else {
+        guard monitor.status.isServing || command.isAlwaysThere else {
             return .command(name, error: Self.notServing)
         }
         switch command.run(self, request) {
@@ -173,8 +172,7 @@ extension AdminCommands {
         let members = MonitorText(monitor.metrics.filter(monitor.metricFilter(for: principal)))
             .values
             .map { name, value in (name, value.json) }
-        let isServing = monitor.read { core in core.role != .looking || core.isReadOnly }
-        return isServing ? .members(members) : .error(Self.notServing, members)
+        return monitor.status.isServing ? .members(members) : .error(Self.notServing, members)
     }
 
     private var hash: Answer {
@@ -196,12 +194,13 @@ extension AdminCommands {
 
     private var serverStatistics: Members {
         let sizes = monitor.configuration.directorySizes
-        let (statistics, view) = monitor.read { ($0.statistics, ServerView($0)) }
+        let status = monitor.status
+        let statistics = status.statistics
         let latency = statistics.latency
         let response = JSON(statistics.responseSizes)
         var members: Members = [
             ("version", .string(AviaryVersion.zooKeeperText)),
-            ("read_only", .bool(view.isReadOnly)),
+            ("read_only", .bool(status.isReadOnly)),
             (
                 "server_stats",
                 .object([
@@ -210,12 +209,13 @@ extension AdminCommands {
                     ("fsync_threshold_exceed_count", .number(monitor.diskStatistics.slowSyncs)),
                     ("client_response_stats", response), ("provider_null", .bool(false)),
                     ("data_dir_size", .number(sizes.data)), ("log_dir_size", .number(sizes.log)),
-                    ("last_processed_zxid", .integer(view.zxid.rawValue)),
-                    ("outstanding_requests", .number(view.outstanding)),
-                    ("server_state", .string(view.mode)), ("avg_latency", .double(latency.average)),
+                    ("last_processed_zxid", .integer(status.zxid.rawValue)),
+                    ("outstanding_requests", .number(status.outstandingCount)),
+                    ("server_state", .string(status.mode)),
+                    ("avg_latency", .double(latency.average)),
                     ("max_latency", .integer(latency.maximum)),
                     ("min_latency", .integer(latency.minimum)),
-                    ("num_alive_client_connections", .number(view.connections)),
+                    ("num_alive_client_connections", .number(status.connectionCount)),
                     ("auth_failed_count", .number(statistics.authFailures)),
                     ("non_mtlsremote_conn_count", .integer(0)),
                     ("non_mtlslocal_conn_count", .integer(0)),
@@ -223,29 +223,8 @@ extension AdminCommands {
                 ])
             ), ("client_response", response),
         ]
-        if view.leads { members.append(("proposal_stats", JSON(statistics.proposalSizes))) }
-        return members + [("node_count", .number(view.nodes))]
-    }
-
-    /// A few values, copied under the lock.
-    private struct ServerView: Sendable {
-        let isReadOnly: Bool
-        let zxid: Zxid
-        let outstanding: Int
-        let mode: String
-        let connections: Int
-        let nodes: Int
-        let leads: Bool
-
-        init(_ core: borrowing ServerCore) {
-            isReadOnly = core.isReadOnly
-            zxid = core.tree.lastProcessedZxid
-            outstanding = core.outstandingCount
-            mode = core.mode
-            connections = core.connectionCount
-            nodes = core.znodeCount
-            leads = core.role == .leading && core.isMember
-        }
+        if status.leads { members.append(("proposal_stats", JSON(statistics.proposalSizes))) }
+        return members + [("node_count", .number(status.nodeCount))]
     }
 }
 

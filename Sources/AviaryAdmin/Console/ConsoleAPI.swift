@@ -304,8 +304,13 @@ struct ConsoleAPI: Sendable {
     }
 
     func watches(for principal: AdminPrincipal) -> JSON {
-        let watches = monitor.read { $0.allWatches }
-            .filter { monitor.isVisible($0.path, to: principal) }
+        let watches = monitor.watchedPaths.filter { monitor.isVisible($0.path, to: principal) }
+            .map {
+                (
+                    path: $0.path, modes: WatchModes($0.watchers.map(\.modes)),
+                    sessions: $0.watchers.map(\.session)
+                )
+            }
         let most = watches.sorted { ($1.sessions.count, $0.path) < ($0.sessions.count, $1.path) }
         let kinds: [(WatchModes, String)] = [
             (.data, "data"), (.child, "children"), (.persistent, "persistent"),

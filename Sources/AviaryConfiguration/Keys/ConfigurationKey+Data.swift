@@ -18,6 +18,14 @@ extension ConfigurationKey {
             "snapSizeLimitInKb", .limit(\.core.snapSizeLimitBytes, unit: 1024, of: "KiB"),
             "About how large the log grows between two snapshots; 0: no limit.")
         ConfigurationKey(
+            "memoryLimit", .number(\.core.memoryLimitBytes, in: 0...Int.max, of: "bytes"),
+            "The memory that the server budgets for; 0: the limit of its cgroup, or the machine's memory.",
+            example: "1073741824", note: "Aviary's own key.")
+        ConfigurationKey(
+            "refuseGrowthWhenFull", .boolean(\.core.refusesGrowthWhenFull),
+            "Whether writes that add to the tree are refused close to a voter's memory limit.",
+            note: "Aviary's own key.")
+        ConfigurationKey(
             "txnLogSizeLimitInKb", .limit(\.txnLogSizeLimitKiB, of: "KiB"),
             "The size at which a log file is closed and the next one begun; 0: no limit.",
             example: "1048576")

@@ -22,9 +22,8 @@ enum KerberosState: Sendable {
     case unused
     /// Waiting for the next token.
     indirect case idle(any KerberosExchange)
-    /// The driver is checking a token. The connection's later frames stay with the driver, except
-    /// for `early` ones, which the core consumed before the session was established.
-    indirect case checking(any KerberosExchange, xid: Int32, token: [UInt8], early: [[UInt8]])
+    /// The driver is checking a token. The connection's later frames stay with the driver.
+    indirect case checking(any KerberosExchange, xid: Int32, token: [UInt8])
 
     var isChecking: Bool { if case .checking = self { true } else { false } }
 }
@@ -47,7 +46,7 @@ extension ServerCore {
             else { return false }
             exchange = begin()
         }
-        connections[slot].kerberos = .checking(exchange, xid: xid, token: token, early: [])
+        connections[slot].kerberos = .checking(exchange, xid: xid, token: token)
         effects.notices.append(.kerberosToken(connections[slot].id))
         return true
     }
@@ -57,7 +56,7 @@ extension ServerCore {
         of id: ConnectionID
     ) -> (exchange: any KerberosExchange, token: [UInt8], remote: RemoteAddress)? {
         guard connections.contains(id),
-            case .checking(let exchange, _, let token, _) = connections[id.slot].kerberos
+            case .checking(let exchange, _, let token) = connections[id.slot].kerberos
         else { return nil }
         return (exchange, token, connections[id.slot].remote)
     }
@@ -70,7 +69,7 @@ extension ServerCore {
         defer { leave(&output) }
         let slot = id.slot
         guard connections.contains(id), connections[slot].phase != .closing,
-            case .checking(let exchange, let xid, _, let early) = connections[slot].kerberos
+            case .checking(let exchange, let xid, _) = connections[slot].kerberos
         else { return }
         connections[slot].kerberos = .idle(exchange)
         var reply = ByteBuffer()
@@ -88,7 +87,6 @@ extension ServerCore {
             // Close without a reply, because clients treat an authentication error as final.
             close(slot, .authenticationFailed(scheme: SASLPolicy.scheme))
         }
-        take(early: early, on: slot, reply: &reply)
         swap(&reply, &connections[slot].outbox)
         list(slot)
     }

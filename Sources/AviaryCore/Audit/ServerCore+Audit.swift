@@ -52,30 +52,10 @@ extension ServerCore {
 
     /// To be called before the transaction is applied.
     mutating func audit(_ bytes: RawSpan) throws(WireError) {
-        var reader = JuteReader(bytes)
-        var entry = try LogEntry(from: &reader)
-        let tag = try AuditTag.read(from: &reader)
-        let header = entry.header
-        let request = audits.requests.popFirst {
-            $0.session == header.session && $0.xid == header.cxid
-        }
-        guard tag != nil || request != nil || !isMember else { return }
-        var author = tag?.author ?? request?.author ?? AuditAuthor()
-        if let request, tag?.writer == audits.writer { author = request.author }
-        if header.type == .closeSession {
-            entry.txn = .closeSession(ephemerals: tree.ephemeralPaths(of: header.session))
-            author = AuditAuthor()
-        }
-        var flags = author.createFlags[...]
-        let changes = AuditedChange.all(in: entry.txn, type: header.type, flags: &flags)
-        let refused = header.type == .multi ? AuditedChange(.multi) : request?.change
-        let entries = (changes ?? refused.map { [$0] } ?? []).map {
-            AuditEntry(
-                operation: $0.operation, path: $0.path, session: header.session,
-                identities: author.identities, host: author.host, isSuccess: changes != nil)
-        }
-        audits.add(entries, of: header.zxid, tag, at: now.monotonicMilliseconds, into: &effects)
-        audits.settle(as: role, since: roleSince, at: now.monotonicMilliseconds, into: &effects)
+        let time = now.monotonicMilliseconds
+        guard try audits.record(bytes, in: tree, isMember: isMember, at: time, into: &effects)
+        else { return }
+        audits.settle(as: role, since: roleSince, at: time, into: &effects)
     }
 
     /// Runs with each heartbeat, and when a role begins.

@@ -148,7 +148,7 @@ extension ServerCore {
                 error = .marshallingError
                 break
             }
-            guard reply.writerIndex - start <= settings.maximumOutboxBytes else {
+            guard reply.writerIndex - start <= settings.maximumMultiReadBytes else {
                 reply.moveWriterIndex(to: start)
                 error = .marshallingError
                 break

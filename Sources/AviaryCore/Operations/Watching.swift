@@ -5,13 +5,18 @@ extension ServerCore {
     mutating func watch(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32)
         throws(ZooKeeperError)
     {
-        if !tenants.isEmpty { try checkWatchLimit(at: path, on: slot) }
+        if !tenants.isEmpty {
+            try tenants.checkWatchLimit(at: path, on: connections[slot], watches)
+        }
         arm(path, modes, on: slot)
     }
 
+    private static let workPerWatch = 8
+
     /// Ignores the tenant's watch limit, so that a reconnecting client keeps its watches.
     private mutating func arm(_ path: RawSpan, _ modes: WatchModes, on slot: UInt32) {
-        let pair = tenants.isEmpty ? .none : tenantPair(at: path, on: slot)
+        let pair = tenants.isEmpty ? .none : tenants.pair(at: path, connections[slot].membership)
+        turnWork += Self.workPerWatch
         guard let number = watches.add(modes, at: path, slot: slot, tenants: pair) else { return }
         connections[slot].watched.append(number)
         if connections[slot].watched.count >= connections[slot].watchedLimit {

@@ -11,8 +11,8 @@ struct InFlight: Sendable {
         case transaction(ByteBuffer, create2s: Set<Int>?)
         /// A sync. On a leader it also waits until a quorum has confirmed this round.
         case sync(path: ByteString?, round: Int64 = 0)
-        /// A client, here or at a learner, must be told that its session has expired.
-        case refusal(of: SessionID, over: LinkID?)
+        /// A client, here or at a learner, must be told whether its session is valid.
+        case revalidation(of: SessionID, isValid: Bool, over: LinkID?)
     }
 
     /// Who receives the reply, and in which form.
@@ -28,6 +28,16 @@ struct InFlight: Sendable {
     let zxid: Zxid
     let work: Work
     var caller: Caller
+
+    /// The session of a transaction or a revalidation.
+    var session: SessionID? {
+        switch work {
+        case .transaction(let bytes, _):
+            bytes.getInteger(at: bytes.readerIndex, as: Int64.self).map { SessionID($0) }
+        case .revalidation(let session, _, _): session
+        case .sync: nil
+        }
+    }
 
     /// Whether the request can be answered. A sync is also confirmed by the commit of a later
     /// transaction.

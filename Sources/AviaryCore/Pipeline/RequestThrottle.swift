@@ -13,6 +13,8 @@ struct RequestThrottle: Sendable {
     private(set) var waitingConnectionCount = 0
     /// The sum of all connections' `waitingCost`.
     private(set) var outstandingCost = 0
+    /// The sum of all connections' `expectedReplyBytes`.
+    private(set) var expectedReplyBytes = 0
     /// Bytes of writes and syncs in flight.
     private var inFlightBytes = 0
     /// Bytes of large writes in flight.
@@ -26,6 +28,7 @@ struct RequestThrottle: Sendable {
     mutating func wait(_ next: Connection.Waiting, on connection: inout Connection) {
         if case .inFlight(let cost) = next { inFlightBytes += cost } else { parkedCount += 1 }
         outstandingCost += next.cost
+        expectedReplyBytes += next.expectedReplyBytes
         if isLarge(next.cost) { largeBytes += next.cost }
         if connection.waiting.isEmpty { waitingConnectionCount += 1 }
         connection.wait(next)
@@ -35,6 +38,7 @@ struct RequestThrottle: Sendable {
         guard let first = connection.popWaiting() else { return nil }
         if case .inFlight(let cost) = first { inFlightBytes -= cost } else { parkedCount -= 1 }
         outstandingCost -= first.cost
+        expectedReplyBytes -= first.expectedReplyBytes
         if isLarge(first.cost) { largeBytes -= first.cost }
         if connection.waiting.isEmpty { waitingConnectionCount -= 1 }
         return first
@@ -51,11 +55,11 @@ struct RequestThrottle: Sendable {
     /// - Parameters:
     ///   - waitingCost: the connection's; nil if it has no pending request.
     ///   - outstanding: the number of requests on the whole server.
+    ///   - isFull: whether the buffers have used up their budget.
     @inline(__always)
-    func holds(frameBytes: Int, waitingCost: Int?, outstanding: Int) -> Bool {
+    func holds(frameBytes: Int, waitingCost: Int?, outstanding: Int, isFull: Bool) -> Bool {
         let limit = settings.requestThrottleMaxRequests
         if limit > 0 && outstanding >= limit { return true }
-        let isFull = outstandingCost > settings.maximumOutstandingBytes
         // An idle connection may always send one small request.
         guard let waitingCost else {
             return frameBytes > Self.smallFrameBytes

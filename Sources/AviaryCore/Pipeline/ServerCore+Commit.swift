@@ -21,9 +21,9 @@ extension ServerCore {
                     return
                 }
             case .sync(let path, _): completeSync(of: path, for: caller)
-            case .refusal(let session, let link):
-                if let link { drive(.answer(.revalidated(session, isValid: false), link)) }
-                if let id = caller.connection { revalidated(session, false, for: id) }
+            case .revalidation(let session, let isValid, let link):
+                answerRevalidation(
+                    of: session, isValid: isValid, for: caller.connection, over: link)
             }
         }
         releaseHeld()

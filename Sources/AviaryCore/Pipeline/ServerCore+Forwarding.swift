@@ -81,10 +81,12 @@ extension ServerCore {
             let asker = forwarded.takeRevalidation(of: session)
             if isValid { forwarded.owners[session] = asker }
             switch asker {
-            case .client(let id): revalidated(session, isValid, for: id)
-            case .observer(let link):
-                if isValid { cutOff(session, .movedOn) }
-                drive(.answer(message, link))
+            case .client(let id) where isValid: confirmSession(session, for: id)
+            case .client(let id): revalidated(session, false, for: id)
+            case .observer(let link) where isValid:
+                cutOff(session, .movedOn)
+                confirmSession(session, over: link)
+            case .observer(let link): drive(.answer(message, link))
             case nil: break
             }
         default: break
@@ -132,7 +134,6 @@ extension ServerCore {
         swap(&reply, &connections[id.slot].outbox)
         if isValid {
             resume(session, on: id.slot, reply: &reply)
-            takeEarlyFrames(on: id.slot, reply: &reply)
         } else {
             refuseSession(on: id.slot, .unknownSession(session), reply: &reply)
         }

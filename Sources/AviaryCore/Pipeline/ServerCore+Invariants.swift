@@ -46,6 +46,12 @@ extension ServerCore {
                 precondition(throttle.held.contains(connection.id), "who is held is let go again")
             }
         }
+        precondition(
+            connections.all.reduce(0) { $0 + $1.buffers.usage.total } == buffers.usage.total,
+            "buffers are counted")
+        precondition(
+            connections.all.reduce(0) { $0 + $1.expectedReplyBytes } == throttle.expectedReplyBytes,
+            "expected replies are counted")
         precondition(cost == throttle.outstandingCost, "what waits is counted")
         precondition(parked == throttle.parkedCount, "parked requests are counted")
         precondition(

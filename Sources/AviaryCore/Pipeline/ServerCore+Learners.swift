@@ -22,10 +22,10 @@ extension ServerCore {
             let isValid = sessions[session].map { !$0.isClosing && !$0.isLocal } ?? false
             if isValid {
                 hand(session, to: link, timeout)
-            } else if !decideEnd(of: session, over: link) {
-                return
+                confirmSession(session, over: link)
+            } else if decideEnd(of: session, over: link) {
+                drive(.answer(.revalidated(session, isValid: false), link))
             }
-            drive(.answer(.revalidated(session, isValid: isValid), link))
         default: break
         }
     }

@@ -25,12 +25,6 @@ extension ServerCore {
         case .following(let leader), .observing(let leader): leader
         }
     }
-    /// All sessions and their timeouts, in the order of their ids, on a learner. Nil on a leader,
-    /// which knows the sessions' expiry times.
-    package var learnerSessions: [(id: SessionID, timeoutMilliseconds: Int32)]? {
-        guard isLearner else { return nil }
-        return tree.sessions.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-    }
 
     package var isMember: Bool { configuration != nil }
     /// The last committed configuration; nil if the server is standalone.
@@ -84,6 +78,8 @@ extension ServerCore {
             case .configured(let membership): configure(membership)
             case .report(let report): effects.notices.append(.quorum(report))
             case .changed(let role): changed(to: role)
+            case .receivedFromLearner(.treeLimit(let bytes), let server, _):
+                noteTreeLimit(Int(bytes), of: server)
             case .receivedFromLearner(let message, _, let link):
                 receive(message, over: link)
             case .receivedFromLeader(let message):
@@ -185,6 +181,7 @@ extension ServerCore {
     private mutating func configure(_ membership: Membership) {
         if membership.mayChange { effects.disk.append(.saveMembership(membership)) }
         effects.peers.append(.configure(membership))
+        updateTreeLimit()
         if configuration == membership.committed.text { return }
         configuration = membership.committed.text
         describeEnsemble()
@@ -233,6 +230,7 @@ extension ServerCore {
                 into: &effects)
             settleAudits()
         }
+        exchangeTreeLimits()
         if isMember { effects.notices.append(.roleChanged(role)) }
     }
 
@@ -258,7 +256,7 @@ extension ServerCore {
         inFlight.removeAll {
             switch $0.work {
             case .transaction: false
-            case .sync, .refusal: true
+            case .sync, .revalidation: true
             }
         }
         inFlight.updateAll { $0.caller.connection = nil }

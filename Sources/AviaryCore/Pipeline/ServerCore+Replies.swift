@@ -3,7 +3,7 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// Answers committed requests, and then the reads that waited behind them.
+/// Answers committed requests.
 extension ServerCore {
     /// The parts of a transaction that a reply needs besides its result.
     struct Record: ~Escapable {
@@ -103,64 +103,17 @@ extension ServerCore {
             guard case .inFlight? = throttle.popWaiting(on: &connections[slot]) else {
                 preconditionFailure("a connection waits for each of its writes in order")
             }
+            let start = reply.writerIndex
             body(&self, &reply, slot)
+            if !tenants.isEmpty {
+                tenants.charge(
+                    replyBytes: reply.writerIndex - start, on: &connections[slot], at: now)
+            }
             if connections[slot].parkedCount > 0 { answerWaiting(on: slot, reply: &reply) }
         }
         swap(&reply, &connections[slot].outbox)
-        limitOutbox(of: slot)
+        accountForOutbox(of: slot)
         list(slot)
-    }
-
-    /// Answers the requests up to the connection's next write. These requests must not observe that
-    /// write, so they can be deferred only if no write follows.
-    private mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
-        let mayPutOff = connections[slot].parkedCount == connections[slot].waiting.count
-        while let next = connections[slot].waiting.first, connections[slot].phase != .closing {
-            if case .inFlight = next { return }
-            if mayPutOff, reply.readableBytes >= settings.maximumReplyBatchBytes {
-                connections[slot].overdue.append(next)
-            } else if reply.readableBytes > settings.maximumOutboxBytes {
-                return close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
-            } else {
-                answer(parked: next, on: slot, reply: &reply)
-            }
-            _ = throttle.popWaiting(on: &connections[slot])
-        }
-    }
-
-    /// Answers one batch of the deferred requests.
-    mutating func answerOverdue(on slot: UInt32, reply: inout ByteBuffer) {
-        let start = reply.writerIndex
-        while reply.readableBytes < settings.maximumReplyBatchBytes,
-            connections[slot].phase != .closing,
-            let next = connections[slot].overdue.popFirst()
-        {
-            answer(parked: next, on: slot, reply: &reply)
-        }
-        turnWork += (reply.writerIndex - start) / Self.bytesPerWork
-        if connections[slot].overdue.isEmpty { connections[slot].overdue = [] }
-    }
-
-    private mutating func answer(
-        parked: Connection.Waiting, on slot: UInt32, reply: inout ByteBuffer
-    ) {
-        switch parked {
-        case .inFlight: preconditionFailure("a write is answered when it is committed")
-        case .refusal(let xid, let error):
-            writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
-        case .frame(let frame, _):
-            var reader = JuteReader(frame.raw)
-            do throws(WireError) {
-                let header = try RequestHeader(from: &reader)
-                if header.type == OpCode.closeSession.rawValue {
-                    localSessionClosed(header.xid, on: slot, reply: &reply)
-                } else {
-                    answer(header, reader, on: slot, reply: &reply)
-                }
-            } catch {
-                close(slot, .malformed(error))
-            }
-        }
     }
 
     private mutating func writeResult(

@@ -8,8 +8,12 @@ extension ServerCore {
     ///
     /// Complete frames are also left if the reply batch is full or too many requests are
     /// outstanding; the outbox reports that.
+    ///
+    /// - Parameter isHeard: false if the client has sent nothing since the driver's last call,
+    ///   although the driver was reading. Old frames do not renew a session.
     package mutating func receive(
-        _ input: inout ByteBuffer, on id: ConnectionID, at now: Now, into output: inout StepEffects
+        _ input: inout ByteBuffer, on id: ConnectionID, isHeard: Bool = true, at now: Now,
+        into output: inout StepEffects
     ) {
         enter(&output, at: now)
         defer { leave(&output) }
@@ -25,27 +29,23 @@ extension ServerCore {
         let before = statistics.packetsReceived
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].outbox)
-        // Overdue requests remain only if the reply batch is full, so no new frame overtakes them.
-        if !connections[slot].overdue.isEmpty { answerOverdue(on: slot, reply: &reply) }
+        let isBlocked = connections[slot].buffers.blocksRequests
+        let isOverdue = !isBlocked && !connections[slot].overdue.isEmpty
+        if isOverdue { answerOverdue(on: slot, reply: &reply) }
         let consumed = receiveFrames(in: input.readableBytesSpan, on: slot, reply: &reply)
         swap(&reply, &connections[slot].outbox)
         input.moveReaderIndex(forwardBy: consumed)
         statistics.bytesReceived += consumed
-        if statistics.packetsReceived > before {
+        turnWork += exchange(&connections[slot].unchargedWork, with: 0)
+        let hasTaken = statistics.packetsReceived > before
+        if isHeard, hasTaken || connections[slot].input == .pending {
             sessions.touch(connections[slot].session, at: now)
         }
         if connections[slot].outbox.readableBytes > 0 { list(slot) }
-    }
-
-    /// Renews the session of a client whose input the driver is buffering until the client reads
-    /// its replies.
-    package mutating func hasHeard(_ id: ConnectionID, at now: Now) {
-        if connections.contains(id) { sessions.touch(connections[id.slot].session, at: now) }
-    }
-
-    /// Records that the client has read part of a long outbox.
-    package mutating func hasDrainedSome(of id: ConnectionID, at now: Now) {
-        if connections.contains(id) { connections[id.slot].unreadSince = now.monotonicMilliseconds }
+        if connections[slot].buffers.hasPieces, hasTaken || isOverdue {
+            queueOutbox(of: slot)
+            connections[slot].buffers.endTurn()
+        }
     }
 
     /// - Returns: the number of bytes consumed; all of them if the connection is closing.
@@ -56,28 +56,24 @@ extension ServerCore {
         do throws(WireError) {
             while let range = nextFrame(in: bytes, from: offset, on: slot) {
                 if connections[slot].phase == .closing { return bytes.byteCount }
-                let isEnough =
-                    reply.readableBytes >= settings.maximumReplyBatchBytes
-                    || turnWork >= settings.maximumTurnWork || connections[slot].kerberos.isChecking
                 let frame = bytes.extracting(range)
-                let mayGo = !isEnough && !isThrottled(slot, frameBytes: range.count)
-                guard mayGo,
-                    let payers = tenants.isEmpty ? [] : admitByRate(frame, on: slot, reply: &reply)
-                else {
-                    connections[slot].input = .pending
-                    connections[slot].leftFrameBytes = range.count
-                    break
-                }
+                let admission = admission(
+                    of: frame, isLast: range.upperBound == bytes.byteCount, on: slot, reply: &reply)
+                if admission == .wait { break }
                 statistics.packetsReceived += 1
                 connections[slot].statistics.received += 1
-                let (replyStart, costBefore) = (reply.writerIndex, throttle.outstandingCost)
-                try receive(frame: frame, on: slot, reply: &reply)
-                // A read that waits behind a write is counted by its estimate.
-                let moved =
-                    max(range.count, throttle.outstandingCost - costBefore)
-                    + reply.writerIndex - replyStart
+                let payers = tenants.isEmpty ? [] : tenants.payers(of: frame, on: connections[slot])
+                let replyStart = reply.writerIndex
+                switch connections[slot].phase {
+                case .established: try request(frame, admission, on: slot, reply: &reply)
+                case .new: try handshake(frame, on: slot, reply: &reply)
+                case .establishing, .ending, .closing, .departed, .vacant: break
+                }
+                let moved = range.count + reply.writerIndex - replyStart
                 turnWork += Self.workPerFrame + moved / Self.bytesPerWork
-                if !tenants.isEmpty { charge(bytes: moved, to: payers) }
+                if !tenants.isEmpty {
+                    tenants.charge(moved, to: payers, on: &connections[slot], at: now)
+                }
                 offset = range.upperBound
             }
         } catch {
@@ -135,43 +131,28 @@ extension ServerCore {
     /// The offset after the frame length and the request header.
     private static let startOfBody = 12
 
-    private mutating func receive(frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
-        throws(WireError)
-    {
-        switch connections[slot].phase {
-        case .established:
-            try request(frame, on: slot, reply: &reply)
-        case .new: try handshake(frame, on: slot, reply: &reply)
-        case .establishing:
-            throttle.wait(
-                .frame([UInt8](copying: frame), cost: frame.byteCount), on: &connections[slot])
-        case .ending, .closing, .departed, .vacant: break
-        }
-    }
-
     /// A request on a connection whose session is established.
-    mutating func request(_ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer)
-        throws(WireError)
-    {
+    private mutating func request(
+        _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer
+    ) throws(WireError) {
         var reader = JuteReader(frame)
         let header = try RequestHeader(from: &reader)
         let code = OpCode(rawValue: header.type)
         // Negative xids, such as a ping's, are not application requests.
         if header.xid >= 0 { connections[slot].statistics.lastCxid = header.xid }
         connections[slot].statistics.lastOperation = code
+        switch admission {
+        case .admit, .wait: break
+        case .refuse(let error): return refuse(header.xid, error, on: slot, reply: &reply)
+        case .unauthenticated:
+            writeReply(header.xid, .zero, error: .sessionClosedRequireAuth, to: &reply, slot)
+            return close(slot, .notAuthenticated)
+        }
         switch code?.kind {
         case .authentication where code == .auth:
             try authenticate(header, reader, on: slot, reply: &reply)
         case .authentication:
             try sasl(header, reader, on: slot, reply: &reply)
-        case _ where lacksAuthentication(slot):
-            writeReply(header.xid, .zero, error: .sessionClosedRequireAuth, to: &reply, slot)
-            close(slot, .notAuthenticated)
-        case _ where connections[slot].isLate && code != .ping && code != .closeSession:
-            statistics.throttledOperations += 1
-            refuse(header.xid, .throttledOp, on: slot, reply: &reply)
-        case _ where !tenants.isEmpty && exceedsConnections(code, on: slot):
-            refuse(header.xid, .quotaExceeded, on: slot, reply: &reply)
         case .write:
             turnWork += Self.workPerWrite
             write(header, reader, on: slot, reply: &reply)
@@ -179,9 +160,8 @@ extension ServerCore {
             if connections[slot].waiting.isEmpty {
                 answer(header, reader, on: slot, reply: &reply)
                 statistics.readLatency.add(0)
-            } else if let code {
-                let cost = frame.byteCount + estimatedReplyBytes(code, reader)
-                throttle.wait(.frame([UInt8](copying: frame), cost: cost), on: &connections[slot])
+            } else {
+                park(frame, code, on: slot)
             }
         case .ofServers, .part, nil:
             // Apache sends this ahead of pending replies, and closes.

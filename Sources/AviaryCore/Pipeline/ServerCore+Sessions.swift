@@ -38,7 +38,7 @@ extension ServerCore {
             close(slot, .readOnly)
             return
         }
-        if isNew, let end = tenantRefusal(ofNewSessionOn: slot) {
+        if isNew, let end = tenants.refusal(ofNewSessionOn: &connections[slot], preparer.access) {
             statistics.connectionsRejected += 1
             close(slot, end)
             return
@@ -91,8 +91,10 @@ extension ServerCore {
             return
         }
         let isKnown = sessions[id].map { !$0.isClosing } ?? false
-        if isReadOnly && !isKnown {
-            // Only the leader knows whether the session is still valid.
+        // A local session has ended with its server's role, so its client should open another.
+        let wasLocal = settings.localSessions && tree.sessions[id] == nil
+        if isReadOnly && !isKnown && !wasLocal {
+            // Only the leader knows whether a global session is still valid.
             close(slot, .notServing)
             return
         }
@@ -107,7 +109,7 @@ extension ServerCore {
         connections[slot].phase = .establishing
         if isLearner {
             revalidate(id, on: slot)
-        } else if decideEnd(of: id, for: connections[slot].id) {
+        } else if isReadOnly || decideEnd(of: id, for: connections[slot].id) {
             refuseSession(on: slot, .unknownSession(id), reply: &reply)
         }
     }
@@ -132,13 +134,41 @@ extension ServerCore {
             proposeError(.sessionExpired, .createSession, for: nobody)
         }
         if inFlight.isEmpty { return true }
+        deferRevalidation(of: id, isValid: false, for: connection, over: link)
+        return false
+    }
+
+    /// Answers a client or a learner that resumes a valid session.
+    ///
+    /// A learner matches transactions with requests by session and xid, and some clients restart
+    /// their xids on each connection. So the answer waits until the session's earlier transactions
+    /// are applied, and none can be mistaken for the result of a new request.
+    mutating func confirmSession(
+        _ id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
+    ) {
+        if inFlight.contains(where: { $0.session == id }) {
+            deferRevalidation(of: id, isValid: true, for: connection, over: link)
+        } else {
+            answerRevalidation(of: id, isValid: true, for: connection, over: link)
+        }
+    }
+
+    private mutating func deferRevalidation(
+        of id: SessionID, isValid: Bool, for connection: ConnectionID?, over link: LinkID?
+    ) {
         inFlight.append(
             InFlight(
-                zxid: lastProposed, work: .refusal(of: id, over: link),
+                zxid: lastProposed, work: .revalidation(of: id, isValid: isValid, over: link),
                 caller: InFlight.Caller(
                     request: .createSession, xid: 0, connection: connection,
                     arrivedAt: now.monotonicMilliseconds)))
-        return false
+    }
+
+    mutating func answerRevalidation(
+        of id: SessionID, isValid: Bool, for connection: ConnectionID?, over link: LinkID?
+    ) {
+        if let link { drive(.answer(.revalidated(id, isValid: isValid), link)) }
+        if let connection { revalidated(id, isValid, for: connection) }
     }
 
     mutating func refuseSession(on slot: UInt32, _ end: ConnectionEnd, reply: inout ByteBuffer) {
@@ -174,7 +204,6 @@ extension ServerCore {
             sessions.add(id, timeoutMilliseconds: timeout, owner: owner, at: now)
         }
         establish(on: slot, reply: &reply)
-        takeEarlyFrames(on: slot, reply: &reply)
     }
 
     private mutating func establish(on slot: UInt32, reply: inout ByteBuffer) {
@@ -184,35 +213,6 @@ extension ServerCore {
             ConnectResponse(
                 timeoutMilliseconds: connections[slot].timeoutMilliseconds, session: id,
                 password: id.password, readOnly: connections[slot].readOnlyByte), to: &reply)
-    }
-
-    /// Processes the frames that the client sent before its session was established.
-    mutating func takeEarlyFrames(on slot: UInt32, reply: inout ByteBuffer) {
-        var early: [[UInt8]] = []
-        while case .frame(let frame, _)? = throttle.popWaiting(on: &connections[slot]) {
-            early.append(frame)
-        }
-        take(early: early, on: slot, reply: &reply)
-    }
-
-    mutating func take(early: [[UInt8]], on slot: UInt32, reply: inout ByteBuffer) {
-        for (index, frame) in early.enumerated() {
-            guard connections[slot].phase == .established else { return }
-            if case .checking(let exchange, let xid, let token, _) = connections[slot].kerberos {
-                connections[slot].kerberos = .checking(
-                    exchange, xid: xid, token: token, early: Array(early[index...]))
-                return
-            }
-            if reply.readableBytes > settings.maximumOutboxBytes {
-                close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
-                return
-            }
-            do throws(WireError) {
-                try request(frame.raw, on: slot, reply: &reply)
-            } catch {
-                close(slot, .malformed(error))
-            }
-        }
     }
 
     private mutating func writeConnectResponse(
@@ -235,6 +235,27 @@ extension ServerCore {
         enter(&output, at: now)
         defer { leave(&output) }
         return expire(id)
+    }
+
+    /// The work of one slice of expiries, in ephemeral nodes: a few milliseconds.
+    static let expirySliceWork = 2048
+    private static let workPerExpiry = 4
+
+    var expiryDeadline: Int64 {
+        guard sessions.hasOverdue else { return sessions.deadline ?? .max }
+        return tree.lastProcessedZxid < expiryBarrier ? .max : now.monotonicMilliseconds + 1
+    }
+
+    /// Expires a slice of the sessions that have timed out. Slices wait for each other's commits,
+    /// or one commit would apply them all.
+    mutating func expireSessions() {
+        if sessions.hasOverdue, tree.lastProcessedZxid < expiryBarrier { return }
+        var work = 0
+        while work < Self.expirySliceWork, let id = sessions.popExpired(at: now) {
+            work += Self.workPerExpiry + (tree.ephemerals[id]?.count ?? 0)
+            expire(id)
+        }
+        expiryBarrier = isLeading && sessions.hasOverdue ? lastProposed : .zero
     }
 
     @discardableResult

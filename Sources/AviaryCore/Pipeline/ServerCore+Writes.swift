@@ -91,7 +91,9 @@ extension ServerCore {
             type: code)
         var entry = entries.draft(header, bodyByteCount: body.reader.remaining)
         do throws(ZooKeeperError) {
-            var change = tenants.isEmpty ? nil : try checkEphemeralLimit(body, for: origin)
+            var change =
+                tenants.isEmpty
+                ? nil : try tenants.checkEphemeralLimit(body, for: asker, preparer, &tree)
             var reader = body.reader
             if code == .multi {
                 if !preparer.prepareMulti(body, for: asker, in: tree, into: &entry) { change = nil }
@@ -109,12 +111,17 @@ extension ServerCore {
         } catch {
             proposeError(error, code, for: origin)
         }
-        if !preparer.notices.isEmpty || !preparer.overQuota.isEmpty { takeNotices() }
+        if !preparer.notices.isEmpty || !preparer.overQuota.isEmpty
+            || preparer.refusedGrowthCount > 0
+        {
+            takeNotices()
+        }
     }
 
     private mutating func takeNotices() {
         effects.notices += preparer.notices
         preparer.notices.removeAll()
+        statistics.growthRefused += exchange(&preparer.refusedGrowthCount, with: 0)
         while let name = preparer.overQuota.popLast() {
             guard name.bytes.count <= NamespaceTraffic.maximumNameBytes else { continue }
             statistics.quotaExceeded[name, default: 0] += 1

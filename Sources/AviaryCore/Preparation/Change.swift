@@ -37,6 +37,11 @@ extension WritePreparer {
         var gone = node
         gone.exists = false
         note(gone, at: path, before: node, zxid: zxid, in: tree)
+        let bytes = DataTree.memoryBytes(
+            nameLength: path.byteCount - parentLength - 1, dataLength: node.dataLength,
+            owner: node.stat.owner)
+        noteMemory(-bytes, by: zxid, in: tree)
+        noteQuota(at: path, nodes: -1, bytes: -node.dataLength, by: zxid, in: tree)
     }
 
     mutating func prepareSetData(
@@ -61,6 +66,11 @@ extension WritePreparer {
         node.stat.mzxid = asker.zxid
         node.stat.mtime = asker.time
         node.dataLength = length
+        if length != before.dataLength {
+            let bytes = length - before.dataLength
+            try claimMemory(bytes, for: node, by: asker, in: tree)
+            noteQuota(at: request.path, nodes: 0, bytes: bytes, by: asker.zxid, in: tree)
+        }
         node.content = NodeDigest.content(path: path, data: request.data)
         let digestBefore = outstanding.set(
             path, hash: hash, to: node, before: before, zxid: asker.zxid)
@@ -83,6 +93,7 @@ extension WritePreparer {
         guard let before = state(of: path, hash: hash, in: tree) else { throw .noNode }
         try checkAccess(to: before, .admin, for: asker, in: tree)
         try checkVersion(request.version, against: before.stat.aversion)
+        try claimMemory(tree.acls.growth(by: acl), for: before, by: asker, in: tree)
         var node = before
         node.stat.aversion = Self.version(after: node.stat.aversion)
         outstanding.set(path, hash: hash, to: node, acl, before: before, zxid: asker.zxid)
@@ -125,6 +136,7 @@ extension WritePreparer {
             } catch {
                 outstanding.takeBack(asker.zxid)
                 prepared.takeBack(asker.zxid)
+                growth.takeBack(asker.zxid)
                 let errors = (request.operationCount - index) * LogEntryWriter.errorByteCount
                 if entry.byteCount + errors > settings.maximumTransactionBytes {
                     // No operation is applied, and with the errors appended the entry would be too

@@ -57,6 +57,18 @@ extension WritePreparer {
         if parentOwner != nil { throw .noChildrenForEphemerals }
         let dataLength = record.data?.byteCount ?? 0
         try checkQuota(at: path, nodes: 1, bytes: dataLength, for: asker, in: tree)
+        let stat = StatPersisted(
+            createdBy: asker.zxid, at: asker.time,
+            owner: record.owner(code, session: asker.session))
+        let node = NodeState(
+            stat: stat, numChildren: 0, acl: .openToAll,
+            content: NodeDigest.content(path: path, data: record.data),
+            dataLength: dataLength, isCounted: DataTree.isCounted(path))
+        let bytes = DataTree.memoryBytes(
+            nameLength: path.byteCount - place.pathLength - 1, dataLength: dataLength,
+            owner: stat.owner)
+        try claimMemory(bytes + tree.acls.growth(by: record.acl), for: node, by: asker, in: tree)
+        noteQuota(at: path, nodes: 1, bytes: dataLength, by: asker.zxid, in: tree)
 
         let parentPath = path.extracting(first: place.pathLength)
         var parent = before
@@ -65,13 +77,6 @@ extension WritePreparer {
         outstanding.set(
             parentPath, hash: place.hash, to: parent, before: before, zxid: asker.zxid)
         noteSequenceNumber(parent.stat.cversion, below: parentPath)
-        let stat = StatPersisted(
-            createdBy: asker.zxid, at: asker.time,
-            owner: record.owner(code, session: asker.session))
-        let node = NodeState(
-            stat: stat, numChildren: 0, acl: .openToAll,
-            content: NodeDigest.content(path: path, data: record.data),
-            dataLength: dataLength, isCounted: DataTree.isCounted(path))
         outstanding.set(
             path, hash: hash, to: node, record.acl, before: nil, zxid: asker.zxid)
         prepared.append(

@@ -20,8 +20,8 @@ extension WritePreparer {
     /// Rejects a write that would exceed a hard limit, if quotas are enforced. Any exceeded limit
     /// is reported to the operator.
     ///
-    /// Uses the applied tree and ignores outstanding changes. Source: ZooKeeperServer.checkQuota,
-    /// 3.9.5.
+    /// Source: ZooKeeperServer.checkQuota, 3.9.5. Deviation: outstanding writes count too, so
+    /// neither a multi nor pipelining gets past a limit.
     mutating func checkQuota(
         at path: RawSpan, nodes: Int, bytes: Int, for asker: Asker,
         in tree: borrowing DataTree
@@ -39,10 +39,21 @@ extension WritePreparer {
             let usage = QuotaText(tree.data(of: statsID) ?? [])
         else { return }
         // A client may have written any number to the stats node, so the addition may overflow.
-        let count = usage.count &+ Int64(nodes)
-        let size = usage.bytes &+ Int64(bytes)
+        growth.forget(upTo: tree.lastProcessedZxid)
+        let count = usage.count &+ Int64(growth[root].nodes + nodes)
+        let size = usage.bytes &+ Int64(growth[root].bytes + bytes)
         try refuse(nodes == 0 ? nil : limits.countExcess(of: count, root), for: asker)
         try refuse(bytes == 0 ? nil : limits.byteExcess(of: size, root), for: asker)
+    }
+
+    /// Counts an accepted operation until it is applied.
+    mutating func noteQuota(
+        at path: RawSpan, nodes: Int, bytes: Int, by zxid: Zxid, in tree: borrowing DataTree
+    ) {
+        guard !tree.quotas.isEmpty, let root = tree.quotas.root(of: Path([UInt8](copying: path)))
+        else { return }
+        growth.forget(upTo: tree.lastProcessedZxid)
+        growth.add(OutstandingGrowth.QuotaGrowth(nodes: nodes, bytes: bytes), below: root, by: zxid)
     }
 
     private mutating func refuse(

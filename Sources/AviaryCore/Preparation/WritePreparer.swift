@@ -25,6 +25,12 @@ struct WritePreparer: ~Copyable, Sendable {
     let access: AccessControl
     var outstanding: OutstandingChanges
     var prepared = PreparedWrites()
+    var growth = OutstandingGrowth()
+    /// See `ServerCore.treeLimitBytes`.
+    var treeLimitBytes: Int?
+    /// Writes that the tree limit has rejected, until the core counts them.
+    var refusedGrowthCount = 0
+    var fullNotices = NoticePace(perMinute: 1)
     /// Notices for the operator, until the core drains them.
     var notices: [StepEffects.Notice] = []
     /// The top-level names of quotas that have rejected a write, until the core drains them.
@@ -46,6 +52,7 @@ struct WritePreparer: ~Copyable, Sendable {
     mutating func begin(with tree: borrowing DataTree) {
         outstanding = OutstandingChanges(digest: tree.digest)
         prepared = PreparedWrites()
+        growth = OutstandingGrowth()
     }
 
     /// Validates an operation, and writes its transaction record.

@@ -24,6 +24,11 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
         return consume first
     }
 
+    func contains(where isWanted: (borrowing Element) -> Bool) -> Bool {
+        for index in elements.indices where isWanted(elements[index]) { return true }
+        return false
+    }
+
     mutating func removeLast() {
         _ = elements.removeLast()
         if elements.isEmpty { giveBackRoom() }

@@ -1,18 +1,25 @@
 import AviaryWire
-import DequeModule
 
 /// Schedules the scans for emptied containers and expired TTL nodes, and rate-limits their
 /// deletion.
 ///
 /// Source: ContainerManager, ZooKeeper 3.9.5, which paces single deletes; here they are batched
-/// every 100 ms.
+/// every 100 ms. A scan walks the node table in slices, and only as fast as nodes may be deleted.
 struct ContainerReaper: Sendable {
+    /// The limits of one slice: a few milliseconds' work.
+    static let slotsPerSlice = 16384
+    private static let deletesPerSlice = 512
+
     private let intervalMilliseconds: Int64
     private let perStep: Int
     private let stepMilliseconds: Int64
     private var nextCheck: Int64
     private var nextStep: Int64
-    private var queue: Deque<Path> = []
+    /// The next slot of the node table; nil between scans.
+    private var cursor: Int?
+    /// The deletes that are left until `renewAt`.
+    private var allowance = 0
+    private var renewAt = Int64.min
 
     init(settings: ServerSettings, at now: Now) {
         intervalMilliseconds = settings.containerCheckIntervalMilliseconds
@@ -24,25 +31,32 @@ struct ContainerReaper: Sendable {
     }
 
     /// When the next scan or batch is due, in monotonic milliseconds.
-    var deadline: Int64 { queue.isEmpty ? nextCheck : nextStep }
+    var deadline: Int64 { cursor == nil ? nextCheck : nextStep }
 
-    /// Whether a scan of the tree is due.
-    mutating func isCheckDue(at now: Now) -> Bool {
-        guard queue.isEmpty, nextCheck <= now.monotonicMilliseconds else { return false }
-        nextCheck = now.monotonicMilliseconds + intervalMilliseconds
-        nextStep = now.monotonicMilliseconds
-        return true
-    }
-
-    mutating func add(_ paths: [Path]) { queue.append(contentsOf: paths) }
-
-    /// The next batch to delete, if its nodes still qualify.
-    mutating func take(at now: Now) -> [Path] {
-        guard !queue.isEmpty, nextStep <= now.monotonicMilliseconds else { return [] }
-        nextStep = now.monotonicMilliseconds + stepMilliseconds
-        let count = min(perStep, queue.count)
-        defer { queue.removeFirst(count) }
-        return Array(queue.prefix(count))
+    /// Scans the next slice, if it is due, and returns the nodes to delete.
+    mutating func scan(_ tree: borrowing DataTree, _ settings: ServerSettings, at now: Now)
+        -> [Path]
+    {
+        let time = now.monotonicMilliseconds
+        guard deadline <= time else { return [] }
+        if cursor == nil { (nextCheck, renewAt) = (time + intervalMilliseconds, time) }
+        if renewAt <= time { (allowance, renewAt) = (perStep, time + stepMilliseconds) }
+        var slot = cursor ?? 0
+        let end = tree.reapableCount == 0 ? 0 : tree.nodes.end
+        let last = min(end, slot + Self.slotsPerSlice)
+        var paths: [Path] = []
+        while slot < last, paths.count < min(allowance, Self.deletesPerSlice) {
+            let id = NodeID(UInt32(slot))
+            slot += 1
+            guard tree.nodes.read(id, { $0.owner }) != .none,
+                tree.state(of: id).isReapable(at: now.wallMilliseconds, settings)
+            else { continue }
+            paths.append(tree.path(of: id))
+        }
+        allowance -= paths.count
+        cursor = slot < end ? slot : nil
+        nextStep = allowance == 0 ? renewAt : time + 1
+        return paths
     }
 }
 
@@ -65,13 +79,7 @@ extension ServerCore {
     /// Scans for reapable nodes, and proposes the next batch of deletes.
     mutating func reap() {
         let time = now.wallMilliseconds
-        if reaper.isCheckDue(at: now) {
-            let due = tree.reapable.sorted().filter { id in
-                tree.state(of: id).isReapable(at: time, settings)
-            }
-            reaper.add(due.map { tree.path(of: $0) })
-        }
-        for path in reaper.take(at: now) {
+        for path in reaper.scan(tree, settings, at: now) {
             guard let node = preparer.state(of: path.bytes.raw, in: tree),
                 node.isReapable(at: time, settings),
                 let parentLength = path.parentLength

@@ -22,17 +22,22 @@ extension ServerCore {
         _ header: RequestHeader, _ code: OpCode, _ reader: JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
     ) -> Bool {
-        if code == .closeSession {
+        let upgrades = settings.localSessionsUpgrading
+        switch LocalWrite(code, reader, isReadOnly: isReadOnly, mayUpgrade: upgrades) {
+        case .close:
             let frame = reader.span(0..<reader.position + reader.remaining)
             closeLocalSession(header, frame, on: slot, reply: &reply)
             return false
-        }
-        if isReadOnly {
-            refuse(header.xid, .notReadOnly, on: slot, reply: &reply)
+        case .refuse(let error):
+            refuse(header.xid, error, on: slot, reply: &reply)
             return false
+        case .upgrade:
+            let id = connections[slot].session
+            sessions.upgrade(id)
+            submitSession(id, timeoutMilliseconds: connections[slot].timeoutMilliseconds, for: nil)
+            return true
+        case .propose: return true
         }
-        return upgradeIfNeeded(
-            connections[slot].session, for: header, code, reader, on: slot, reply: &reply)
     }
 
     /// Closes the session in request order, after the replies to earlier requests.
@@ -43,8 +48,7 @@ extension ServerCore {
         if connections[slot].waiting.isEmpty {
             localSessionClosed(header.xid, on: slot, reply: &reply)
         } else {
-            throttle.wait(
-                .frame([UInt8](copying: frame), cost: frame.byteCount), on: &connections[slot])
+            park(frame, .closeSession, on: slot)
         }
     }
 
@@ -52,45 +56,4 @@ extension ServerCore {
         writeReply(xid, tree.lastProcessedZxid, to: &reply, slot)
         sessionEnded(connections[slot].session)
     }
-
-    /// Upgrades a local session to a global one, if the request needs that.
-    ///
-    /// - Returns: false if upgrading is disabled and the request was rejected.
-    private mutating func upgradeIfNeeded(
-        _ id: SessionID, for header: RequestHeader, _ code: OpCode, _ reader: JuteReader,
-        on slot: UInt32, reply: inout ByteBuffer
-    ) -> Bool {
-        guard sessions[id]?.isLocal == true, Self.makesEphemeral(code, reader) else { return true }
-        guard settings.localSessionsUpgrading else {
-            refuse(header.xid, .ephemeralOnLocalSession, on: slot, reply: &reply)
-            return false
-        }
-        sessions.upgrade(id)
-        submitSession(id, timeoutMilliseconds: connections[slot].timeoutMilliseconds, for: nil)
-        return true
-    }
-
-    private static func makesEphemeral(_ code: OpCode, _ source: JuteReader) -> Bool {
-        var reader = source
-        switch code {
-        case .create, .create2:
-            return (try? CreateRequest(from: &reader))?.isEphemeral ?? false
-        case .multi:
-            let operations = (try? MultiRequest(from: &reader))?.operations ?? []
-            return operations.contains { operation in
-                guard case .create(let code, let create) = operation else { return false }
-                return (code == .create || code == .create2) && create.isEphemeral
-            }
-        case .notification, .delete, .exists, .getData, .setData, .getACL, .setACL, .getChildren,
-            .sync, .ping, .getChildren2, .check, .reconfig, .checkWatches, .removeWatches,
-            .createContainer, .deleteContainer, .createTTL, .multiRead, .auth, .setWatches, .sasl,
-            .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI, .createSession,
-            .closeSession, .error:
-            return false
-        }
-    }
-}
-
-extension CreateRequest {
-    fileprivate var isEphemeral: Bool { CreateMode(rawValue: flags)?.isEphemeral ?? false }
 }

@@ -1,4 +1,5 @@
 import AviaryWire
+import DequeModule
 import Zab
 
 /// Tracks live sessions, their deadlines and their owners.
@@ -43,6 +44,9 @@ struct SessionTracker: Sendable {
     private(set) var sessions: [SessionID: Session] = [:]
     private var ticks: [Int64: [SessionID]] = [:]
     private var nextTick: Int64?
+    /// Sessions that had timed out when their bucket was due, and that `popExpired` has yet to return.
+    private var overdue: Deque<SessionID> = []
+    private(set) var localCount = 0
     private var nextID: SessionID
     /// Expiry is suspended.
     private var isPaused = false
@@ -76,6 +80,8 @@ struct SessionTracker: Sendable {
         at now: Now
     ) {
         let expiresAt = deadline(timeoutMilliseconds, now)
+        if sessions[id]?.isLocal == true { localCount -= 1 }
+        if isLocal { localCount += 1 }
         sessions[id] = Session(
             timeoutMilliseconds: timeoutMilliseconds, expiresAt: expiresAt, filedAt: expiresAt,
             owner: owner, isLocal: isLocal)
@@ -95,7 +101,7 @@ struct SessionTracker: Sendable {
     }
 
     mutating func remove(_ id: SessionID) {
-        sessions[id] = nil
+        if sessions.removeValue(forKey: id)?.isLocal == true { localCount -= 1 }
         sessions.giveBackRoom()
     }
 
@@ -108,7 +114,10 @@ struct SessionTracker: Sendable {
     }
 
     /// Makes a local session global.
-    mutating func upgrade(_ id: SessionID) { sessions[id]?.isLocal = false }
+    mutating func upgrade(_ id: SessionID) {
+        if sessions[id]?.isLocal == true { localCount -= 1 }
+        sessions[id]?.isLocal = false
+    }
 
     mutating func markClosing(_ id: SessionID) { sessions[id]?.isClosing = true }
 
@@ -179,6 +188,8 @@ struct SessionTracker: Sendable {
     mutating func removeAll() {
         sessions = [:]
         ticks = [:]
+        overdue = []
+        localCount = 0
         nextTick = nil
         isPaused = false
     }
@@ -193,12 +204,28 @@ struct SessionTracker: Sendable {
         for id in sessions.keys { touch(id, at: now) }
     }
 
-    /// When `expired(at:)` is to be called next.
+    /// When `popExpired` is to be called next.
     var deadline: Int64? { isPaused ? nil : nextTick }
 
-    /// The sessions that have timed out, sorted. They stay tracked until they are removed.
-    mutating func expired(at now: Now) -> [SessionID] {
-        if isPaused { return [] }
+    var hasOverdue: Bool { !isPaused && !overdue.isEmpty }
+
+    /// The next session that has timed out. It stays tracked until it is removed.
+    mutating func popExpired(at now: Now) -> SessionID? {
+        if isPaused { return nil }
+        overdue += timedOut(at: now)
+        while let id = overdue.popFirst() {
+            guard let session = sessions[id], !session.isClosing else { continue }
+            if session.expiresAt <= now.monotonicMilliseconds { return id }
+            // Its client came back while earlier sessions were expiring.
+            sessions[id]?.filedAt = session.expiresAt
+            file(id, at: session.expiresAt)
+        }
+        overdue = []
+        return nil
+    }
+
+    /// Empties the buckets that are due, and returns the sessions that have timed out, sorted.
+    private mutating func timedOut(at now: Now) -> [SessionID] {
         var result: [SessionID] = []
         while let tick = nextTick, tick <= now.monotonicMilliseconds {
             for id in ticks.removeValue(forKey: tick) ?? [] {

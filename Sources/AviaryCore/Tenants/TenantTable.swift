@@ -1,4 +1,5 @@
 import AviaryWire
+import DequeModule
 import HeapModule
 
 /// A server's per-tenant state, except for the counts that the watch table and the tree keep.
@@ -23,6 +24,10 @@ struct TenantTable: ~Copyable, Sendable {
         var resumeAt: Int64?
         /// When the connection is next sent a ping reply, if it is still delayed at that time.
         var heartbeatAt = Int64.min
+        /// Who pays for the reply to each write in flight.
+        var writePayers: Deque<[Tenant.ID]> = []
+
+        func isDelayed(at now: Now) -> Bool { resumeAt ?? .min > now.monotonicMilliseconds }
     }
 
     /// A write's effect on the ephemeral counts: each tenant is listed once per node.

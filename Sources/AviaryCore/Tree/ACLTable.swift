@@ -17,6 +17,21 @@ package struct ACLTable: Sendable {
     private var numbers: [[ACL]: ID] = [ACL.openToAll: .openToAll]
     private var vacancies = Vacancies()
 
+    /// The memory that the lists take.
+    private(set) var byteCount = 0
+
+    /// The memory that `use` would add.
+    func growth(by list: [ACL]) -> Int {
+        list == ACL.openToAll || numbers[list] != nil ? 0 : Self.byteCount(of: list)
+    }
+
+    private static func byteCount(of list: [ACL]) -> Int {
+        let overhead = 128
+        return list.reduce(overhead) {
+            $0 + overhead + $1.identity.scheme.bytes.count + $1.identity.id.bytes.count
+        }
+    }
+
     package subscript(id: ID) -> [ACL] { entries[Int(id.rawValue)].list }
 
     /// Interns an ACL, and increments its reference count.
@@ -36,6 +51,7 @@ package struct ACLTable: Sendable {
             entries.append(entry)
         }
         numbers[list] = id
+        byteCount += Self.byteCount(of: list)
         return id
     }
 
@@ -59,6 +75,7 @@ package struct ACLTable: Sendable {
         let index = Int(id.rawValue)
         entries[index].uses -= 1
         if entries[index].uses > 0 { return }
+        byteCount -= Self.byteCount(of: entries[index].list)
         numbers[entries[index].list] = nil
         numbers.giveBackRoom()
         entries[index] = Entry(list: [], uses: 0)

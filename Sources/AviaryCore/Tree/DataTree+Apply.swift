@@ -336,10 +336,11 @@ extension DataTree {
             ephemeralCount += 1
             tenantEphemerals.count(1, at: path, of: owner)
         } else if stat.owner != .none {
-            reapable.insert(id)
+            reapableCount += 1
         }
         if stat.cversion >= SequenceNumbers.noted { busyParents.insert(id) }
         if isCounted { digest &+= NodeDigest.value(content: content, stat: stat) }
+        parentPathBytes += nameStart
         approximateDataSize += path.byteCount + (data?.byteCount ?? 0)
     }
 
@@ -359,12 +360,13 @@ extension DataTree {
         precondition(firstChild == .none, "only a node without children is deleted")
         digest &-= digestValue(of: id)
         approximateDataSize -= path.byteCount + dataLength
+        parentPathBytes -= path.byteCount - nodes.read(id) { $0.nameLength }
         if let session = owner.session(extendedTypes: extendedTypes) {
             unlist(id, of: session)
             ephemeralCount -= 1
             tenantEphemerals.count(-1, at: path, of: session)
         } else if owner != .none {
-            reapable.remove(id)
+            reapableCount -= 1
         }
         if !busyParents.isEmpty { busyParents.remove(id) }
         acls.release(acl)

@@ -18,7 +18,7 @@ extension DataTree {
         precondition(
             ephemeralCount == count.ephemerals.values.reduce(0) { $0 + $1.count },
             "the ephemeral nodes are counted")
-        precondition(reapable == count.reapable, "containers and TTL nodes are known")
+        precondition(reapableCount == count.reapableCount, "containers and TTL nodes are known")
         let keys = Set(acls.keyed.map(\.key))
         precondition(keys == count.aclKeys, "a list is in the table for as long as a node uses it")
     }
@@ -28,7 +28,7 @@ extension DataTree {
         var bytes = 0
         var digest: UInt64 = 0
         var ephemerals: [SessionID: Set<NodeID>] = [:]
-        var reapable: Set<NodeID> = []
+        var reapableCount = 0
         var aclKeys: Set<Int64> = []
     }
 
@@ -42,7 +42,7 @@ extension DataTree {
             count.ephemerals[owner, default: []].insert(id)
             precondition(ephemerals[owner]?[node.ownerIndex] == id, "a node knows its place")
         } else if node.owner != .none {
-            count.reapable.insert(id)
+            count.reapableCount += 1
         }
         precondition(find(path.raw) == id, "a node is found under its path")
         precondition(node.isCounted == Self.isCounted(path.raw), "the digest leaves /zookeeper out")

@@ -15,8 +15,10 @@ package struct DataTree: ~Copyable, Sendable {
     var tenantEphemerals = TenantEphemerals()
     /// The deleted nodes of large sessions, until `freeDeletedNodes` frees them.
     var unfreed: [Znode.Remains] = []
-    /// Containers and nodes with a time to live.
-    var reapable: Set<NodeID> = []
+    /// The number of containers and nodes with a time to live.
+    var reapableCount = 0
+    /// The part of `approximateDataSize` that takes no memory, since a node stores only its name.
+    var parentPathBytes = 0
     /// Parents that have used many of their sequence numbers.
     var busyParents: Set<NodeID> = []
     var quotas = QuotaTable()
@@ -100,20 +102,7 @@ package struct DataTree: ~Copyable, Sendable {
     }
 
     /// The path of a node; `/` for the root.
-    package func path(of id: NodeID) -> Path {
-        if id == .root { return .root }
-        var names: [NodeID] = []
-        var node = id
-        while node != .root {
-            names.append(node)
-            node = nodes[node].parent
-        }
-        var bytes: [UInt8] = []
-        for node in names.reversed() {
-            nodes.appendName(of: node, to: &bytes)
-        }
-        return Path(bytes)
-    }
+    package func path(of id: NodeID) -> Path { nodes.path(of: id) }
 
     // MARK: Reading a node
 

@@ -39,6 +39,20 @@ struct NodeTable: Sendable {
         }
     }
 
+    /// The path of a node; `/` for the root.
+    func path(of id: NodeID) -> Path {
+        if id == .root { return .root }
+        var names: [NodeID] = []
+        var node = id
+        while node != .root {
+            names.append(node)
+            node = self[node].parent
+        }
+        var bytes: [UInt8] = []
+        for node in names.reversed() { appendName(of: node, to: &bytes) }
+        return Path(bytes)
+    }
+
     /// Appends a slash and the node's name to a path.
     func appendName(of id: NodeID, to path: inout [UInt8]) {
         path.append(UInt8(ascii: "/"))
@@ -91,7 +105,7 @@ struct NodeTable: Sendable {
     }
 
     /// The number of slots, including vacant ones.
-    private var end: Int {
+    var end: Int {
         guard let last = chunks.last else { return 0 }
         return (chunks.count - 1) * Self.chunkSize + last.count
     }

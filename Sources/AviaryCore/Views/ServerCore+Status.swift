@@ -45,28 +45,8 @@ extension ServerCore {
 
     package func hasSession(_ id: SessionID) -> Bool { sessions[id] != nil }
 
-    /// The sessions due at each time, in order; times are monotonic milliseconds.
-    package var sessionDueTimes: [(at: Int64, sessions: [SessionID])] { sessions.dueTimes }
-
-    /// Each session with ephemeral nodes, and their paths.
-    package var ephemerals: [(session: SessionID, paths: [Path])] {
-        tree.sessionsWithEphemerals.map { ($0, tree.ephemeralPaths(of: $0)) }
-    }
-
     /// The node count as Apache reports it: its node table holds the root twice.
     package var znodeCount: Int { tree.nodeCount + 1 }
-
-    /// The watched paths, sorted, with the sessions that watch their data.
-    package var watchesByPath: [(path: Path, sessions: [SessionID])] {
-        watches.dataWatchers.map { path, slots in
-            (path: path, sessions: sessions(ofWatchers: slots).sorted())
-        }
-    }
-
-    /// The watched paths, unsorted and with child watches, which `watchesByPath` omits as Apache does.
-    package var allWatches: [(path: Path, modes: WatchModes, sessions: [SessionID])] {
-        watches.allWatchers.map { ($0.path, $0.modes, sessions(ofWatchers: $0.slots)) }
-    }
 
     /// Counts a four letter word as a request.
     ///
@@ -83,7 +63,7 @@ extension ServerCore {
     package var acknowledgementTimes: AcknowledgementTimes? { peer.acknowledgementTimes }
 
     /// Sessions that only this server knows.
-    package var localSessionCount: Int { sessions.sessions.values.count { $0.isLocal } }
+    package var localSessionCount: Int { sessions.localCount }
 
     package mutating func resetStatistics() {
         statistics = Statistics()

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// The watches of closed connections that had too many to remove in one step. Their events are
+/// The watches of closed connections that were too many to remove at once. Their events are
 /// dropped meanwhile.
 struct AbandonedWatches: Sendable {
     /// The number of watches removed per step: about a millisecond's work.
@@ -10,12 +10,24 @@ struct AbandonedWatches: Sendable {
     /// When the next slice is due, in monotonic milliseconds.
     fileprivate(set) var deadline = Int64.max
 
+    /// Watches removed at disconnects since `since`, so that a storm of small ones is sliced too.
+    private var recent = (count: 0, since: Int64(0))
+    private static let recentMilliseconds: Int64 = 100
+
+    /// Whether this many watches may be removed right away.
+    fileprivate mutating func admits(_ count: Int, at time: Int64) -> Bool {
+        if time - recent.since >= Self.recentMilliseconds { recent = (0, time) }
+        guard recent.count + count <= Self.sliceSize else { return false }
+        recent.count += count
+        return true
+    }
+
     var isEmpty: Bool { connections.isEmpty }
 }
 
 extension ServerCore {
     mutating func removeWatches(_ numbers: [UInt32], ofDeparted slot: UInt32) {
-        if numbers.count <= AbandonedWatches.sliceSize {
+        if abandonedWatches.admits(numbers.count, at: now.monotonicMilliseconds) {
             watches.removeAll(of: slot, numbers: numbers[...])
             return connections.vacate(slot)
         }
@@ -24,16 +36,18 @@ extension ServerCore {
     }
 
     mutating func sweepAbandonedWatches() {
-        guard abandonedWatches.deadline <= now.monotonicMilliseconds,
-            var last = abandonedWatches.connections.popLast()
-        else { return }
-        let count = min(last.numbers.count, AbandonedWatches.sliceSize)
-        watches.removeAll(of: last.slot, numbers: last.numbers.suffix(count))
-        last.numbers.removeLast(count)
-        if last.numbers.isEmpty {
-            connections.vacate(last.slot)
-        } else {
-            abandonedWatches.connections.append(last)
+        guard abandonedWatches.deadline <= now.monotonicMilliseconds else { return }
+        var room = AbandonedWatches.sliceSize
+        while room > 0, var last = abandonedWatches.connections.popLast() {
+            let count = min(last.numbers.count, room)
+            room -= count
+            watches.removeAll(of: last.slot, numbers: last.numbers.suffix(count))
+            last.numbers.removeLast(count)
+            if last.numbers.isEmpty {
+                connections.vacate(last.slot)
+            } else {
+                abandonedWatches.connections.append(last)
+            }
         }
         // The clock is read before the slice, so this leaves clients at least a millisecond.
         abandonedWatches.deadline = abandonedWatches.isEmpty ? .max : now.monotonicMilliseconds + 2

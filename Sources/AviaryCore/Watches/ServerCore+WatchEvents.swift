@@ -30,10 +30,12 @@ extension ServerCore {
         var frame = ByteBuffer()
         Self.writeNotification(type, path, zxid, to: &frame)
         let isOpen = acl == ACL.openToAll
-        for slot in firedSlots where connections[slot].exists {
+        for slot in firedSlots where connections[slot].exists && connections[slot].phase != .closing
+        {
             guard isOpen || preparer.access.permits(acl, .read, connections[slot].identities) else {
                 continue
             }
+            if frame.readableBytes >= settings.outboxPieceBytes { queueOutbox(of: slot) }
             if connections[slot].outbox.readableBytes == 0 {
                 // Watchers with an empty outbox share one frame.
                 connections[slot].outbox = frame
@@ -43,7 +45,7 @@ extension ServerCore {
             connections[slot].statistics.sent += 1
             statistics.packetsSent += 1
             statistics.watchBytes += frame.readableBytes
-            limitOutbox(of: slot)
+            accountForOutbox(of: slot)
             list(slot)
         }
         firedSlots.removeAllForReuse()
@@ -58,16 +60,5 @@ extension ServerCore {
         buffer.writeInteger(syncConnected)
         buffer.writeJute(path)
         buffer.endFrame(start)
-    }
-
-    /// Disconnects a client whose backlog is large and makes no progress, or keeps growing, to bound memory use.
-    mutating func limitOutbox(of slot: UInt32) {
-        let size = connections[slot].outbox.readableBytes
-        guard size > settings.maximumOutboxBytes, connections[slot].isListed else { return }
-        let unreadFor = now.monotonicMilliseconds - connections[slot].unreadSince
-        if unreadFor >= settings.stalledReaderMilliseconds || size > settings.maximumBacklogBytes {
-            connections[slot].outbox.clear()
-            close(slot, .unreadReplies(limit: settings.maximumOutboxBytes))
-        }
     }
 }

@@ -15,6 +15,16 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
     package static let persistent = WatchModes(rawValue: 4)
     package static let persistentRecursive = WatchModes(rawValue: 8)
     package static let all: WatchModes = [.data, .child, .persistent, .persistentRecursive]
+
+    /// Whether Apache has the watch in its table of data watches, the only one that it reports.
+    package var coversData: Bool { !isDisjoint(with: [.data, .persistent, .persistentRecursive]) }
+}
+
+/// What `wchs` counts: only watches on data, with each persistent watch counted once.
+package struct WatchSummary: Hashable, Sendable {
+    package var connections = 0
+    package var paths = 0
+    package var watches = 0
 }
 
 /// Who watches what.
@@ -30,6 +40,8 @@ package struct WatchTable: Sendable {
     private struct WatchedPath: Sendable {
         let path: [UInt8]
         let hash: UInt32
+        /// The watchers that `WatchSummary` counts.
+        var dataCount: Int32 = 0
         /// Sorted by slot.
         var watchers: [Watcher]
 
@@ -45,6 +57,9 @@ package struct WatchTable: Sendable {
     private var recursiveCounts: [Int] = []
     /// The number of watches as Apache counts them: a persistent watch is in both of its tables.
     package private(set) var count = 0
+    package private(set) var summary = WatchSummary()
+    /// The watches of each connection that `summary` counts, by slot.
+    private var dataCounts: [Int32] = []
     /// A connection counts once for each path that it watches.
     private(set) var tenantCounts = TenantCounts()
 
@@ -62,10 +77,9 @@ package struct WatchTable: Sendable {
         _ modes: WatchModes, at path: RawSpan, slot: UInt32, tenants: TenantPair = .none
     ) -> UInt32? {
         let number = numberOrNew(path)
-        let watchers = paths[Int(number)].watchers
-        let position = Self.position(of: slot, in: watchers)
-        if position < watchers.count && watchers[position].slot == slot {
-            change(number, position, to: watchers[position].modes.union(modes))
+        let (position, known) = place(of: slot, at: number)
+        if let known {
+            change(number, position, to: known.union(modes))
             return nil
         }
         paths[Int(number)].watchers.insert(
@@ -77,11 +91,7 @@ package struct WatchTable: Sendable {
 
     /// What a connection watches at a path.
     func modes(at path: RawSpan, slot: UInt32) -> WatchModes {
-        guard let number = find(path) else { return [] }
-        let watchers = paths[Int(number)].watchers
-        let position = Self.position(of: slot, in: watchers)
-        guard position < watchers.count, watchers[position].slot == slot else { return [] }
-        return watchers[position].modes
+        find(path).flatMap { place(of: slot, at: $0).modes } ?? []
     }
 
     mutating func remove(_ modes: WatchModes, at path: RawSpan, slot: UInt32) {
@@ -100,10 +110,7 @@ package struct WatchTable: Sendable {
 
     /// Whether a number that `add` returned still stands for a watch of this connection.
     func isLive(_ number: UInt32, slot: UInt32) -> Bool {
-        guard number < paths.count else { return false }
-        let watchers = paths[Int(number)].watchers
-        let position = Self.position(of: slot, in: watchers)
-        return position < watchers.count && watchers[position].slot == slot
+        number < paths.count && place(of: slot, at: number).modes != nil
     }
 
     // MARK: Firing
@@ -146,7 +153,7 @@ package struct WatchTable: Sendable {
         var left: [Watcher] = []
         for watcher in watchers {
             let rest = watcher.modes.subtracting(spent)
-            count -= Self.weight(watcher.modes) - Self.weight(rest)
+            recount(number, watcher.slot, from: watcher.modes, to: rest)
             if rest.isEmpty {
                 tenantCounts.add(-1, to: watcher.tenants)
             } else {
@@ -213,35 +220,21 @@ package struct WatchTable: Sendable {
         find(path).map { paths[Int($0)].watchers.map(\.slot) } ?? []
     }
 
-    /// What `wchs` counts: only watches on data, with each persistent watch counted once.
-    package var dataSummary: (connections: Int, paths: Int, watches: Int) {
-        var slots: Set<UInt32> = []
-        var pathCount = 0
-        var watches = 0
-        for path in paths {
-            let watching = path.watchers.filter { $0.modes != .child }
-            if watching.isEmpty { continue }
-            pathCount += 1
-            watches += watching.count
-            slots.formUnion(watching.map(\.slot))
+    /// Lists the watched paths from a position on, until about `count` watches are listed.
+    ///
+    /// - Returns: the next position; nil at the end.
+    func forEachPath(from start: Int, count: Int, _ body: (Path, [(UInt32, WatchModes)]) -> Void)
+        -> Int?
+    {
+        var (position, room) = (start, count)
+        while position < paths.count, room > 0 {
+            let watched = paths[position]
+            position += 1
+            room -= 1 + watched.watchers.count
+            if watched.watchers.isEmpty { continue }
+            body(Path(watched.path), watched.watchers.map { ($0.slot, $0.modes) })
         }
-        return (connections: slots.count, paths: pathCount, watches: watches)
-    }
-
-    /// What `wchp` lists: the watched paths, sorted, each with the slots of its data watchers.
-    var dataWatchers: [(path: Path, slots: [UInt32])] {
-        paths.compactMap { watched in
-            let slots = watched.watchers.filter { $0.modes != .child }.map(\.slot)
-            return slots.isEmpty ? nil : (path: Path(watched.path), slots: slots)
-        }.sorted { $0.path < $1.path }
-    }
-
-    /// The watched paths, each with all kinds of watches and their connections' slots.
-    var allWatchers: [(path: Path, modes: WatchModes, slots: [UInt32])] {
-        paths.filter { !$0.watchers.isEmpty }.map { watched in
-            let modes = watched.watchers.reduce(into: WatchModes()) { $0.formUnion($1.modes) }
-            return (Path(watched.path), modes, watched.watchers.map(\.slot))
-        }
+        return position < paths.count ? position : nil
     }
 
     // MARK: Internals
@@ -277,16 +270,14 @@ package struct WatchTable: Sendable {
     }
 
     private mutating func remove(_ modes: WatchModes, number: UInt32, slot: UInt32) {
-        let watchers = paths[Int(number)].watchers
-        let position = Self.position(of: slot, in: watchers)
-        guard position < watchers.count, watchers[position].slot == slot else { return }
-        change(number, position, to: watchers[position].modes.subtracting(modes))
+        guard case (let position, let known?) = place(of: slot, at: number) else { return }
+        change(number, position, to: known.subtracting(modes))
         if paths[Int(number)].watchers.isEmpty { vacate(number) }
     }
 
     private mutating func change(_ number: UInt32, _ position: Int, to modes: WatchModes) {
         let old = paths[Int(number)].watchers[position].modes
-        count += Self.weight(modes) - Self.weight(old)
+        recount(number, paths[Int(number)].watchers[position].slot, from: old, to: modes)
         let isRecursive = modes.contains(.persistentRecursive)
         if isRecursive != old.contains(.persistentRecursive) {
             let path = paths[Int(number)].path
@@ -299,20 +290,41 @@ package struct WatchTable: Sendable {
         }
     }
 
+    private mutating func recount(
+        _ number: UInt32, _ slot: UInt32, from old: WatchModes, to new: WatchModes
+    ) {
+        count += Self.weight(new) - Self.weight(old)
+        guard old.coversData != new.coversData else { return }
+        let change: Int32 = new.coversData ? 1 : -1
+        // The count that the first watch has produced, or the last one has left.
+        let edge: Int32 = new.coversData ? 1 : 0
+        while dataCounts.count <= slot { dataCounts.append(0) }
+        dataCounts[Int(slot)] += change
+        paths[Int(number)].dataCount += change
+        summary.watches += Int(change)
+        if dataCounts[Int(slot)] == edge { summary.connections += Int(change) }
+        if summary.watches == 0, dataCounts.count > Self.dataCountsKept { dataCounts = [] }
+        if paths[Int(number)].dataCount == edge { summary.paths += Int(change) }
+    }
+
+    private static let dataCountsKept = Room.bytesKept / MemoryLayout<Int32>.stride
+
     /// How many entries these modes would have in Apache's two tables.
     private static func weight(_ modes: WatchModes) -> Int {
-        let inData = modes.isDisjoint(with: [.data, .persistent, .persistentRecursive]) ? 0 : 1
+        let inData = modes.coversData ? 1 : 0
         let inChild = modes.isDisjoint(with: [.child, .persistent]) ? 0 : 1
         return inData + inChild
     }
 
-    private static func position(of slot: UInt32, in watchers: [Watcher]) -> Int {
+    /// Where a connection is, or belongs, among a path's watchers; and its modes if it is there.
+    private func place(of slot: UInt32, at number: UInt32) -> (position: Int, modes: WatchModes?) {
+        let watchers = paths[Int(number)].watchers
         var low = 0
         var high = watchers.count
         while low < high {
             let middle = (low + high) / 2
             if watchers[middle].slot < slot { low = middle + 1 } else { high = middle }
         }
-        return low
+        return (low, low < watchers.count && watchers[low].slot == slot ? watchers[low].modes : nil)
     }
 }

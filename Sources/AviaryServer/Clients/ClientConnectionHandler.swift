@@ -1,5 +1,6 @@
 import AviaryCore
 import AviarySockets
+import AviarySystem
 import AviaryTLS
 import AviaryWire
 package import NIOCore
@@ -16,6 +17,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         case new
         /// Until the core, the client or an error ends the connection.
         case open
+        /// While another thread makes the answer to a four letter word.
+        case listing
         /// The last bytes are being sent.
         case closing(byClient: Bool)
     }
@@ -34,8 +37,18 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// Whether some pending bytes arrived while the connection was unwritable, and have not been
     /// passed to the core.
     private var hasUnseenInput = false
-    private var readAheadShare = 0
-    private var isPollingBudget = false
+    /// Whether bytes have arrived since the core last heard of this connection.
+    private var isHeard = false
+    /// How much input may be buffered while the core takes none; nil once the core ignores it.
+    private var readAheadLimit: Int? = BacklogReport.ownInputBytes
+    /// The core has paused the connection, and wants it read anyway.
+    private var readsAhead = false
+    /// Whether the core counts any of this connection's buffers against its budget.
+    private var isCharged = false
+    private var progress = SendProgress()
+    /// When the client was last seen to read, in monotonic milliseconds.
+    private var progressAt: Int64 = 0
+    private var probe: Scheduled<Void>?
     /// The client has half-closed the connection while its earlier requests are still pending.
     private var isInputClosed = false
     private var state = State.new
@@ -46,7 +59,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var next = ServerCore.Outbox.Next.read
     /// The event loop's scheduler; set once the core knows the connection.
     var scheduler: TurnScheduler?
-    private var account = TurnScheduler.Account()
+    private var account = TurnScheduler.newAccount
     private var isQueued = false
     /// A queued connection is still read until it has this many bytes pending: pausing costs two system calls.
     private static let maximumQueuedBytes = 64 << 10
@@ -101,14 +114,14 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             host.disconnect(id, byClient: state != .closing(byClient: false), on: context.eventLoop)
         }
         id = nil
-        host.readAhead.charge(0, to: &readAheadShare)
-        closeLimit?.cancel()
+        probe?.cancel()
         context.fireChannelInactive()
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
-        if isClosing { return }
+        if isClosing || readAheadLimit == nil { return }
+        isHeard = true
         if pending.readableBytes == 0 {
             pending = bytes
         } else {
@@ -120,7 +133,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             guard takeWord() == false else { return }
             state = .open
         }
-        if !isWritable {
+        if !isWritable || readsAhead {
             keepForLater()
         } else if !isQueued, scheduler?.hasRoom == true {
             takeTurn()
@@ -134,10 +147,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// session.
     private func keepForLater() {
         buffers.giveBack(&pending)
-        host.readAhead.charge(pending.readableBytes, to: &readAheadShare)
         hasUnseenInput = true
         if next == .read { next = .takeMore }
-        if let id { host.enter { core, _, now in core.hasHeard(id, at: now) } }
     }
 
     /// Passes pending bytes to the core. Unconsumed frames wait for another turn, and for the
@@ -145,8 +156,9 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private func takeTurn() {
         guard let id else { return }
         hasUnseenInput = false
-        let (outbox, work) = host.receive(&pending, on: id)
-        if readAheadShare > 0 { host.readAhead.charge(pending.readableBytes, to: &readAheadShare) }
+        // A client is not to blame for its silence while its socket is not read.
+        let (outbox, work) = host.receive(&pending, on: id, isHeard: isHeard || hasHeldRead)
+        isHeard = false
         scheduler?.charge(work, to: &account)
         take(outbox)
         buffers.giveBack(&pending)
@@ -186,22 +198,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             context.read()
         } else {
             hasHeldRead = true
-            pollBudget()
         }
     }
-
-    /// Rechecks the read-ahead budget on a timer, because connections on any loop may release part
-    /// of it at any time.
-    private func pollBudget() {
-        guard hasHeldRead, !isPollingBudget, !isWritable, !isClosing, let context else { return }
-        isPollingBudget = true
-        context.eventLoop.assumeIsolated().scheduleTask(in: Self.budgetPollInterval) {
-            self.isPollingBudget = false
-            if let context = self.context { self.readIfHeld(context) }
-        }
-    }
-
-    private static let budgetPollInterval = TimeAmount.milliseconds(100)
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         if isWritable, let id { send(host.takeOutbox(of: id)) }
@@ -223,7 +221,12 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
 
     // MARK: Sending
 
-    private var isClosing: Bool { if case .closing = state { true } else { false } }
+    private var isClosing: Bool {
+        switch state {
+        case .new, .open: false
+        case .listing, .closing: true
+        }
+    }
 
     /// Whether the client is keeping up with its replies.
     var isWritable: Bool { !isClosing && context?.channel.isWritable == true }
@@ -238,7 +241,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     private var wantsInput: Bool {
-        guard isWritable else { return host.readAhead.admitsMore(than: pending.readableBytes) }
+        guard isWritable, !readsAhead else { return pending.readableBytes < readAheadLimit ?? .max }
         return next == .read
             && !(isQueued && pending.readableBytes >= Self.maximumQueuedBytes)
     }
@@ -249,13 +252,12 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         } else if hasHeldRead && wantsInput {
             hasHeldRead = false
             context.read()
-        } else {
-            pollBudget()
         }
     }
 
     private func take(_ outbox: ServerCore.Outbox) {
         next = outbox.next == .read && hasUnseenInput ? .takeMore : outbox.next
+        readsAhead = outbox.readsAhead
         guard next == .close else { return write(outbox.bytes) }
         if outbox.discardsBacklog, hasBacklog(with: outbox.bytes) { return reset() }
         close(after: outbox.bytes)
@@ -269,30 +271,63 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     private static let negligibleBacklogBytes = 16 << 10
-    /// A long outbox is written in pieces of this size, each of which counts as progress.
-    private static let pieceByteCount = 2 << 20
 
     private func write(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0, let context, !isClosing else { return }
-        var bytes = bytes
-        while let id, bytes.readableBytes > Self.pieceByteCount,
-            let piece = bytes.readSlice(length: Self.pieceByteCount)
-        {
-            context.write(wrapOutboundOut(piece)).whenSuccess { [host] in
-                host.enter { core, _, now in core.hasDrainedSome(of: id, at: now) }
-            }
-        }
+        progress.wrote(bytes)
         context.write(wrapOutboundOut(bytes), promise: nil)
         needsFlush = true
     }
 
     private func flush() {
-        guard needsFlush else { return }
-        needsFlush = false
-        context?.flush()
+        if needsFlush {
+            needsFlush = false
+            context?.flush()
+        }
+        if isCharged || readsAhead || !isWritable { reportBacklog() }
     }
 
-    /// Closes the connection once all written bytes are sent, or after `longestClose`.
+    // MARK: Backlogs
+
+    private static let probeInterval = TimeAmount.milliseconds(500)
+    /// A closing connection is cut off once its client has read nothing for this long.
+    private static let lingerMilliseconds: Int64 = 5000
+
+    /// Reports the backlog afresh, and reads on if the budget now allows it. Call on the event loop.
+    func refresh() {
+        reportBacklog()
+        if let context { readIfHeld(context) }
+    }
+
+    /// Reports this connection's buffers to the core, and keeps probing while the client reads, so
+    /// that the core knows when it stopped.
+    private func reportBacklog() {
+        guard let context, context.channel.isActive, state != .listing else { return }
+        var report = progress.measure(context.channel)
+        if isWritable { report.unsentBytes = 0 }
+        report.inputBytes = pending.readableBytes
+        report.isHeard = exchange(&isHeard, with: false)
+        isCharged = report.unsentBytes > 0 || report.inputBytes > BacklogReport.ownInputBytes
+        let wasEnding = isClosing || readAheadLimit == nil
+        if let id { readAheadLimit = host.report(report, of: id) }
+        if readAheadLimit == nil { pending = ByteBuffer() }
+        let now = Clock.now.monotonicMilliseconds
+        if report.hasProgressed || !wasEnding { progressAt = now }
+        let isEnding = isClosing || (readAheadLimit == nil && !isWritable)
+        if isEnding, now - progressAt >= Self.lingerMilliseconds {
+            if !isClosing { state = .closing(byClient: false) }
+            return context.close(promise: nil)
+        }
+        guard probe == nil, isEnding || (report.hasProgressed && !isWritable) else { return }
+        probe = context.eventLoop.assumeIsolated().scheduleTask(in: Self.probeInterval) {
+            self.probe = nil
+            self.refresh()
+        }
+    }
+
+    // MARK: Closing
+
+    /// Closes the connection once all written bytes are sent, or the client has stopped reading.
     private func close(after farewell: ByteBuffer = ByteBuffer(), byClient: Bool = false) {
         if isClosing { return }
         state = .closing(byClient: byClient)
@@ -301,28 +336,26 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if hasHeldRead { context.read() }
         hasHeldRead = false
         let channel = context.channel
+        progress.wrote(farewell)
+        progressAt = Clock.now.monotonicMilliseconds
         // This may complete synchronously, and close the connection.
         channel.writeAndFlush(farewell).whenComplete { _ in
             // Otherwise TLS keeps waiting for the close_notify of a client that has hung up without one.
             try? channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: false)
             channel.close(promise: nil)
         }
-        guard channel.isActive else { return }
-        closeLimit = context.eventLoop.scheduleTask(in: Self.longestClose) {
-            channel.close(promise: nil)
-        }
+        reportBacklog()
     }
 
     /// Resets the connection, as a failing machine would. Unsent bytes are lost. Call on the event
     /// loop.
     func reset() {
         guard let channel = context?.channel else { return }
-        if !isClosing { state = .closing(byClient: false) }
+        if !isClosing || state == .listing { state = .closing(byClient: false) }
         channel.closeWithReset()
     }
 
-    private var closeLimit: Scheduled<Void>?
-    private static let longestClose = TimeAmount.seconds(5)
+    // MARK: Four letter words
 
     /// - Returns: whether the connection sent a four letter word; nil if more bytes are needed.
     private func takeWord() -> Bool? {
@@ -333,13 +366,25 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
         let mask = pending.getInteger(at: pending.readerIndex + 4, as: Int64.self)
         if word == "stmk" && mask == nil && words.allows(word) { return nil }
-        guard
-            let answer = words.answer(
-                to: word, mask: mask, port: context?.channel.localAddress?.port ?? 0,
-                id)
-        else { return false }
-        close(after: ByteBuffer(string: answer))
+        guard FourLetterWords.isWord(word), let context else { return false }
+        if let id { host.enter { core, _, _ in core.countWord(on: id) } }
+        let port = context.channel.localAddress?.port ?? 0
+        if words.isList(word) {
+            sendList(word, port: port, context)
+        } else {
+            close(after: ByteBuffer(string: words.answer(to: word, mask: mask, port: port) ?? ""))
+        }
         return true
+    }
+
+    private func sendList(_ word: String, port: Int, _ context: ChannelHandlerContext) {
+        state = .listing
+        let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
+        words.list(word, port: port, for: context.channel) { answer in
+            guard handler.value.state == .listing else { return }
+            handler.value.state = .open
+            handler.value.close(after: answer)
+        }
     }
 
     private func sendSnapshot() {
@@ -349,7 +394,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             return close(after: ByteBuffer(string: refusal))
         }
         // The core would close a connection without a session before a large transfer ends.
-        state = .closing(byClient: false)
+        state = .listing
         guard self.id.take() != nil else { return }
         host.disconnect(id, byClient: false, on: context.eventLoop)
     }

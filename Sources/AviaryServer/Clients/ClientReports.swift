@@ -151,9 +151,9 @@ extension ConnectionEnd {
         case .notAuthenticated:
             "closed a client's connection: it sent a request before it authenticated, which "
                 + "enforce.auth.enabled or sessionRequireClientSASLAuth demands"
-        case .unreadReplies(let limit):
-            "closed a client's connection: more than \(limit) bytes wait for it to read them; it should "
-                + "read faster, or ask for less at once"
+        case .unreadReplies(let bytes):
+            "closed a client's connection: memory is short, and \(bytes) bytes wait for it to read them; "
+                + "it should read faster, or ask for less at once"
         }
     }
 

@@ -6,7 +6,9 @@ struct FairQueue<Client> {
     /// What one client has used.
     struct Account {
         fileprivate var finishTime = 0
-        fileprivate var expectedWork = 0
+        fileprivate var expectedWork: Int
+
+        init(expectedWork: Int = 0) { self.expectedWork = expectedWork }
     }
 
     private struct Entry: Comparable {

@@ -27,6 +27,8 @@ final class LoopClients {
         }
     }
 
+    func refresh(_ id: ConnectionID) { handlers[id]?.refresh() }
+
     /// Each handler removes itself as its channel closes.
     func resetAll() {
         for handler in Array(handlers.values) { handler.reset() }

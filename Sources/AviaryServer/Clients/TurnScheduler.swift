@@ -15,7 +15,10 @@ final class TurnScheduler {
     private static let workPerTurn = 60
     /// The delay between slices. Without one, NIO would run the next slice before polling the
     /// sockets.
-    private static let pause = TimeAmount.microseconds(10)
+    private static let pause = TimeAmount.microseconds(20)
+
+    /// A handshake is expected to be costly, so that a reconnect storm queues behind quiet clients.
+    static var newAccount: Account { Account(expectedWork: sliceWork / 5) }
 
     private var queue = FairQueue<ClientConnectionHandler>(maximumCharge: 20 * sliceWork)
     private var usedWork = 0
@@ -41,7 +44,11 @@ final class TurnScheduler {
         if queue.isEmpty {
             isSliceDue = false
         } else {
-            loop.assumeIsolated().scheduleTask(in: Self.pause) { self.runSlice(on: loop) }
+            // NIO polls only when no task is due. Start the pause after the tasks that this slice
+            // has caused, or they could use it up, and slices would follow each other without a poll.
+            loop.assumeIsolated().execute {
+                loop.assumeIsolated().scheduleTask(in: Self.pause) { self.runSlice(on: loop) }
+            }
         }
     }
 }

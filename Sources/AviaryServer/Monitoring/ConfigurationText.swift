@@ -124,16 +124,16 @@ package struct ConfigurationText: Sendable {
             ("user.name", Environment["USER"] ?? ""),
             ("user.home", Environment["HOME"] ?? ""),
             ("user.dir", Environment["PWD"] ?? ""),
-        ] + Self.memory
+        ] + memory
     }
 
     /// Apache's heap keys, mapped to resident but unused memory, the memory limit, and total
     /// resident memory.
-    private static var memory: [(String, String)] {
+    private var memory: [(String, String)] {
         guard let (idle, used) = Memory.idle else { return [] }
         return [
             ("os.memory.free", "\(idle >> 20)MB"),
-            ("os.memory.max", "\(MemoryLimit.own.bytes >> 20)MB"),
+            ("os.memory.max", "\(configuration.core.effectiveMemoryLimit >> 20)MB"),
             ("os.memory.total", "\((idle + used) >> 20)MB"),
         ]
     }

@@ -3,6 +3,8 @@ import AviaryCore
 import AviarySystem
 import AviaryText
 import AviaryWire
+import Dispatch
+import NIOCore
 import Synchronization
 import Zab
 
@@ -15,6 +17,8 @@ final class FourLetterWords: Sendable {
     let monitor: Monitor
     /// How many `SnapshotSender`s are running.
     let snapshotTransfers = Mutex(0)
+    /// Makes the long lists, one at a time, which bounds their memory.
+    private let lists = DispatchQueue(label: "aviary.lists")
     private var host: Host { monitor.host }
     private var configuration: ConfigurationText { monitor.configuration }
 
@@ -30,37 +34,52 @@ final class FourLetterWords: Sendable {
 
     func allows(_ word: String) -> Bool { word == Self.waitingWord || whitelist.allows(word) }
 
-    /// The full response, or nil if the bytes are not a command but the start of a frame.
+    /// Whether a connection's first bytes are a command, and not the start of a frame.
+    static func isWord(_ word: String) -> Bool {
+        word == waitingWord || FourLetterWordWhitelist.known.contains(word)
+    }
+
+    /// Whether the answer grows with the data, so that it must not be made on an event loop.
+    func isList(_ word: String) -> Bool {
+        ["cons", "dump", "stat", "wchc", "wchp"].contains(word) && allows(word)
+    }
+
+    /// Answers on another thread, and calls `completion` on the channel's loop.
+    func list(
+        _ word: String, port: Int, for channel: any Channel,
+        then completion: @escaping @Sendable (ByteBuffer) -> Void
+    ) {
+        lists.async { [self] in
+            guard channel.isActive else { return }
+            let bytes = ByteBuffer(string: answer(to: word, mask: nil, port: port) ?? "")
+            host.execute(on: channel.eventLoop) { completion(bytes) }
+        }
+    }
+
+    /// The full response, or nil for an unknown word.
     ///
     /// - Parameter mask: what follows `stmk`.
-    func answer(
-        to word: String, mask: Int64?, port: Int, _ connection: ConnectionID?
-    ) -> String? {
-        guard word == Self.waitingWord || FourLetterWordWhitelist.known.contains(word) else {
-            return nil
-        }
-        if let connection { host.enter { core, _, _ in core.countWord(on: connection) } }
+    func answer(to word: String, mask: Int64?, port: Int) -> String? {
         guard allows(word) else {
             return "\(word) is not executed because it is not in the whitelist.\n"
         }
-        let (isServing, servesClients, isReadOnly) = host.enter { core, _, _ in
-            (core.role != .looking || core.isReadOnly, core.servesClients, core.isReadOnly)
-        }
-        if !isServing, let answer = Self.answerWithoutQuorum(to: word) {
+        let status = monitor.status
+        if !status.isServing, let answer = Self.answerWithoutQuorum(to: word) {
             return word == "srvr" ? answer + logLine : answer
         }
         switch word {
         case "ruok": return "imok"
-        case Self.waitingWord: return waitingLine
-        case "isro": return isReadOnly ? "ro" : servesClients ? "rw" : "null"
-        case "srvr": return versionLine + (isReadOnly ? Self.readOnlyLine : "") + serverBlock()
-        case "stat": return stat()
-        case "cons": return cons()
-        case "conf":
-            return configuration.text(port: port, host.enter { core, _, _ in core.ensemble })
+        case Self.waitingWord: return status.waitingLine
+        case "isro": return status.isReadOnly ? "ro" : status.servesClients ? "rw" : "null"
+        case "srvr": return status.heading + status.figures + logLine
+        case "stat":
+            return status.heading + "Clients:\n" + connections(brief: true) + status.figures
+                + logLine
+        case "cons": return connections(brief: false)
+        case "conf": return configuration.text(port: port, status.ensemble)
         case "mntr": return MonitorText(monitor.metrics).text
-        case "dump": return dump()
-        case "wchs": return watchSummary()
+        case "dump": return dump(at: status.now)
+        case "wchs": return status.watchSummary
         case "wchp": return watchesByPath()
         case "wchc": return watchesBySession()
         case "dirs": return configuration.directories
@@ -92,59 +111,13 @@ final class FourLetterWords: Sendable {
 
     // MARK: srvr, stat, cons
 
-    private var versionLine: String { "Zookeeper version: \(AviaryVersion.zooKeeperText)\n" }
-
     /// Deviation: a line is added while the log cannot be written, where Apache would have exited.
     /// Health checks can rely on no other command than `srvr`.
     private var logLine: String { host.isLogWritable ? "" : "Log: not writable\n" }
 
-    private var waitingLine: String {
-        let (isExcluded, waiting, now) = host.enter { core, _, now in
-            (core.isExcluded && core.role == .looking, core.waiting, now.monotonicMilliseconds)
-        }
-        let explanation =
-            isExcluded
-            ? "this member's data conflicts with the leader's. If the ensemble has the right data, stop this "
-                + "member, run `aviary data set-aside` on it, and start it again. Otherwise see \"A member "
-                + "that does not join\" in operate.md"
-            : waiting?.explanation(at: Instant(milliseconds: now))
-        return explanation.map { "Waiting: \($0)\n" } ?? "Nothing to report\n"
-    }
-
-    private func serverBlock() -> String { figures() + logLine }
-
-    private func figures() -> String {
-        host.enter { core, _, _ in
-            let statistics = core.statistics
-            let latency = statistics.latency
-            return """
-                Latency min/avg/max: \
-                \(latency.minimum)/\(latency.average.javaText)/\(latency.maximum)
-                Received: \(statistics.packetsReceived)
-                Sent: \(statistics.packetsSent)
-                Connections: \(core.connectionCount)
-                Outstanding: \(core.outstandingCount)
-                Zxid: \(core.tree.lastProcessedZxid)
-                Mode: \(core.mode)
-                Node count: \(core.znodeCount)
-                \(core.leads ? "Proposal sizes last/min/max: \(statistics.proposalSizes)\n" : "")
-                """
-        }
-    }
-
-    private static let readOnlyLine = "READ-ONLY mode; serving only read-only clients\n"
-
-    private func stat() -> String {
-        let views = host.enter { core, _, _ in core.connectionViews }
-        let clients = views.map { Self.line($0, brief: true) + "\n" }.joined()
-        let isReadOnly = host.enter { core, _, _ in core.isReadOnly }
-        return versionLine + (isReadOnly ? Self.readOnlyLine : "") + "Clients:\n" + clients + "\n"
-            + serverBlock()
-    }
-
-    private func cons() -> String {
-        let views = host.enter { core, _, _ in core.connectionViews }
-        return views.map { Self.line($0, brief: false) + "\n" }.joined() + "\n"
+    private func connections(brief: Bool) -> String {
+        monitor.read { $0.connectionViews }.map { Self.line($0, brief: brief) + "\n" }.joined()
+            + "\n"
     }
 
     private static func line(_ view: ServerCore.ConnectionView, brief: Bool) -> String {
@@ -170,12 +143,11 @@ final class FourLetterWords: Sendable {
 
     // MARK: dump, wchs
 
-    private func dump() -> String {
-        let (due, ephemerals, connections, now) = host.enter { core, _, now in
-            (core.sessionDueTimes, core.ephemerals, core.connectionViews, now)
-        }
+    private func dump(at now: Now) -> String {
+        let (sessions, connections) = monitor.read { ($0.sessionsSnapshot, $0.connectionViews) }
+        let (due, ephemerals) = (sessions.dueTimes, sessions.ephemerals)
         var text = "SessionTracker dump:\n"
-        if let timeouts = host.enter({ core, _, _ in core.learnerSessions }) {
+        if let timeouts = sessions.learnerSessions {
             text += "Global Sessions(\(timeouts.count)):\n"
             for (session, timeout) in timeouts { text += "\(session)\t\(timeout)ms\n" }
         } else {
@@ -201,26 +173,15 @@ final class FourLetterWords: Sendable {
         return text
     }
 
-    private func watchSummary() -> String {
-        let summary = host.enter { core, _, _ in core.watches.dataSummary }
-        return """
-            \(summary.connections) connections watching \(summary.paths) paths
-            Total watches:\(summary.watches)
-
-            """
-    }
-
     private func watchesByPath() -> String {
-        let watches = host.enter { core, _, _ in core.watchesByPath }
-        return watches.map { path, sessions in
+        monitor.watchesByPath.map { path, sessions in
             "\(path)\n" + sessions.map { "\t\($0)\n" }.joined()
         }.joined() + "\n"
     }
 
     private func watchesBySession() -> String {
-        let watches = host.enter { core, _, _ in core.watchesByPath }
         var paths: [SessionID: [Path]] = [:]
-        for (path, sessions) in watches {
+        for (path, sessions) in monitor.watchesByPath {
             for session in sessions { paths[session, default: []].append(path) }
         }
         return paths.sorted { $0.key < $1.key }.map { session, paths in
@@ -231,7 +192,7 @@ final class FourLetterWords: Sendable {
     // MARK: mntr, hash
 
     /// The output of `mntr` and `cons`, regardless of the whitelist.
-    func report() -> String { MonitorText(monitor.metrics).text + cons() }
+    func report() -> String { MonitorText(monitor.metrics).text + connections(brief: false) }
 
     private func digests() -> String {
         host.enter { core, _, _ in core.digests }.map { zxid, digest in
@@ -240,9 +201,41 @@ final class FourLetterWords: Sendable {
     }
 }
 
-extension ServerCore {
-    /// Whether this server leads an ensemble; false if it is standalone.
-    fileprivate var leads: Bool { role == .leading && isMember }
+extension ServerStatus {
+    fileprivate var heading: String {
+        "Zookeeper version: \(AviaryVersion.zooKeeperText)\n"
+            + (isReadOnly ? "READ-ONLY mode; serving only read-only clients\n" : "")
+    }
+
+    fileprivate var figures: String {
+        let latency = statistics.latency
+        return """
+            Latency min/avg/max: \(latency.minimum)/\(latency.average.javaText)/\(latency.maximum)
+            Received: \(statistics.packetsReceived)
+            Sent: \(statistics.packetsSent)
+            Connections: \(connectionCount)
+            Outstanding: \(outstandingCount)
+            Zxid: \(zxid)
+            Mode: \(mode)
+            Node count: \(nodeCount)
+            \(leads ? "Proposal sizes last/min/max: \(statistics.proposalSizes)\n" : "")
+            """
+    }
+
+    fileprivate var watchSummary: String {
+        "\(watches.connections) connections watching \(watches.paths) paths\n"
+            + "Total watches:\(watches.watches)\n"
+    }
+
+    fileprivate var waitingLine: String {
+        let explanation =
+            isExcluded
+            ? "this member's data conflicts with the leader's. If the ensemble has the right data, stop this "
+                + "member, run `aviary data set-aside` on it, and start it again. Otherwise see \"A member "
+                + "that does not join\" in operate.md"
+            : waiting?.explanation(at: Instant(milliseconds: now.monotonicMilliseconds))
+        return explanation.map { "Waiting: \($0)\n" } ?? "Nothing to report\n"
+    }
 }
 
 extension OpCode {

@@ -5,6 +5,8 @@ enum MetricHelp {
         "data_dir_writable", "possible_data_loss",
         "log_writable", "sequence_numbers_used_percent", "tls_certificate_days_left",
         "tls_reload_failed", "audit_lines_dropped", "memory_limit_bytes",
+        "memory_tree_bytes", "memory_tree_limit_bytes", "memory_buffer_bytes",
+        "memory_refused_writes_total", "memory_dropped_connections_total",
         "tenant_requests", "tenant_bytes",
         "tenant_delayed_requests", "tenant_refusals", "tenant_connections", "tenant_watches",
         "tenant_ephemerals",
@@ -85,7 +87,15 @@ enum MetricHelp {
         "max_file_descriptor_count": "Limit on open file descriptors.",
         "max_latency": "Longest time from a request to its reply, in ms.",
         "max_proposal_size": "Bytes of the longest proposal.",
-        "memory_limit_bytes": "The memory limit of the cgroup, or else the machine's memory.",
+        "memory_limit_bytes":
+            "memoryLimit, or else the limit of the cgroup, or the machine's memory.",
+        "memory_tree_bytes": "The memory that the tree takes, as computed for its limit.",
+        "memory_tree_limit_bytes":
+            "The size at which the tree stops growing, on a leader the lowest of the voters'; 0 if there is none.",
+        "memory_buffer_bytes":
+            "Pending requests, and the backlogs of clients that are behind with reading.",
+        "memory_refused_writes_total": "Writes that this leader refused because the tree was full.",
+        "memory_dropped_connections_total": "Connections closed to free their backlogs.",
         "min_client_response_size": "Bytes of the shortest reply.",
         "min_latency": "Shortest time from a request to its reply, in ms.",
         "min_proposal_size": "Bytes of the shortest proposal.",

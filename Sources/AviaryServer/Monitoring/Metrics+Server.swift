@@ -1,3 +1,4 @@
+import AviaryConfiguration
 import AviaryCore
 import AviarySystem
 import AviaryWire
@@ -40,7 +41,7 @@ extension Metrics {
             gauge("disk_size_bytes", fullest.size)
         }
         if let memory = Memory.processBytes { gauge("memory_resident_bytes", memory.resident) }
-        gauge("memory_limit_bytes", MemoryLimit.own.bytes)
+        gauge("memory_limit_bytes", configuration.configuration.core.effectiveMemoryLimit)
         gauge("fsync_threshold_exceed_count", host.diskStatistics.slowSyncs)
         gauge("open_file_descriptor_count", OwnProcess.openFileCount)
         gauge("max_file_descriptor_count", OwnProcess.fileLimit)

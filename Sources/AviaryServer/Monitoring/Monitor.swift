@@ -30,6 +30,8 @@ package final class Monitor: Sendable {
         host.state.withLock { body($0.core) }
     }
 
+    package var status: ServerStatus { read { ServerStatus($0, at: Clock.now) } }
+
     /// The event loops that serve clients.
     package var loops: [any EventLoop] { host.loops }
     package var diskStatistics: DiskStatistics { host.diskStatistics }
@@ -57,19 +59,16 @@ package final class Monitor: Sendable {
         let now = Clock.now.monotonicMilliseconds
         let current = metrics
         let totals = history.withLock { $0.totals(of: current, at: now) }
-        let isServing = host.enter { core, _, _ in core.role != .looking }
-
+        let status = status
         return PrometheusText(
-            totals.filter { isVisible($0.metric) }, own: ownMetrics, isServing: isServing,
+            totals.filter { isVisible($0.metric) }, own: ownMetrics(status),
+            isServing: status.role != .looking,
             names: Set(names)
         ).text
     }
 
     /// Metrics that Apache does not have.
-    private var ownMetrics: [PrometheusText.Family] {
-        let (leads, zxid, isMember) = host.enter { core, _, _ in
-            (core.role == .leading, core.tree.lastProcessedZxid, core.isMember)
-        }
+    private func ownMetrics(_ status: ServerStatus) -> [PrometheusText.Family] {
         var families = [
             PrometheusText.Family(
                 "aviary_build_info", .gauge, "The versions of Aviary and of its protocol.",
@@ -84,13 +83,13 @@ package final class Monitor: Sendable {
             PrometheusText.Family(
                 "aviary_epoch_transactions", .gauge,
                 "The last transaction's number in its epoch; at 4294967295 a new leader is elected.",
-                [([], Double(zxid.counter))]),
+                [([], Double(status.zxid.counter))]),
         ]
-        if isMember {
+        if status.isMember {
             families.append(
                 PrometheusText.Family(
                     "aviary_leader", .gauge, "1 on the leader, 0 on other members.",
-                    [([], leads ? 1 : 0)]))
+                    [([], status.leads ? 1 : 0)]))
         }
         return families + configuration.diskFamilies + ProcessFigures.families
     }

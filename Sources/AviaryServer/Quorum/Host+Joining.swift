@@ -97,6 +97,7 @@ extension ServerConfiguration {
         let now = Clock.now
         settings.wallClockOffset = now.wallMilliseconds - now.monotonicMilliseconds
         settings.incarnation = .random(in: 1...UInt64.max)
+        settings.historyByteLimit = core.effectiveBudget.historyBytes
         return .member(settings, recovered)
     }
 }

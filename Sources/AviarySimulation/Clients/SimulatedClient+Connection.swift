@@ -162,7 +162,8 @@ extension SimulatedClient: WireClient {
         guard response.session != .none else {
             simulator.note("\(name) learns that its session \(session) is no more")
             simulator.statistics[.sessionsRefused] += 1
-            if !asksForLocal {
+            // A read-only server cannot ask a leader, and takes an unknown session for a local one.
+            if !asksForLocal, response.readOnly != true {
                 simulator.contract.refused(
                     session, of: name, isLive: simulator.checker.history.model.isLive(session),
                     at: simulator.now)

@@ -214,7 +214,7 @@ extension Simulator {
             note("\(id) reports \(report)")
             judge(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded, .sessionExpired,
-            .audited, .treeChanged, .loginFailed, .kerberosToken:
+            .audited, .treeChanged, .loginFailed, .kerberosToken, .treeFull:
             break
         }
     }

@@ -141,34 +141,43 @@ package enum LogHistory {
 /// A ring buffer of the most recently read entries, without gaps.
 struct RecentEntries: Sendable {
     private let limit: Int
-    private var entries: [LoggedEntry] = []
-    /// The array index of the oldest entry.
+    private let byteLimit: Int
+    /// Dropped entries are nil, and precede `start`.
+    private var entries: [LoggedEntry?] = []
     private var start = 0
+    private var byteCount = 0
     private(set) var last: Zxid?
 
-    init(limit: Int) {
+    /// - Parameter byteLimit: the last entry is kept even if it is larger.
+    init(limit: Int, byteLimit: Int) {
         precondition(limit >= 0, "there are no fewer than no entries")
         self.limit = limit
+        self.byteLimit = byteLimit
     }
 
     /// The entries, in zxid order.
-    var all: [LoggedEntry] { Array(entries[start...] + entries[..<start]) }
+    var all: [LoggedEntry] { entries.compactMap(\.self) }
 
     mutating func append(_ entry: LoggedEntry) {
         if let last, !entry.zxid.follows(last) { removeAll() }
         last = entry.zxid
         if entry.zxid.counter == 0 { return }
-        if entries.count < limit {
-            entries.append(entry)
-        } else if limit > 0 {
-            entries[start] = entry
-            start = (start + 1) % limit
+        entries.append(entry)
+        byteCount += entry.payload.readableBytes
+        while entries.count - start > limit || (byteCount > byteLimit && start < entries.count - 1)
+        {
+            byteCount -= entries[start].take()?.payload.readableBytes ?? 0
+            start += 1
+        }
+        if start > entries.count / 2 {
+            entries.removeFirst(start)
+            start = 0
         }
     }
 
     mutating func removeAll() {
         entries.removeAll()
-        start = 0
+        (start, byteCount) = (0, 0)
         last = nil
     }
 }

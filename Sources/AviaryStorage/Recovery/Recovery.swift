@@ -16,6 +16,7 @@ package struct Recovery: Sendable {
         package var limit: Zxid?
         /// How many of the log's last entries are kept in `history`.
         package var historyLimit = 0
+        package var historyByteLimit = Int.max
         /// Keeps ephemeral nodes whose session is not open. Set for an ensemble member, whose tree
         /// only committed transactions may change.
         package var keepsOrphans = false
@@ -74,7 +75,7 @@ package struct Recovery: Sendable {
 
     package init(_ settings: Settings) {
         self.settings = settings
-        recent = RecentEntries(limit: settings.historyLimit)
+        recent = RecentEntries(limit: settings.historyLimit, byteLimit: settings.historyByteLimit)
     }
 
     /// Modifies files only after all of them have been read, and then truncates unfinished writes.

@@ -9,6 +9,8 @@ final class FuzzClient {
     private(set) var id: ConnectionID
     /// Received by the server, and not taken by the core.
     private var pending = ByteBuffer()
+    /// The start of a reply whose rest is in the next outbox.
+    private var unread = ByteBuffer()
     private var next = ServerCore.Outbox.Next.read
     private(set) var isClosed = false
     /// As the connect response has it.
@@ -74,8 +76,8 @@ final class FuzzClient {
     /// What the core has for this client.
     func take(_ outbox: ServerCore.Outbox, pumps: Bool = true) {
         if isClosed { return }
-        read(outbox.bytes)
         next = outbox.next
+        read(outbox.bytes)
         if next == .close {
             isClosed = true
             server.disconnect(self)
@@ -115,19 +117,22 @@ final class FuzzClient {
         }
     }
 
-    /// Only whole frames are sent, and no more of them than memory is kept for.
+    /// A frame is split only if its rest is ready, and no more is sent than memory is kept for.
     private func read(_ bytes: ByteBuffer) {
         let limits = server.limits
-        let most = limits.maximumOutboxBytes + limits.maximumReplyBatchBytes + Self.largestReply
+        let most = limits.maximumMultiReadBytes + limits.maximumReplyBatchBytes + Self.largestReply
         must(bytes.readableBytes <= most, "an outbox has a limit")
-        var bytes = bytes
-        while let length = bytes.readInteger(as: Int32.self) {
-            guard let frame = bytes.readBytes(length: Int(length)) else {
-                fatalError("only whole frames are sent")
-            }
+        unread.writeImmutableBuffer(bytes)
+        while let length = unread.getInteger(at: unread.readerIndex, as: Int32.self),
+            let frame = unread.getBytes(at: unread.readerIndex + 4, length: Int(length))
+        {
+            unread.moveReaderIndex(forwardBy: 4 + frame.count)
             read(frame: frame)
         }
-        must(bytes.readableBytes == 0, "only whole frames are sent")
+        unread.discardReadBytes()
+        must(
+            unread.readableBytes == 0 || next == .takeMore || next == .close,
+            "only whole frames are sent")
     }
 
     /// More than any node of the small tree has, and any list of its children.

@@ -30,11 +30,11 @@ final class FuzzServer {
         settings.minimumSessionTimeoutMilliseconds = 4000
         settings.maximumSessionTimeoutMilliseconds = 40_000
         settings.extendedTypes = true
-        settings.maximumOutboxBytes = 64 << 10
-        settings.stalledReaderMilliseconds = 0
+        settings.maximumMultiReadBytes = 64 << 10
+        settings.outboxPieceBytes = 2 << 10
         settings.maximumReplyBatchBytes = 4 << 10
         settings.maximumWaitingBytes = 16 << 10
-        settings.maximumOutstandingBytes = 64 << 10
+        settings.maximumBufferBytes = 256 << 10
         settings.maximumIdentities = 8
         settings.maximumACLEntries = 4
         settings.maximumTransactionBytes = 4 << 10

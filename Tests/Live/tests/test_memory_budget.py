@@ -17,7 +17,7 @@ import harness
 from harness import bulk, ensembles, operations
 from harness.bulk import BATCH, STAMP, stamped
 from harness.marks import FULL, only_aviary
-from harness.operations import QUOTA_EXCEEDED, create, delete, get, multi, set_data
+from harness.operations import SYSTEM_ERROR, create, delete, get, multi, set_data
 from harness.rawclient import EPHEMERAL, OK
 
 LIMIT = 1 << 30 if FULL else 128 << 20
@@ -85,7 +85,7 @@ class BudgetCase(unittest.TestCase):
                 writer.send(*stamped(growth.creates, number))
             for writer, number in sent:
                 error = operations.error_of(growth.creates, writer.receive())
-                self.assertIn(error, (OK, QUOTA_EXCEEDED))
+                self.assertIn(error, (OK, SYSTEM_ERROR))
                 growth.accepted += [number] * (error == OK)
             self.assert_within_limit(limited)
             self.assertLess(len(growth.accepted) * growth.minimum_bytes, LIMIT, "growth was never refused")
@@ -182,7 +182,7 @@ class OneServer(BudgetCase):
             [set_data(path, LARGE) for path in small],
             [create(f"{path}/ephemeral", LARGE, EPHEMERAL) for path in small],
         ):
-            self.assertEqual({QUOTA_EXCEEDED}, set(bulk.errors(self.quiet, requests)) - {OK})
+            self.assertEqual({SYSTEM_ERROR}, set(bulk.errors(self.quiet, requests)) - {OK})
         shrinks = [set_data(f"/tree/{number:0{len(STAMP)}d}", b"") for number in growth.accepted[:10]]
         bulk.complete(self.quiet, shrinks)
         self.pause_watchers_during_writes()

@@ -1,0 +1,110 @@
+import DequeModule
+import NIOCore
+
+/// The memory that one connection holds because its client has not read its replies and events.
+///
+/// A long outbox is a queue of pieces, which the driver takes as the socket drains. Pieces can be
+/// shared, and none has to be copied as the queue grows.
+struct ConnectionBuffers: Sendable {
+    private struct Piece: Sendable {
+        let bytes: ByteBuffer
+        let charge: Int
+    }
+
+    /// The output that precedes `Connection.outbox`.
+    private var pieces: Deque<Piece> = []
+    /// How many pieces must be taken before the next request is.
+    private var piecesBeforeNextTurn = 0
+    fileprivate(set) var usage = BufferUsage()
+    /// When the client was last seen to read, and when the driver last reported; in monotonic
+    /// milliseconds.
+    var progressAt: Int64 = 0
+    var reportedAt: Int64 = 0
+    /// Whether the connection is in `BufferLedger.starved`.
+    var isStarved = false
+    /// Output was discarded, so nothing that follows it may be sent.
+    private(set) var isDiscarded = false
+
+    var hasPieces: Bool { !pieces.isEmpty }
+    var pieceCount: Int { pieces.count }
+    var blocksRequests: Bool { piecesBeforeNextTurn > 0 }
+
+    /// Makes further requests wait for the pieces queued so far, but not for later events.
+    mutating func endTurn() { piecesBeforeNextTurn = pieces.count }
+
+    /// - Parameter isRepeat: an earlier piece of this connection has the same storage.
+    mutating func append(
+        _ bytes: ByteBuffer, isRepeat: Bool = false, _ ledger: inout BufferLedger, at now: Now
+    ) {
+        if bytes.readableBytes == 0 { return }
+        let piece = Piece(bytes: bytes, charge: isRepeat ? 0 : bytes.readableBytes)
+        pieces.append(piece)
+        ledger.change(&self, at: now) { $0.queued += piece.charge }
+    }
+
+    /// Removes the first piece, and as many more as fit into `byteCount` bytes.
+    mutating func take(byteCount: Int, _ ledger: inout BufferLedger, at now: Now) -> ByteBuffer {
+        var bytes = ByteBuffer()
+        while let next = pieces.first,
+            bytes.readableBytes == 0 || bytes.readableBytes + next.bytes.readableBytes <= byteCount
+        {
+            pieces.removeFirst()
+            if bytes.readableBytes == 0 {
+                bytes = next.bytes
+            } else {
+                bytes.writeImmutableBuffer(next.bytes)
+            }
+            piecesBeforeNextTurn = max(0, piecesBeforeNextTurn - 1)
+            ledger.change(&self, at: now) { $0.queued -= next.charge }
+        }
+        if pieces.isEmpty { pieces = [] }
+        progressAt = now.monotonicMilliseconds
+        return bytes
+    }
+
+    mutating func discard(_ ledger: inout BufferLedger, at now: Now) {
+        ledger.change(&self, at: now) { $0 = BufferUsage() }
+        (pieces, piecesBeforeNextTurn, isDiscarded) = ([], 0, true)
+    }
+}
+
+/// Buffered bytes, of one connection or of all.
+struct BufferUsage: Hashable, Sendable {
+    /// Output and deferred reads in the core.
+    var queued = 0
+    /// Output that the driver has taken, and the socket has not.
+    var unsent = 0
+    /// Requests that the driver has read ahead, beyond each connection's own allowance.
+    var readAhead = 0
+
+    var total: Int { queued + unsent + readAhead }
+}
+
+/// Adds up the buffers of all connections.
+struct BufferLedger: Sendable {
+    var budget: MemoryBudget
+    private(set) var usage = BufferUsage()
+    /// Connections that may read further ahead once another has released some of its input.
+    var starved: [ConnectionID] = []
+    /// When to look for stalled connections next, in monotonic milliseconds.
+    var deadline = Int64.max
+
+    init(_ budget: MemoryBudget) { self.budget = budget }
+
+    var isUnderPressure: Bool {
+        usage.total > budget.pressureBytes || usage.unsent > budget.replyBytes
+    }
+
+    /// Changes a connection's usage, and the total with it.
+    mutating func change(
+        _ buffers: inout ConnectionBuffers, at now: Now, _ body: (inout BufferUsage) -> Void
+    ) {
+        let before = buffers.usage
+        body(&buffers.usage)
+        if before.total == 0 { buffers.progressAt = now.monotonicMilliseconds }
+        usage.queued += buffers.usage.queued - before.queued
+        usage.unsent += buffers.usage.unsent - before.unsent
+        usage.readAhead += buffers.usage.readAhead - before.readAhead
+        if deadline == .max, isUnderPressure { deadline = now.monotonicMilliseconds + 1 }
+    }
+}

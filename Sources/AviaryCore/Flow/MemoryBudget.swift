@@ -1,0 +1,43 @@
+/// Divides a server's memory limit among buffers, the history and the tree. See docs/sizing.md.
+package struct MemoryBudget: Hashable, Sendable {
+    private static let maximumHistoryBytes = 32 << 20
+    /// The program, its fixed tables, and the buffers of its disk threads.
+    private static let processBytes = 48 << 20
+
+    /// The whole limit; nil if it is unknown.
+    package let limitBytes: Int?
+    /// Requests, replies and events of all connections.
+    package let bufferBytes: Int
+    /// Committed proposals that are kept for learners.
+    package let historyBytes: Int
+    /// The size at which the tree stops growing; nil if it never does.
+    package let treeBytes: Int?
+
+    /// - Parameter limitBytes: 0 if it is unknown.
+    package init(limitBytes: Int, _ settings: ServerSettings) {
+        let limit = limitBytes > 0 ? limitBytes : .max
+        self.limitBytes = limitBytes > 0 ? limitBytes : nil
+        bufferBytes = min(limit / 4, settings.maximumBufferBytes)
+        historyBytes = min(limit / 32, Self.maximumHistoryBytes)
+        // Nodes that change during a snapshot, the reserve, and the allocator's waste.
+        let slack = limit / 8
+        let rest =
+            limit - bufferBytes - historyBytes - min(limit / 8 * 3, Self.processBytes) - slack
+        treeBytes = limitBytes > 0 && settings.refusesGrowthWhenFull ? rest : nil
+    }
+
+    /// Above this many bytes of unsent replies and pending requests, large requests wait.
+    var replyBytes: Int { bufferBytes / 4 }
+
+    /// Requests that are read ahead from clients with unread replies.
+    var readAheadBytes: Int { bufferBytes / 2 }
+
+    /// Above this many buffered bytes, stalled connections are dropped.
+    var pressureBytes: Int { bufferBytes / 2 }
+
+    /// Above this many buffered bytes, even a client that reads is dropped. Backlogs may borrow half
+    /// of the memory that the tree does not use.
+    func ceilingBytes(treeBytes: Int) -> Int {
+        max(bufferBytes, ((limitBytes ?? 0) - Self.processBytes - treeBytes) / 2)
+    }
+}

@@ -1,0 +1,150 @@
+import AviaryWire
+import DequeModule
+import NIOCore
+
+/// Decides whether a connection's next frame is processed now, later or not at all.
+extension ServerCore {
+    enum Admission: Equatable {
+        case admit
+        /// The frame stays with the driver. `next(on:)` says until when.
+        case wait
+        /// The request fails, in its turn.
+        case refuse(ZooKeeperError)
+        /// The client had to authenticate first; its connection is closed.
+        case unauthenticated
+    }
+
+    package var outstandingCount: Int { inFlight.count + forwarded.count + throttle.parkedCount }
+
+    /// - Parameters:
+    ///   - isLast: no further input is buffered behind the frame.
+    ///   - reply: the replies of this turn so far.
+    @inline(__always)
+    mutating func admission(
+        of frame: RawSpan, isLast: Bool, on slot: UInt32, reply: inout ByteBuffer
+    ) -> Admission {
+        var bytes = frame.byteCount
+        // A client that asks for one reply at a time is held only at twice the limit.
+        if areBuffersFull, !isLast || buffers.usage.unsent > 2 * buffers.budget.replyBytes {
+            bytes = max(bytes, expectedBytes(frame, on: slot))
+        }
+        let isTurnOver =
+            reply.readableBytes >= settings.maximumReplyBatchBytes
+            || turnWork >= settings.maximumTurnWork || connections[slot].isSuspended
+        if isTurnOver || isThrottled(slot, frameBytes: bytes)
+            || (!tenants.isEmpty && isDelayedByRate(frame, on: slot, reply: &reply))
+        {
+            connections[slot].input = .pending
+            connections[slot].leftFrameBytes = bytes
+            return .wait
+        }
+        let mayBeRefused =
+            !settings.requiredSchemes.isEmpty || connections[slot].isLate || !tenants.isEmpty
+        return mayBeRefused ? verdict(on: frame, slot) : .admit
+    }
+
+    private mutating func verdict(on frame: RawSpan, _ slot: UInt32) -> Admission {
+        var reader = JuteReader(frame)
+        guard connections[slot].phase == .established,
+            let header = try? RequestHeader(from: &reader)
+        else { return .admit }
+        let code = OpCode(rawValue: header.type)
+        if code?.kind == .authentication { return .admit }
+        if lacksAuthentication(slot) { return .unauthenticated }
+        if connections[slot].isLate, code != .ping, code != .closeSession {
+            statistics.throttledOperations += 1
+            return .refuse(.throttledOp)
+        }
+        let isOver = tenants.refusesRequest(code, on: &connections[slot], preparer.access)
+        return isOver ? .refuse(.quotaExceeded) : .admit
+    }
+
+    @inline(__always)
+    private func isThrottled(_ slot: UInt32, frameBytes: Int) -> Bool {
+        let expected = connections[slot].expectedReplyBytes
+        if expected > 0, throttle.expectedReplyBytes > buffers.budget.replyBytes { return true }
+        let cost =
+            connections[slot].waiting.isEmpty ? nil : connections[slot].waitingCost + expected
+        return throttle.holds(
+            frameBytes: frameBytes, waitingCost: cost, outstanding: outstandingCount,
+            isFull: areBuffersFull)
+    }
+
+    /// What the driver is to do with a connection's socket next.
+    mutating func next(on slot: UInt32) -> Outbox.Next {
+        if !connections[slot].overdue.isEmpty { return .takeMore }
+        let input = connections[slot].input
+        if connections[slot].phase == .establishing { return input == .consumed ? .read : .wait }
+        if connections[slot].kerberos.isChecking || connections[slot].membership.isDelayed(at: now)
+        {
+            return .wait
+        }
+        guard isThrottled(slot, frameBytes: connections[slot].leftFrameBytes) else {
+            return input == .consumed ? .read : .takeMore
+        }
+        if input == .pending {
+            connections[slot].input = .throttled(since: now.monotonicMilliseconds)
+        }
+        if !connections[slot].isHeld {
+            connections[slot].isHeld = true
+            throttle.held.append(connections[slot].id)
+            statistics.throttleWaits += 1
+        }
+        return .wait
+    }
+
+    /// Resumes throttled connections after requests have completed, or buffers have drained.
+    mutating func releaseHeld() {
+        if throttle.held.isEmpty || outstandingCount > settings.globalOutstandingLimit { return }
+        var candidates: [ConnectionID] = []
+        swap(&candidates, &throttle.held)
+        for id in candidates where connections.contains(id) {
+            if isThrottled(id.slot, frameBytes: connections[id.slot].leftFrameBytes) {
+                throttle.held.append(id)
+            } else {
+                connections[id.slot].isHeld = false
+                list(id.slot)
+            }
+        }
+    }
+
+    /// Whether a connection's frames were held for longer than `throttled_op_wait_time`.
+    func isHeldTooLong(_ slot: UInt32) -> Bool {
+        guard case .throttled(let since) = connections[slot].input else { return false }
+        let limit = settings.throttledOpWaitMilliseconds
+        return limit > 0 && now.monotonicMilliseconds - since > limit
+    }
+
+    /// About how large the reply to a request would be now. This only decides when requests wait;
+    /// nobody is charged for it.
+    func expectedBytes(_ frame: RawSpan, on slot: UInt32) -> Int {
+        var reader = JuteReader(frame)
+        guard connections[slot].phase == .established,
+            let header = try? RequestHeader(from: &reader), let code = OpCode(rawValue: header.type)
+        else { return 0 }
+        if code == .multiRead {
+            let operations = (try? MultiRequest(from: &reader))?.operations ?? []
+            return operations.reduce(0) { $0 + expectedBytes($1.opCode, at: $1.path.bytes.raw) }
+        }
+        if code == .getEphemerals {
+            return (tree.ephemerals[connections[slot].session]?.count ?? 0) * Self.smallReplyBytes
+        }
+        guard code == .getData || code == .getChildren || code == .getChildren2,
+            let path = try? reader.readRange()
+        else { return Self.smallReplyBytes }
+        return expectedBytes(code, at: reader.span(path))
+    }
+
+    private func expectedBytes(_ code: OpCode, at path: RawSpan) -> Int {
+        guard let id = tree.find(path) else { return Self.smallReplyBytes }
+        let (length, count, first) = tree.nodes.read(id) {
+            ($0.dataLength, Int($0.numChildren), $0.firstChild)
+        }
+        if code == .getData { return Self.smallReplyBytes + length }
+        let nameBytes = first == .none ? 0 : 4 + tree.nodes.read(first) { $0.nameLength }
+        return Self.smallReplyBytes + count * nameBytes
+    }
+
+    /// The size allowed for a reply header and a Stat.
+    private static let smallReplyBytes = 128
+}

@@ -1,0 +1,127 @@
+import AviaryWire
+import DequeModule
+import NIOCore
+
+/// What a driver holds for a connection whose client is behind with its replies.
+package struct BacklogReport: Sendable {
+    /// The input that any connection may buffer, whatever the budget.
+    package static let ownInputBytes = 64 << 10
+
+    /// Received bytes that the core has not consumed.
+    package var inputBytes = 0
+    /// Bytes of outboxes that the socket has not taken.
+    package var unsentBytes = 0
+    /// Whether the client has acknowledged any bytes since the last report.
+    package var hasProgressed = false
+    /// Whether the client has sent any bytes since the last report. Only that renews its session.
+    package var isHeard = false
+
+    package init() {}
+}
+
+/// Keeps the buffers of all connections within the memory budget.
+extension ServerCore {
+    private static let sweepMilliseconds: Int64 = 250
+
+    package var bufferedBytes: Int { buffers.usage.total + throttle.outstandingCost }
+
+    /// Whether large requests, and requests for large replies, have to wait.
+    var areBuffersFull: Bool {
+        buffers.usage.unsent + throttle.outstandingCost > buffers.budget.replyBytes
+    }
+
+    /// Accounts for a driver's buffers.
+    ///
+    /// - Returns: how many bytes of input the driver may buffer, until the connection is listed
+    ///   again; nil if the connection is closing, and its input is ignored.
+    package mutating func report(
+        _ report: BacklogReport, of id: ConnectionID, at now: Now, into output: inout StepEffects
+    ) -> Int? {
+        enter(&output, at: now)
+        defer { leave(&output) }
+        let slot = id.slot
+        guard connections.contains(id), !connections[slot].buffers.isDiscarded else { return nil }
+        let isClosing = connections[slot].phase == .closing
+        let readAhead = isClosing ? 0 : max(0, report.inputBytes - BacklogReport.ownInputBytes)
+        let before = connections[slot].buffers.usage
+        buffers.change(&connections[slot].buffers, at: now) {
+            ($0.unsent, $0.readAhead) = (report.unsentBytes, readAhead)
+        }
+        connections[slot].buffers.reportedAt = now.monotonicMilliseconds
+        if report.hasProgressed { connections[slot].buffers.progressAt = now.monotonicMilliseconds }
+        if readAhead < before.readAhead { wakeStarved() }
+        if report.unsentBytes < before.unsent { releaseHeld() }
+        if isClosing { return nil }
+        if report.isHeard { sessions.touch(connections[slot].session, at: now) }
+        // No connection gets more than it leaves for the others.
+        let free = max(0, buffers.budget.readAheadBytes - buffers.usage.readAhead)
+        if readAhead >= free, !connections[slot].buffers.isStarved {
+            connections[slot].buffers.isStarved = true
+            buffers.starved.append(id)
+        }
+        return BacklogReport.ownInputBytes + free
+    }
+
+    private mutating func wakeStarved() {
+        for id in exchange(&buffers.starved, with: []) where connections.contains(id) {
+            connections[id.slot].buffers.isStarved = false
+            listAgain(id.slot)
+        }
+    }
+
+    mutating func discardBuffers(of slot: UInt32) {
+        let hadInput = connections[slot].buffers.usage.readAhead > 0
+        connections[slot].buffers.discard(&buffers, at: now)
+        connections[slot].outbox = ByteBuffer()
+        connections[slot].overdue = []
+        if hadInput { wakeStarved() }
+    }
+
+    /// Under pressure: drops the connections that have been stalled for longest, and asks the driver
+    /// for fresh reports on the others.
+    mutating func sweepBacklogs() {
+        let time = now.monotonicMilliseconds
+        guard buffers.deadline <= time else { return }
+        let backlogs = connections.all.filter { $0.buffers.usage.total > 0 }
+            .map { (slot: $0.id.slot, progressAt: $0.buffers.progressAt) }
+            .sorted { ($0.progressAt, $0.slot) < ($1.progressAt, $1.slot) }
+        for (slot, progressAt) in backlogs where buffers.isUnderPressure {
+            // Judge by what the driver has seen: a pause of this server is not the client's fault.
+            let reportedAt = connections[slot].buffers.reportedAt
+            let usage = connections[slot].buffers.usage
+            if usage.unsent > 0, reportedAt - progressAt >= settings.stalledReaderMilliseconds,
+                time - reportedAt <= 2 * Self.sweepMilliseconds
+            {
+                drop(slot)
+            } else {
+                listAgain(slot)
+            }
+        }
+        buffers.deadline = buffers.isUnderPressure ? time + Self.sweepMilliseconds : .max
+    }
+
+    /// The last resort, since committed transactions fire watches however slowly their clients read:
+    /// drops the connections that are furthest behind, by size and by time. A single reply is
+    /// never a reason.
+    mutating func enforceCeiling() {
+        let ceiling = buffers.budget.ceilingBytes(treeBytes: tree.memoryBytes)
+        guard buffers.usage.total > ceiling, buffers.usage.queued > ceiling / 8 else { return }
+        let time = now.monotonicMilliseconds
+        let backlogs = connections.all.filter { $0.buffers.pieceCount > 1 }.map {
+            let age = Double(time - $0.buffers.progressAt + 1)
+            return (weight: Double($0.buffers.usage.queued) * age, slot: $0.id.slot)
+        }
+        // Free more than is needed, so that the next event does not sort again.
+        let target = ceiling - ceiling / 8
+        for (_, slot) in backlogs.sorted(by: >) where buffers.usage.total > target { drop(slot) }
+    }
+
+    private mutating func drop(_ slot: UInt32) {
+        statistics.backlogsDropped += 1
+        let end = ConnectionEnd.unreadReplies(bytes: connections[slot].buffers.usage.total)
+        discardBuffers(of: slot)
+        connections[slot].discardsBacklog = true
+        close(slot, end)
+        releaseHeld()
+    }
+}

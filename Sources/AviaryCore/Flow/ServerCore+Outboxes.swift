@@ -1,0 +1,105 @@
+import AviaryWire
+import DequeModule
+package import NIOCore
+
+/// Hands replies and events to the driver as a connection's socket drains.
+extension ServerCore {
+    package struct Outbox: Sendable {
+        package enum Next: Sendable {
+            case read
+            /// Call `receive` again with the buffered frames, if any, once these bytes have been
+            /// sent.
+            case takeMore
+            /// Pass no more frames until the connection is listed again.
+            case wait
+            case close
+        }
+
+        package let bytes: ByteBuffer
+        package let next: Next
+        /// With `close`: reset the connection rather than deliver a long backlog.
+        package var discardsBacklog = false
+        /// With `wait`: the wait depends on other clients and may be long, so read ahead for pings.
+        package var readsAhead = false
+    }
+
+    /// The bytes to send to a client now, and what the driver does with the connection next.
+    package mutating func takeOutbox(of id: ConnectionID, at now: Now) -> Outbox {
+        advance(to: now)
+        guard connections.contains(id) else { return Outbox(bytes: ByteBuffer(), next: .close) }
+        let slot = id.slot
+        connections[slot].isListed = false
+        if connections[slot].buffers.hasPieces {
+            let bytes = connections[slot].buffers.take(
+                byteCount: settings.outboxPieceBytes, &buffers, at: now)
+            turnWork += bytes.readableBytes / Self.bytesPerWork
+            return Outbox(bytes: bytes, next: .takeMore)
+        }
+        var bytes = ByteBuffer()
+        swap(&bytes, &connections[slot].outbox)
+        guard connections[slot].phase != .closing else {
+            return Outbox(
+                bytes: connections[slot].buffers.isDiscarded ? ByteBuffer() : bytes, next: .close,
+                discardsBacklog: connections[slot].discardsBacklog)
+        }
+        let next = next(on: slot)
+        return Outbox(bytes: bytes, next: next, readsAhead: next == .wait && areBuffersFull)
+    }
+
+    /// Whether a connection's outbox is still to be taken. If its socket is unwritable, the driver
+    /// calls `report` instead.
+    package func isListed(_ id: ConnectionID) -> Bool {
+        connections.contains(id) && connections[id.slot].isListed
+    }
+
+    /// Whether a connection must be reset if it has a backlog. If so, the driver takes its outbox
+    /// even while it is unwritable.
+    package func discardsBacklog(_ id: ConnectionID) -> Bool {
+        connections.contains(id) && connections[id.slot].discardsBacklog
+    }
+
+    /// Notes that a connection has something for the driver to do.
+    mutating func list(_ slot: UInt32) {
+        if connections[slot].isListed { return }
+        connections[slot].isListed = true
+        effects.clients.append(connections[slot].id)
+    }
+
+    /// Lists a connection even if the driver has left its outbox because it is unwritable.
+    mutating func listAgain(_ slot: UInt32) {
+        connections[slot].isListed = false
+        list(slot)
+    }
+
+    /// Closes a connection after its outbox has been sent.
+    mutating func close(_ slot: UInt32, _ end: ConnectionEnd) {
+        // A client that has closed its session cannot be misled by late replies.
+        let hasLeft = connections[slot].phase == .ending || connections[slot].end == .sessionOver
+        if connections[slot].end == nil {
+            connections[slot].end = end
+            if !end.isOrdinary {
+                effects.notices.append(.connectionEnded(connections[slot].ended(end)))
+            }
+        }
+        if end.discardsBacklog, !hasLeft {
+            connections[slot].discardsBacklog = true
+            if connections[slot].buffers.hasPieces { discardBuffers(of: slot) }
+        }
+        connections[slot].phase = .closing
+        listAgain(slot)
+    }
+
+    /// Moves a long outbox into the connection's queue, where it counts against the budget.
+    @inline(__always)
+    mutating func accountForOutbox(of slot: UInt32) {
+        if connections[slot].outbox.readableBytes < settings.outboxPieceBytes { return }
+        queueOutbox(of: slot)
+        enforceCeiling()
+    }
+
+    mutating func queueOutbox(of slot: UInt32) {
+        var bytes = ByteBuffer()
+        swap(&bytes, &connections[slot].outbox)
+        connections[slot].buffers.append(bytes, &buffers, at: now)
+    }
+}

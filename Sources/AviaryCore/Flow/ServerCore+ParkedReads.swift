@@ -1,0 +1,122 @@
+import AviaryWire
+import DequeModule
+import NIOCore
+
+/// Answers the reads that have waited for an earlier write of their connection.
+extension ServerCore {
+    /// Large replies by their requests, both without the xid. Valid while the tree is unchanged.
+    private typealias SharedReplies = [ArraySlice<UInt8>: ByteBuffer]
+
+    /// A write follows at most this many multiReads at once: a small one can have a huge reply.
+    private static let maximumParkedMultiReads = 8
+
+    mutating func park(_ frame: RawSpan, _ code: OpCode?, on slot: UInt32) {
+        var expected = expectedBytes(frame, on: slot)
+        if code == .multiRead {
+            expected = max(expected, settings.maximumWaitingBytes / Self.maximumParkedMultiReads)
+        }
+        throttle.wait(.frame([UInt8](copying: frame), expected: expected), on: &connections[slot])
+    }
+
+    /// Answers the requests up to the connection's next write. They must not observe that write, so
+    /// they can be deferred until the client reads only if no write follows.
+    mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
+        let mayDefer = connections[slot].parkedCount == connections[slot].waiting.count
+        let workBefore = turnWork
+        var shared = SharedReplies()
+        while let next = connections[slot].waiting.first, connections[slot].phase != .closing {
+            if case .inFlight = next { break }
+            _ = throttle.popWaiting(on: &connections[slot])
+            let backlog = reply.readableBytes + connections[slot].buffers.usage.total
+            if backlog < settings.maximumReplyBatchBytes, connections[slot].overdue.isEmpty {
+                answer(parked: next, on: slot, reply: &reply)
+            } else if mayDefer {
+                connections[slot].overdue.append(next)
+                buffers.change(&connections[slot].buffers, at: now) { $0.queued += next.cost }
+            } else {
+                answer(parked: next, sharing: &shared, on: slot, reply: &reply)
+            }
+        }
+        connections[slot].unchargedWork += turnWork - workBefore
+        turnWork = workBefore
+    }
+
+    /// Answers one batch of the deferred requests.
+    mutating func answerOverdue(on slot: UInt32, reply: inout ByteBuffer) {
+        while reply.readableBytes < settings.maximumReplyBatchBytes,
+            connections[slot].phase != .closing,
+            let next = connections[slot].overdue.popFirst()
+        {
+            buffers.change(&connections[slot].buffers, at: now) { $0.queued -= next.cost }
+            answer(parked: next, on: slot, reply: &reply)
+        }
+        if connections[slot].overdue.isEmpty { connections[slot].overdue = [] }
+    }
+
+    /// Reads are admitted by the size that their nodes had then. If a node has grown since, many
+    /// reads of it could multiply that growth, so equal reads share one copy of a large reply.
+    private mutating func answer(
+        parked: Connection.Waiting, sharing shared: inout SharedReplies, on slot: UInt32,
+        reply: inout ByteBuffer
+    ) {
+        guard case .frame(let frame, _) = parked else {
+            return answer(parked: parked, on: slot, reply: &reply)
+        }
+        let (xid, request) = (frame.prefix(4), frame.dropFirst(4))
+        var reader = JuteReader(frame.raw)
+        let code = (try? RequestHeader(from: &reader)).flatMap { OpCode(rawValue: $0.type) }
+        // A repeated read would have to set its watch again.
+        if code == .removeWatches { shared = [:] }
+        if let rest = shared[request] {
+            reply.writeInteger(Int32(xid.count + rest.readableBytes))
+            reply.writeBytes(xid)
+            connections[slot].buffers.append(
+                exchange(&reply, with: ByteBuffer()), &buffers, at: now)
+            connections[slot].buffers.append(rest, isRepeat: true, &buffers, at: now)
+            let byteCount = Self.lengthAndXidBytes + rest.readableBytes
+            countReply(tree.lastProcessedZxid, bytes: byteCount, on: slot, arrivedAt: nil)
+            return charge(replyBytes: byteCount, for: frame.raw, on: slot)
+        }
+        let start = reply.writerIndex + Self.lengthAndXidBytes
+        answer(parked: parked, on: slot, reply: &reply)
+        guard reply.readableBytes >= settings.outboxPieceBytes else { return }
+        let length = reply.writerIndex - start
+        if length >= settings.outboxPieceBytes, code?.setsWatches == false {
+            shared[request] = reply.getSlice(at: start, length: length)
+        }
+        connections[slot].buffers.append(exchange(&reply, with: ByteBuffer()), &buffers, at: now)
+        enforceCeiling()
+    }
+
+    private static let lengthAndXidBytes = 8
+
+    private mutating func answer(
+        parked: Connection.Waiting, on slot: UInt32, reply: inout ByteBuffer
+    ) {
+        switch parked {
+        case .inFlight: preconditionFailure("a write is answered when it is committed")
+        case .refusal(let xid, let error):
+            writeReply(xid, tree.lastProcessedZxid, error: error, to: &reply, slot)
+        case .frame(let frame, _):
+            var reader = JuteReader(frame.raw)
+            let start = reply.writerIndex
+            do throws(WireError) {
+                let header = try RequestHeader(from: &reader)
+                if header.type == OpCode.closeSession.rawValue {
+                    localSessionClosed(header.xid, on: slot, reply: &reply)
+                } else {
+                    answer(header, reader, on: slot, reply: &reply)
+                }
+            } catch {
+                close(slot, .malformed(error))
+            }
+            charge(replyBytes: reply.writerIndex - start, for: frame.raw, on: slot)
+        }
+    }
+
+    private mutating func charge(replyBytes: Int, for frame: RawSpan, on slot: UInt32) {
+        turnWork += replyBytes / Self.bytesPerWork
+        if tenants.isEmpty { return }
+        tenants.charge(replyBytes, to: tenants.payers(of: frame, on: connections[slot]), at: now)
+    }
+}

@@ -1,0 +1,44 @@
+import AviaryWire
+
+/// Refuses writes that would make the tree larger than a voter can hold.
+extension WritePreparer {
+    /// A full tree may still grow by this fraction of its limit, for small ephemeral nodes and
+    /// those below `/zookeeper`: locks, elections and operators keep working.
+    private static let reservesPerLimit = 32
+    private static let maximumReservedWriteBytes = 2048
+
+    /// Call after all other checks of an operation.
+    ///
+    /// The error is one that clients of all versions know. Java clients before 3.7 have no
+    /// exception for `quotaExceeded`.
+    ///
+    /// - Parameter node: the node after the write.
+    mutating func claimMemory(
+        _ bytes: Int, for node: NodeState, by asker: Asker, in tree: borrowing DataTree
+    ) throws(ZooKeeperError) {
+        if bytes > 0, let limit = treeLimitBytes {
+            growth.forget(upTo: tree.lastProcessedZxid)
+            let wanted = tree.memoryBytes + growth.memoryBytes + bytes
+            if wanted > limit, wanted - limit > reserve(for: node, growing: bytes, of: limit) {
+                refusedGrowthCount += 1
+                if fullNotices.admits(at: asker.time) {
+                    notices.append(.treeFull(bytes: wanted - bytes, limit: limit))
+                }
+                throw .systemError
+            }
+        }
+        noteMemory(bytes, by: asker.zxid, in: tree)
+    }
+
+    private func reserve(for node: NodeState, growing bytes: Int, of limit: Int) -> Int {
+        let isEphemeral = node.stat.owner.session(extendedTypes: settings.extendedTypes) != nil
+        let isSmall = max(bytes, node.dataLength) <= Self.maximumReservedWriteBytes
+        return isSmall && (isEphemeral || !node.isCounted) ? limit / Self.reservesPerLimit : 0
+    }
+
+    mutating func noteMemory(_ bytes: Int, by zxid: Zxid, in tree: borrowing DataTree) {
+        if treeLimitBytes == nil || bytes == 0 { return }
+        if bytes < 0 { growth.forget(upTo: tree.lastProcessedZxid) }
+        growth.add(memoryBytes: bytes, by: zxid)
+    }
+}

@@ -1,0 +1,230 @@
+import AviaryWire
+import DequeModule
+import HeapModule
+
+/// Measures and limits tenants. Above a rate, requests wait; above a count, they fail with `quotaExceeded`.
+/// Neither ends a session.
+extension TenantTable {
+    // MARK: Connections
+
+    /// Determines a connection's tenant, and counts the connection if it is within the limit.
+    ///
+    /// - Returns: the tenant, if it is at its connection limit.
+    @discardableResult
+    mutating func join(_ connection: inout Connection, _ access: AccessControl) -> Tenant.ID? {
+        if connection.membership.identityCount != connection.identities.count {
+            release(connection.membership)
+            connection.membership.isCounted = false
+            connection.membership.identityCount = connection.identities.count
+            connection.membership.tenant = tenant(of: connection.identities, access)
+        }
+        guard let id = connection.membership.tenant, !connection.membership.isCounted else {
+            return nil
+        }
+        let limit = self[id].tenant.connections
+        if limit > 0, self[id].usage.connections >= limit { return id }
+        self[id].usage.connections += 1
+        connection.membership.isCounted = true
+        return nil
+    }
+
+    /// The reason to refuse a new session. A connection that resumes a session is accepted, and
+    /// only its requests are rejected.
+    mutating func refusal(ofNewSessionOn connection: inout Connection, _ access: AccessControl)
+        -> ConnectionEnd?
+    {
+        // A client identified only by address may still authenticate as another tenant.
+        guard !isEmpty, let id = join(&connection, access),
+            case .identity(let identity) = self[id].tenant.scope,
+            identity.scheme == X509Policy.scheme
+        else { return nil }
+        self[id].usage.refusals += 1
+        return .tooManyOfTenant(self[id].tenant.name, limit: self[id].tenant.connections)
+    }
+
+    /// Whether a request fails because its tenant has too many other connections.
+    mutating func refusesRequest(
+        _ code: OpCode?, on connection: inout Connection, _ access: AccessControl
+    ) -> Bool {
+        guard !isEmpty, code?.isMetered == true, let id = join(&connection, access) else {
+            return false
+        }
+        self[id].usage.refusals += 1
+        return true
+    }
+
+    // MARK: Rates
+
+    /// Charges a request, and delays it by at most `maximumMilliseconds` if a rate is exceeded.
+    ///
+    /// - Returns: whether it is delayed.
+    mutating func delay(
+        _ frame: RawSpan, on connection: inout Connection, maximumMilliseconds: Int64, at now: Now
+    ) -> Bool {
+        let time = now.monotonicMilliseconds
+        var resumeAt = time
+        for id in payers(of: frame, on: connection) {
+            let readyAt = max(self[id].requests.readyAt, self[id].bytes.readyAt)
+            if readyAt > time { self[id].usage.delayedRequests += 1 }
+            resumeAt = max(resumeAt, readyAt)
+            self[id].requests.take(1, at: now)
+            self[id].usage.requests += 1
+        }
+        resumeAt = min(resumeAt, time + maximumMilliseconds)
+        if resumeAt == time { return false }
+        connection.membership.resumeAt = resumeAt
+        delays.insert(Delay(resumeAt: resumeAt, connection: connection.id))
+        return true
+    }
+
+    /// Charges a request that was just processed. If it is a write, its reply is charged later.
+    mutating func charge(
+        _ bytes: Int, to payers: [Tenant.ID], on connection: inout Connection, at now: Now
+    ) {
+        charge(bytes, to: payers, at: now)
+        let writes = connection.waiting.count - connection.parkedCount
+        if writes > connection.membership.writePayers.count {
+            connection.membership.writePayers.append(payers)
+        }
+    }
+
+    /// Charges the reply to a connection's oldest write.
+    mutating func charge(replyBytes: Int, on connection: inout Connection, at now: Now) {
+        charge(replyBytes, to: connection.membership.writePayers.popFirst() ?? [], at: now)
+    }
+
+    mutating func charge(_ bytes: Int, to payers: [Tenant.ID], at now: Now) {
+        for id in payers {
+            self[id].bytes.take(bytes, at: now)
+            self[id].usage.bytes += bytes
+        }
+    }
+
+    /// The tenants that pay for a request and its reply.
+    func payers(of frame: RawSpan, on connection: borrowing Connection) -> [Tenant.ID] {
+        var reader = JuteReader(frame)
+        guard connection.phase != .new, let header = try? RequestHeader(from: &reader),
+            let code = OpCode(rawValue: header.type), code.isMetered,
+            !connection.identities.contains(.superUser)
+        else { return [] }
+        var payers = connection.membership.tenant.map { [$0] } ?? []
+        if subtrees.isEmpty { return payers }
+        if code == .multi || code == .multiRead {
+            for operation in (try? MultiRequest(from: &reader))?.operations ?? [] {
+                let path = operation.path.bytes
+                if let id = subtrees[path.raw], !payers.contains(id) { payers.append(id) }
+            }
+        } else if let path = try? reader.readRange(), let id = subtrees[reader.span(path)] {
+            payers.append(id)
+        }
+        return payers
+    }
+
+    // MARK: Watches and ephemeral nodes
+
+    func pair(at path: RawSpan, _ membership: Membership) -> TenantPair {
+        TenantPair(identity: membership.tenant, subtree: subtrees[path])
+    }
+
+    mutating func checkWatchLimit(
+        at path: RawSpan, on connection: borrowing Connection, _ watches: borrowing WatchTable
+    ) throws(ZooKeeperError) {
+        guard watches.modes(at: path, slot: connection.id.slot).isEmpty,
+            !connection.identities.contains(.superUser)
+        else { return }
+        for id in pair(at: path, connection.membership).ids {
+            let limit = self[id].tenant.watches
+            guard limit > 0, watches.tenantCounts[id] >= limit else { continue }
+            self[id].usage.refusals += 1
+            throw .quotaExceeded
+        }
+    }
+
+    /// Checks the tenants' ephemeral node limits, counting writes in flight. Runs on the leader
+    /// before the write is prepared.
+    ///
+    /// - Returns: how the write changes the tenants' counts, if it succeeds.
+    mutating func checkEphemeralLimit(
+        _ body: borrowing WriteBody, for asker: Asker, _ preparer: borrowing WritePreparer,
+        _ tree: inout DataTree
+    )
+        throws(ZooKeeperError) -> EphemeralChange?
+    {
+        let (created, deleted) = Self.paths(in: body)
+        var change = EphemeralChange()
+        if !created.isEmpty, !asker.identities.contains(.superUser) {
+            let owner = tenant(of: asker.identities, preparer.access)
+            tree.assign(asker.session, to: owner)
+            change.added = created.flatMap {
+                TenantPair(identity: owner, subtree: subtrees[$0.raw]).ids
+            }
+        }
+        for path in deleted {
+            let owner = preparer.state(of: path.raw, in: tree)?.stat.owner
+            guard let session = owner?.session(extendedTypes: tree.extendedTypes) else {
+                continue
+            }
+            change.removed += tree.tenantEphemerals.tenants(at: path.raw, of: session).ids
+        }
+        if change.added.isEmpty, change.removed.isEmpty { return nil }
+        forgetProposals(upTo: tree.lastProcessedZxid)
+        var pending = proposedEphemerals
+        change.add(to: &pending, times: 1)
+        for id in change.added {
+            let limit = self[id].tenant.ephemerals
+            guard limit > 0, tree.tenantEphemerals.counts[id] + pending[id] > limit else {
+                continue
+            }
+            self[id].usage.refusals += 1
+            throw .quotaExceeded
+        }
+        return change
+    }
+
+    /// The paths of the ephemeral nodes that a write creates, and of all nodes that it deletes.
+    private static func paths(in body: borrowing WriteBody) -> (
+        created: [[UInt8]], deleted: Set<[UInt8]>
+    ) {
+        func isEphemeral(_ code: OpCode, _ flags: Int32) -> Bool {
+            (code == .create || code == .create2)
+                && CreateMode(rawValue: flags)?.isEphemeral == true
+        }
+        var reader = body.reader
+        var (created, deleted) = ([[UInt8]](), Set<[UInt8]>())
+        if body.code == .multi {
+            for operation in (try? MultiRequest(from: &reader))?.operations ?? [] {
+                if case .create(let code, let create) = operation, isEphemeral(code, create.flags) {
+                    created.append(create.path.bytes)
+                } else if case .delete(let request) = operation {
+                    deleted.insert(request.path.bytes)
+                }
+            }
+        } else if body.code == .delete, let request = try? VersionRecord(from: &reader) {
+            deleted.insert([UInt8](copying: request.path))
+        } else if body.code == .create || body.code == .create2,
+            let create = try? CreateBody(body.code, from: &reader),
+            isEphemeral(body.code, create.flags)
+        {
+            created.append([UInt8](copying: create.path))
+        }
+        return (created, deleted)
+    }
+}
+
+extension OpCode {
+    /// False for the requests that a client needs to keep, resume or close its session.
+    fileprivate var isMetered: Bool {
+        kind != .authentication && self != .ping && self != .closeSession && !setsWatches
+    }
+}
+
+extension MultiRequest.Operation {
+    var path: Path {
+        switch self {
+        case .create(_, let request): request.path
+        case .delete(let request), .check(let request): request.path
+        case .setData(let request): request.path
+        case .getData(let path, _), .getChildren(let path, _): path
+        }
+    }
+}

@@ -1,0 +1,22 @@
+import AviaryWire
+
+extension DataTree {
+    /// A slot in the node table and the index, and the allocation for name and data.
+    private static let bytesPerNode = 120
+    /// What an ephemeral, container or TTL node takes in addition.
+    private static let bytesPerOwner = 96
+    private static let bytesPerSession = 256
+
+    /// The memory that the tree takes. It is computed, not measured, so it is the same on every
+    /// member and after a restart, and it falls as soon as a node is deleted.
+    package var memoryBytes: Int {
+        approximateDataSize - parentPathBytes + nodes.count * Self.bytesPerNode
+            + (ephemeralCount + reapableCount) * Self.bytesPerOwner + acls.byteCount
+            + sessions.count * Self.bytesPerSession
+    }
+
+    /// What one node adds to `memoryBytes`, without its ACL.
+    static func memoryBytes(nameLength: Int, dataLength: Int, owner: NodeOwner) -> Int {
+        bytesPerNode + nameLength + dataLength + (owner == .none ? 0 : bytesPerOwner)
+    }
+}

@@ -1,0 +1,47 @@
+package import AviaryCore
+package import AviaryWire
+package import Zab
+
+/// A server's state at one moment. It is copied under the lock in O(1), and formatted without it.
+package struct ServerStatus: Sendable {
+    package let now: Now
+    package let mode: String
+    package let role: QuorumPeer.Role
+    package let isMember: Bool
+    package let isReadOnly: Bool
+    package let servesClients: Bool
+    /// Whether this member stays out because its data conflicts with the leader's.
+    let isExcluded: Bool
+    let waiting: QuorumPeer.Waiting?
+    let ensemble: EnsembleConfiguration?
+    package let zxid: Zxid
+    package let nodeCount: Int
+    package let connectionCount: Int
+    package let outstandingCount: Int
+    package let watches: WatchSummary
+    package let statistics: Statistics
+
+    init(_ core: borrowing ServerCore, at now: Now) {
+        self.now = now
+        mode = core.mode
+        role = core.role
+        isMember = core.isMember
+        isReadOnly = core.isReadOnly
+        servesClients = core.servesClients
+        isExcluded = core.isExcluded && core.role == .looking
+        waiting = core.waiting
+        ensemble = core.ensemble
+        zxid = core.tree.lastProcessedZxid
+        nodeCount = core.znodeCount
+        connectionCount = core.connectionCount
+        outstandingCount = core.outstandingCount
+        watches = core.watches.summary
+        statistics = core.statistics
+    }
+
+    /// Whether this server has a quorum, or serves in read-only mode.
+    package var isServing: Bool { role != .looking || isReadOnly }
+
+    /// Whether this server leads an ensemble; false if it is standalone.
+    package var leads: Bool { role == .leading && isMember }
+}

@@ -1,0 +1,58 @@
+import AviaryWire
+import NIOCore
+import Testing
+import Zab
+
+@testable import AviaryCore
+
+/// Sessions that are resumed on a new connection.
+struct ResumptionTests {
+    private let session = SessionID(5)
+
+    @Test func `a follower resumes a session only after the session's earlier writes`() throws {
+        let harness = CoreHarness.follower()
+        let earlier = zxid(1, 1)
+        harness.fromLeader(
+            .proposal(
+                earlier,
+                harness.entry(.error(-101), .error, session: session, cxid: 1, zxid: earlier)))
+        let client = try #require(harness.connect())
+        client.shake(session: session, password: session.password)
+        harness.fromLeader(.revalidated(session, isValid: true))
+        client.send(.create) { $0.writeCreate("/taken") }
+        #expect(client.connectResponse() == nil)
+        harness.fromLeader(.commit(earlier))
+        #expect(client.connectResponse()?.session == session)
+        harness.decide(.error(-110), .error, session: session, cxid: 1, zxid: zxid(1, 2))
+        #expect(client.replies().map(\.error) == [-110])
+    }
+
+    @Test func `a leader confirms a session only after committing its earlier writes`() throws {
+        let harness = CoreHarness.leader()
+        let client = try #require(harness.connect())
+        client.shake()
+        let session = try #require(client.connectResponse()).session
+        harness.persistsAtOnce = false
+        client.send(.create) { $0.writeCreate("/mine") }
+        _ = harness.saidToLearners()
+        harness.fromLearner(.revalidate(session, timeoutMilliseconds: 10_000))
+        #expect(harness.saidToLearners().isEmpty)
+        harness.persist()
+        #expect(
+            harness.saidToLearners() == [.commit(zxid(1, 2)), .revalidated(session, isValid: true)])
+    }
+
+    @Test(arguments: [false, true])
+    func `a read-only server expires local sessions, and leaves global ones to a leader`(
+        isGlobal: Bool
+    ) throws {
+        let harness = CoreHarness.member(1) { ($0.readOnlyMode, $0.localSessions) = (true, true) }
+        if isGlobal { harness.core.tree.load(session: session, timeoutMilliseconds: 10_000) }
+        harness.advance(milliseconds: 2000)
+        try #require(harness.core.isReadOnly == true)
+        let client = try #require(harness.connect())
+        client.shake(session: session, password: session.password, readOnly: true)
+        #expect(client.connectResponse()?.session == (isGlobal ? nil : SessionID.none))
+        #expect(client.isClosed)
+    }
+}

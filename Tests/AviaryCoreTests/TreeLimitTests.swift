@@ -1,0 +1,95 @@
+import AviaryWire
+import NIOCore
+import Testing
+import Zab
+
+@testable import AviaryCore
+
+struct TreeLimitTests {
+    private static let full = ZooKeeperError.systemError.rawValue
+    private let value = String(repeating: "x", count: 3000)
+
+    /// Creates nodes until one is refused, and then uses up the rest of the room.
+    private func fill(_ client: TestClient) {
+        for number in 0..<1000 where client.create("/n\(number)", value)?.error != 0 { break }
+        for number in 0..<1000 where client.create("/s\(number)")?.error != 0 { break }
+    }
+
+    @Test func `a full tree refuses growth, and everything else works`() {
+        let harness = CoreHarness { $0.memoryLimitBytes = 500_000 }
+        let client = harness.client()
+        fill(client)
+        let limit = harness.core.treeLimitBytes ?? 0
+        #expect((limit - 200...limit).contains(harness.core.tree.memoryBytes))
+        #expect(client.create("/more")?.error == Self.full)
+        #expect(client.set("/n0", value + value)?.error == Self.full)
+        #expect(client.create("/large", value, flags: 1)?.error == Self.full)
+        #expect(harness.core.statistics.growthRefused == 5)
+        #expect(harness.notices.count { if case .treeFull = $0 { true } else { false } } == 1)
+
+        #expect(client.set("/n0", value)?.error == 0 && client.get("/n0")?.text == value)
+        #expect(harness.client().create("/lock", "me", flags: 1)?.error == 0)
+        for path in ["/n1", "/n2"] { #expect(client.delete(path)?.error == 0) }
+        #expect(client.create("/more", value)?.error == 0)
+        harness.core.checkInvariants()
+    }
+
+    @Test func `the reserve for ephemeral nodes has an end`() {
+        let client = CoreHarness { $0.memoryLimitBytes = 500_000 }.client()
+        fill(client)
+        let errors = (0..<100).map { client.create("/e\($0)", flags: 1)?.error }
+        #expect(errors.first == 0 && errors.last == Self.full)
+    }
+
+    @Test func `writes in flight count`() {
+        let harness = CoreHarness { $0.memoryLimitBytes = 50_000_000 }
+        let client = harness.client()
+        harness.core.preparer.treeLimitBytes = 30_000
+        harness.persistsAtOnce = false
+        for number in 0..<20 { client.send(.create) { $0.writeCreate("/n\(number)", value) } }
+        harness.persist()
+        #expect(client.replies().count { $0.error == 0 } == 9)
+        #expect(harness.core.tree.memoryBytes <= 30_000)
+    }
+
+    @Test func `deleting everything returns the size to where it began`() {
+        let harness = CoreHarness()
+        let client = harness.client()
+        let before = harness.core.tree.memoryBytes
+        _ = client.create("/parent", value)
+        _ = client.ask(.create) {
+            $0.writeCreate("/parent/child", acl: [ACL(.all, "ip", "127.0.0.1")], flags: 1)
+        }
+        #expect(harness.core.tree.memoryBytes > before + value.count)
+        for path in ["/parent/child", "/parent"] { _ = client.delete(path) }
+        #expect(harness.core.tree.memoryBytes == before)
+    }
+
+    @Test func `the key turns the limit off`() {
+        let harness = CoreHarness {
+            ($0.memoryLimitBytes, $0.refusesGrowthWhenFull) = (1000, false)
+        }
+        #expect(harness.client().create("/a", value)?.error == 0)
+    }
+
+    @Test func `a leader keeps to the lowest limit of its voters`() {
+        let harness = CoreHarness.leader()
+        let client = harness.client()
+        #expect(harness.core.treeLimitBytes == nil)
+        harness.fromLearner(.treeLimit(2000))
+        #expect(client.create("/a", value)?.error == Self.full)
+        harness.fromLearner(.treeLimit(20_000))
+        #expect(client.create("/a", value)?.error == 0)
+    }
+
+    @Test func `a follower applies what is committed, and sends an Apache leader no limit`() {
+        let harness = CoreHarness.follower()
+        harness.core.limitMemory(to: 1000, into: &harness.effects)
+        let node = CreateTxn(
+            path: "/a", data: Array(value.utf8), acl: ACL.openToAll, isEphemeral: false,
+            parentCVersion: 1)
+        harness.decide(.create(node), .create, session: SessionID(5), cxid: 1, zxid: zxid(1, 1))
+        #expect(harness.core.tree.find("/a") != nil)
+        #expect(harness.saidToLeader() == [.ack(zxid(1, 1))])
+    }
+}
