@@ -222,7 +222,7 @@ extension Simulator {
             judge(report, of: server)
             checkUndisturbed(report, of: server)
         case .quotaExceeded, .roleChanged, .sequenceNumbers, .connectionEnded, .sessionExpired,
-            .audited, .treeChanged, .loginFailed, .kerberosToken:
+            .audited, .treeChanged, .loginFailed, .kerberosToken, .treeFull:
             break
         }
     }
