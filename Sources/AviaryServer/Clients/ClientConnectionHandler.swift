@@ -364,27 +364,30 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
             sendSnapshot()
             return true
         }
-        if word == LocalDiagnosis.prefix, let channel = context?.channel {
+        if word == LocalDiagnosis.prefix, let context {
             guard let inner = pending.getString(at: pending.readerIndex + 4, length: 4) else {
                 return nil
             }
-            close(after: LocalDiagnosis.answer(to: inner, on: channel, id, words.monitor))
+            answer(
+                inner, mask: nil, with: LocalDiagnosis.words(for: context.channel, words), context)
             return true
         }
         let mask = pending.getInteger(at: pending.readerIndex + 4, as: Int64.self)
         if word == "stmk" && mask == nil && words.allows(word) { return nil }
         guard FourLetterWords.isWord(word), let context else { return false }
-        if let id { host.enter { core, _, _ in core.countWord(on: id) } }
-        let port = context.channel.localAddress?.port ?? 0
-        if words.isList(word) {
-            sendList(word, port: port, context)
-        } else {
-            close(after: ByteBuffer(string: words.answer(to: word, mask: mask, port: port) ?? ""))
-        }
+        answer(word, mask: mask, with: words, context)
         return true
     }
 
-    private func sendList(_ word: String, port: Int, _ context: ChannelHandlerContext) {
+    private func answer(
+        _ word: String, mask: Int64?, with words: FourLetterWords, _ context: ChannelHandlerContext
+    ) {
+        if let id { host.enter { core, _, _ in core.countWord(on: id) } }
+        let port = context.channel.localAddress?.port ?? 0
+        guard words.isList(word) else {
+            return close(
+                after: ByteBuffer(string: words.answer(to: word, mask: mask, port: port) ?? ""))
+        }
         state = .listing
         let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
         words.list(word, port: port, for: context.channel) { answer in

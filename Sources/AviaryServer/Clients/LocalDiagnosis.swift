@@ -12,17 +12,14 @@ import Zab
 enum LocalDiagnosis {
     static let prefix = "diag"
     /// None of these shows a path that an ACL hides, or changes anything.
-    private static let words = FourLetterWordWhitelist.words([
+    private static let whitelist = FourLetterWordWhitelist.words([
         "mntr", "conf", "cons", "dirs", "hash",
     ])
 
-    static func answer(
-        to word: String, on channel: any Channel, _ connection: ConnectionID?, _ monitor: Monitor
-    ) -> ByteBuffer {
-        let isAllowed = monitor.settings.fourLetterWords == .unset && isLocal(channel)
-        let answer = FourLetterWords(whitelist: isAllowed ? words : .unset, monitor)
-            .answer(to: word, mask: nil, port: channel.localAddress?.port ?? 0, connection)
-        return ByteBuffer(string: answer ?? "")
+    /// What answers the word after `diag` on this connection.
+    static func words(for channel: any Channel, _ usual: FourLetterWords) -> FourLetterWords {
+        let isAllowed = usual.monitor.settings.fourLetterWords == .unset && isLocal(channel)
+        return usual.with(whitelist: isAllowed ? whitelist : .unset)
     }
 
     private static func isLocal(_ channel: any Channel) -> Bool {

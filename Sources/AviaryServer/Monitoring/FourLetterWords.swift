@@ -18,13 +18,21 @@ final class FourLetterWords: Sendable {
     /// How many `SnapshotSender`s are running.
     let snapshotTransfers = Mutex(0)
     /// Makes the long lists, one at a time, which bounds their memory.
-    private let lists = DispatchQueue(label: "aviary.lists")
+    private let lists: DispatchQueue
     private var host: Host { monitor.host }
     private var configuration: ConfigurationText { monitor.configuration }
 
-    init(whitelist: FourLetterWordWhitelist, _ monitor: Monitor) {
+    init(
+        whitelist: FourLetterWordWhitelist, _ monitor: Monitor,
+        lists: DispatchQueue = DispatchQueue(label: "aviary.lists")
+    ) {
         self.whitelist = whitelist
         self.monitor = monitor
+        self.lists = lists
+    }
+
+    func with(whitelist: FourLetterWordWhitelist) -> FourLetterWords {
+        FourLetterWords(whitelist: whitelist, monitor, lists: lists)
     }
 
     /// Deviation: Aviary's own word, which says what a member without a leader is waiting for. Like
