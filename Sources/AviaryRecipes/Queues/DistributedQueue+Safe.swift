@@ -3,7 +3,8 @@ public import AviaryClient
 extension DistributedQueue {
     /// Runs `body` with the first item, waiting for an item if the queue is empty. The item leaves
     /// the queue when `body` returns. If this process fails before then, or `body` throws, another
-    /// consumer gets the item.
+    /// consumer gets the item. All consumers of the queue must use this method: ``take()`` ignores
+    /// its locks.
     ///
     /// ```swift
     /// let letters = DistributedQueue(zk, at: "/letters")

@@ -24,10 +24,12 @@ struct DistributedQueueTests {
     @Test func `who waits goes on waiting over a broken connection`() async throws {
         try await withSessions { server, one, other in
             async let item = DistributedQueue(other, at: "/q").take()
-            async let safe = DistributedQueue(other, at: "/q").withNext(takenAt: "/taken") { $0 }
+            // A queue of its own, because `take` ignores the locks of `withNext`.
+            async let safe = DistributedQueue(other, at: "/r").withNext(takenAt: "/taken") { $0 }
             for _ in 0..<3 { try await server.reconnect(other) }
-            for item in ["a", "b"] { try await DistributedQueue(one, at: "/q").put(item) }
-            #expect(try await [item, safe].sorted() == ["a", "b"])
+            try await DistributedQueue(one, at: "/q").put("a")
+            try await DistributedQueue(one, at: "/r").put("b")
+            #expect(try await [item, safe] == ["a", "b"])
         }
     }
 
