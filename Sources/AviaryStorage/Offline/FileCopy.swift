@@ -55,11 +55,14 @@ enum FileCopy {
     static func copyEpochs<Source: FileSystem & ~Copyable, Target: FileSystem & ~Copyable>(
         from source: borrowing Source, to target: inout Target
     ) throws(StorageError) -> [String] {
-        let entries = try epochEntries(in: source)
-        for entry in entries {
-            try copy(entry.name, byteCount: entry.size, from: source, to: &target)
+        var copied: [String] = []
+        for name in try epochEntries(in: source).map(\.name) {
+            // A running server may have replaced the file since the first listing.
+            guard let entry = try source.list().first(where: { $0.name == name }) else { continue }
+            try copy(name, byteCount: entry.size, from: source, to: &target)
+            copied.append(name)
         }
-        return entries.map(\.name)
+        return copied
     }
 
     /// The files that `copyEpochs` copies.
