@@ -15,6 +15,14 @@ struct TreeLimitTests {
         for number in 0..<1000 where client.create("/s\(number)")?.error != 0 { break }
     }
 
+    @Test func `a full tree still takes the nodes with which members are changed`() {
+        let harness = CoreHarness { ($0.memoryLimitBytes, $0.skipACL) = (500_000, true) }
+        let client = harness.client()
+        fill(client)
+        #expect(client.create("/zookeeper/large", value)?.error == Self.full)
+        #expect(client.create("/zookeeper/config/change", value)?.error == 0)
+    }
+
     @Test func `a full tree refuses growth, and everything else works`() {
         let harness = CoreHarness { $0.memoryLimitBytes = 500_000 }
         let client = harness.client()

@@ -24,8 +24,7 @@ extension ServerCore {
         of frame: RawSpan, isLast: Bool, on slot: UInt32, reply: inout ByteBuffer
     ) -> Admission {
         var bytes = frame.byteCount
-        // A client that asks for one reply at a time is held only at twice the limit.
-        if areBuffersFull, !isLast || buffers.usage.unsent > 2 * buffers.budget.replyBytes {
+        if areBuffersFull, !isLast || !admitsLoneReads {
             bytes = max(bytes, expectedBytes(frame, on: slot))
         }
         let isTurnOver =
@@ -41,6 +40,19 @@ extension ServerCore {
         let mayBeRefused =
             !settings.requiredSchemes.isEmpty || connections[slot].isLate || !tenants.isEmpty
         return mayBeRefused ? verdict(on: frame, slot) : .admit
+    }
+
+    /// A client that asks for one reply at a time is held only at twice the limit. Such clients could
+    /// keep the buffers full for ever, so they also yield to a connection that has waited long.
+    private var admitsLoneReads: Bool {
+        if buffers.usage.unsent > 2 * buffers.budget.replyBytes { return false }
+        for id in throttle.held where connections.contains(id) {
+            guard case .throttled(let since) = connections[id.slot].input else { continue }
+            if now.monotonicMilliseconds - since > settings.stalledReaderMilliseconds {
+                return false
+            }
+        }
+        return true
     }
 
     private mutating func verdict(on frame: RawSpan, _ slot: UInt32) -> Admission {

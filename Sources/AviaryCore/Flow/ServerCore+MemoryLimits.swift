@@ -41,8 +41,8 @@ extension ServerCore {
     }
 
     private mutating func announceTreeLimit() {
-        guard case .following = role, peer.followsAviary, let bytes = buffers.budget.treeBytes
+        guard case .following = role, peer.followsAviary, buffers.budget.limitBytes != nil
         else { return }
-        drive(.forward(.treeLimit(Int64(bytes))))
+        drive(.forward(.treeLimit(Int64(buffers.budget.treeBytes ?? 0))))
     }
 }

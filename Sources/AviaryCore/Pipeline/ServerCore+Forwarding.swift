@@ -74,6 +74,7 @@ extension ServerCore {
             switch forwarded.syncs.popFirst() {
             case .client(let sync):
                 if case .sync(let path, _) = sync.work { completeSync(of: path, for: sync.caller) }
+                releaseHeld()
             case .observer(let link): drive(.answer(.sync, link))
             case nil: break
             }

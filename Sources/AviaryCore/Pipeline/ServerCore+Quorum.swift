@@ -270,7 +270,9 @@ extension ServerCore {
     /// reached it for this long. A client is silent for at most a third of its timeout.
     private mutating func disconnectClients(outlastedBy lag: Int64) {
         for slot in connections.slotsInUse where connections[slot].session != .none {
-            guard Int64(connections[slot].timeoutMilliseconds) * 2 / 3 <= lag else { continue }
+            guard Int64(connections[slot].timeoutMilliseconds) * 2 / 3 <= lag,
+                sessions[connections[slot].session]?.isLocal != true
+            else { continue }
             close(slot, .leaderLagging(milliseconds: lag))
         }
     }

@@ -147,7 +147,13 @@ extension ServerCore {
         _ id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) {
         if inFlight.contains(where: { $0.session == id }) {
-            deferRevalidation(of: id, isValid: true, for: connection, over: link)
+            // A learner may have received the session's close since the leader answered.
+            let isEnding =
+                isLearner
+                && inFlight.contains(where: {
+                    $0.session == id && $0.caller.request == .closeSession
+                })
+            deferRevalidation(of: id, isValid: !isEnding, for: connection, over: link)
         } else {
             answerRevalidation(of: id, isValid: true, for: connection, over: link)
         }

@@ -68,7 +68,7 @@ extension WritePreparer {
         node.dataLength = length
         if length != before.dataLength {
             let bytes = length - before.dataLength
-            try claimMemory(bytes, for: node, by: asker, in: tree)
+            try claimMemory(bytes, at: request.path, for: node, by: asker, in: tree)
             noteQuota(at: request.path, nodes: 0, bytes: bytes, by: asker.zxid, in: tree)
         }
         node.content = NodeDigest.content(path: path, data: request.data)
@@ -93,7 +93,7 @@ extension WritePreparer {
         guard let before = state(of: path, hash: hash, in: tree) else { throw .noNode }
         try checkAccess(to: before, .admin, for: asker, in: tree)
         try checkVersion(request.version, against: before.stat.aversion)
-        try claimMemory(tree.acls.growth(by: acl), for: before, by: asker, in: tree)
+        try claimMemory(tree.acls.growth(by: acl), at: path, for: before, by: asker, in: tree)
         var node = before
         node.stat.aversion = Self.version(after: node.stat.aversion)
         outstanding.set(path, hash: hash, to: node, acl, before: before, zxid: asker.zxid)

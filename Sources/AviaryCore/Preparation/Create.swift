@@ -67,7 +67,8 @@ extension WritePreparer {
         let bytes = DataTree.memoryBytes(
             nameLength: path.byteCount - place.pathLength - 1, dataLength: dataLength,
             owner: stat.owner)
-        try claimMemory(bytes + tree.acls.growth(by: record.acl), for: node, by: asker, in: tree)
+        try claimMemory(
+            bytes + tree.acls.growth(by: record.acl), at: path, for: node, by: asker, in: tree)
         noteQuota(at: path, nodes: 1, bytes: dataLength, by: asker.zxid, in: tree)
 
         let parentPath = path.extracting(first: place.pathLength)

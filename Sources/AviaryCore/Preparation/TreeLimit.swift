@@ -14,9 +14,10 @@ extension WritePreparer {
     ///
     /// - Parameter node: the node after the write.
     mutating func claimMemory(
-        _ bytes: Int, for node: NodeState, by asker: Asker, in tree: borrowing DataTree
+        _ bytes: Int, at path: RawSpan, for node: NodeState, by asker: Asker,
+        in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
-        if bytes > 0, let limit = treeLimitBytes {
+        if bytes > 0, let limit = treeLimitBytes, node.isCounted || !Self.isBelowMembers(path) {
             growth.forget(upTo: tree.lastProcessedZxid)
             let wanted = tree.memoryBytes + growth.memoryBytes + bytes
             if wanted > limit, wanted - limit > reserve(for: node, growing: bytes, of: limit) {
@@ -28,6 +29,11 @@ extension WritePreparer {
             }
         }
         noteMemory(bytes, by: asker.zxid, in: tree)
+    }
+
+    /// The tools need these nodes to replace a member whose limit is too low.
+    private static func isBelowMembers(_ path: RawSpan) -> Bool {
+        [UInt8](copying: path).starts(with: ReservedPath.config.bytes + [UInt8(ascii: "/")])
     }
 
     private func reserve(for node: NodeState, growing bytes: Int, of limit: Int) -> Int {
