@@ -25,12 +25,14 @@ public struct Servers: Sendable {
         }
     }
 
-    /// Runs `body` with a connected session, and again after a failure.
+    /// Runs `body` with a connected session, and again after a failure. It must be safe to repeat.
     @discardableResult
     public func withSessionRenewal<Result: Sendable>(
         _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
     ) async throws -> Result {
-        try await ZooKeeper.withSessionRenewal(connectString, configuration: configuration) { zk in
+        try await ZooKeeper.withSessionRenewal(
+            connectString, repeatable: true, configuration: configuration
+        ) { zk in
             try await zk.waitUntilConnected()
             return try await zk.closingOnCancellation { try await body(zk) }
         }

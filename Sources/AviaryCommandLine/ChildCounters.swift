@@ -79,7 +79,8 @@ package struct ChildCounters: Sendable {
         -> Plan
     {
         let newChildren = Dictionary(
-            created.compactMap { $0.parent.map { ($0, Int64(1)) } }, uniquingKeysWith: +)
+            created.compactMap { $0 == .root ? nil : $0.parent.map { ($0, Int64(1)) } },
+            uniquingKeysWith: +)
         let new = Set(created)
         var (plan, budget) = (Plan(), Self.maximumSteps)
         var parents = wanted.sorted { $0.key < $1.key }[...]

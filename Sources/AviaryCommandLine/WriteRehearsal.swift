@@ -35,7 +35,7 @@ package struct WriteRehearsal: Sendable {
 
     /// Where a write is rehearsed.
     private struct Place {
-        /// The nearest existing node.
+        /// The nearest existing node, or the root if that is a chroot which does not exist yet.
         let base: Path
         /// The node that is first created below `base`, in place of a parent that does not have
         /// these attributes yet; nil if `base` is the parent.
@@ -94,7 +94,10 @@ package struct WriteRehearsal: Sendable {
         let newACLs = try await checkOverwrites(&seen, zk)
         for path in creations {
             guard let parent = path.parent else { continue }
-            let place = place(below: parent, newACLs)
+            let place =
+                path == .root
+                ? Place(base: .root, standIn: nil, isChanging: false)
+                : place(below: parent, newACLs)
             try await rehearse(created[path]?.attributes, at: place, for: path, &seen, zk)
         }
         for (parent, _) in counters?.advances ?? [] {
@@ -119,7 +122,9 @@ package struct WriteRehearsal: Sendable {
         guard seen.insert(.child(attributes, base: base, standIn: place.standIn)).inserted else {
             return
         }
-        var (multi, child) = (Multi(), place.base / Self.childName)
+        // Nothing exists in a new chroot, so the first node is the chroot itself.
+        var child = created[.root] == nil ? place.base / Self.childName : .root
+        var multi = Multi()
         if let standIn = place.standIn {
             multi.create(child, standIn)
             child = child / Self.childName
@@ -204,6 +209,7 @@ package struct WriteRehearsal: Sendable {
             switch error.refusal {
             case .noAuth: "this login lacks the permission"
             case .invalidACL: "its ACL is not valid for these servers or this login"
+            case .noNode where path == .root: "the parent of the chroot does not exist"
             case .noChildrenForEphemerals: "an ephemeral node cannot have children"
             case .unimplemented: "a time to live needs extendedTypesEnabled=true"
             case .quotaExceeded: "a quota is used up"

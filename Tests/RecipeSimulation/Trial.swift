@@ -142,7 +142,8 @@ final class Trial: @unchecked Sendable {
             for number in 0..<memberCount {
                 group.addTask {
                     try await ZooKeeper.withSessionRenewal(
-                        Self.servers, configuration: self.configuration(of: number)
+                        Self.servers, repeatable: true,
+                        configuration: self.configuration(of: number)
                     ) { try await self.run(number, $0, body) }
                     self.note("member \(number) is done")
                 }

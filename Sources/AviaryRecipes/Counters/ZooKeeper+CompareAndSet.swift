@@ -8,6 +8,7 @@ extension ZooKeeper {
     func compareAndSet(_ path: Path, _ data: [UInt8]?, replacing old: Stat?, _ retry: inout Retry)
         async throws -> Bool
     {
+        let seen = lastZxid
         do throws(ClientError) {
             if let old {
                 try await setData(path, data, version: old.version)
@@ -19,7 +20,8 @@ extension ZooKeeper {
             return true
         } catch {
             if error.outcome == .unknown,
-                await !isKnownNotApplied(error, to: path, data, version: old?.version)
+                await !isKnownNotApplied(
+                    error, to: path, data, version: old?.version, sentAfter: seen)
             {
                 throw RecipeError.outcomeUnknown(error)
             }

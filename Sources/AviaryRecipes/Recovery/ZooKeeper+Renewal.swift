@@ -2,19 +2,38 @@ public import AviaryClient
 public import Logging
 
 extension ZooKeeper {
-    /// Keeps a service running: runs `body` with a session, and again whenever `body` has lost a
-    /// reply, a lock or its session. <doc:Recovery> has the rules.
+    /// Keeps a service running: runs `body` with a session, and again whenever `body` has lost its
+    /// connection, a lock or its session. <doc:Recovery> has the rules.
     ///
     /// `body` is cancelled when its session expires, and always ends before it starts again. Restarts are logged,
     /// and back off by `ClientConfiguration.backoff`. In these sessions, awaited reads are retried after a lost
     /// connection.
     ///
     /// - Returns: the result of `body`, once it returns while its session lives.
-    /// - Throws: any other error of `body`.
+    /// - Throws: any other error of `body`, including ``RecipeError/outcomeUnknown(_:)`` and request
+    ///   timeouts.
     @discardableResult
     public static func withSessionRenewal<Result: Sendable>(
         _ connectString: String, configuration: ClientConfiguration = ClientConfiguration(),
         logger: Logger? = nil,
+        @_inheritActorContext _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
+    ) async throws -> Result {
+        try await withSessionRenewal(
+            connectString, repeatable: false, configuration: configuration, logger: logger, body)
+    }
+
+    /// Keeps a service running, and can also restart it after any lost reply. <doc:Recovery> has the
+    /// rules.
+    ///
+    /// With `repeatable`, `body` also runs again after ``RecipeError/outcomeUnknown(_:)``, a request
+    /// timeout or throttling. The failed write may have been applied, so `body` must be safe to repeat.
+    ///
+    /// - Returns: the result of `body`, once it returns while its session lives.
+    /// - Throws: any error of `body` that does not cause a restart.
+    @discardableResult
+    public static func withSessionRenewal<Result: Sendable>(
+        _ connectString: String, repeatable: Bool,
+        configuration: ClientConfiguration = ClientConfiguration(), logger: Logger? = nil,
         @_inheritActorContext _ body: @escaping @Sendable (ZooKeeper) async throws -> Result
     ) async throws -> Result {
         var configuration = configuration
@@ -26,9 +45,10 @@ extension ZooKeeper {
                 connectString, configuration: configuration, logger: logger
             ) { zk in
                 do {
-                    return try await zk.runWhileUsable(body, logger: logger)
+                    return try await zk.runWhileUsable(body, repeatable: repeatable, logger: logger)
                 } catch {
-                    guard !Task.isCancelled, await zk.isCuredByRenewal(error, predecessors: recent)
+                    guard !Task.isCancelled, repeatable || !needsRepeatableBody(error),
+                        await zk.isCuredByRenewal(error, predecessors: recent)
                     else { throw error }
                     logger?.notice(
                         "starting again with a new session", metadata: ["reason": "\(error)"])
@@ -44,16 +64,28 @@ extension ZooKeeper {
 
     private static let rememberedSessions = 64
 
+    /// Whether only a body that is safe to repeat may run again after this error.
+    private static func needsRepeatableBody(_ error: any Error) -> Bool {
+        switch error {
+        case RecipeError.outcomeUnknown: true
+        case let error as ClientError:
+            error.code != .connectionLost && error.code != .sessionExpired
+        default: false
+        }
+    }
+
     /// Runs `body` again after a lost reply, unless it has left ephemeral nodes behind: it would
     /// fail to create them again, and only closing the session removes them.
     private func runWhileUsable<Result: Sendable>(
-        _ body: @escaping @Sendable (ZooKeeper) async throws -> Result, logger: Logger?
+        _ body: @escaping @Sendable (ZooKeeper) async throws -> Result, repeatable: Bool,
+        logger: Logger?
     ) async throws -> Result {
         var delay = RestartDelay(configuration)
         while true {
             do {
                 return try await runUntilExpiry(body)
             } catch  where !Task.isCancelled && Failure(error, in: self) == .lostReply {
+                guard repeatable || !Self.needsRepeatableBody(error) else { throw error }
                 try await delay.wait()
                 try await readRetrying(.sync())
                 guard try await readRetrying(.getEphemerals()).isEmpty else { throw error }

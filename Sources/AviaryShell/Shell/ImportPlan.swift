@@ -143,7 +143,8 @@ struct ImportPlan {
         var known = existing
         for entry in entries where !existing.contains(entry.target) {
             let target = entry.target
-            if let parent = target.parent, known.insert(parent).inserted,
+            // The root is missing in a new chroot, whose parent only the rehearsal can check.
+            if target != .root, let parent = target.parent, known.insert(parent).inserted,
                 try await findExisting(among: [parent]).isEmpty
             {
                 throw refusal(
@@ -188,8 +189,7 @@ struct ImportPlan {
     private func carryOut() async throws(ShellError) {
         let progress = Progress()
         defer { progress.finish() }
-        var pending: ArraySlice<(byteCount: Int, write: Write)> = []
-        var pendingByteCount = 0
+        var creations = Creations()
         try file.rewind()
         for (index, entry) in entries.enumerated() {
             guard let line = try file.next(), line.hash == entry.lineHash else {
@@ -197,49 +197,62 @@ struct ImportPlan {
                     at: entry.lineNumber,
                     "the file has changed during the import, which stopped before this line")
             }
-            // Requests execute in order, so each parent exists before its children.
             let data = try ExportedNode(line.bytes, isOld: isOld).data
-            pending.append((entry.dataByteCount, submit(entry, data)))
-            pendingByteCount += entry.dataByteCount
-            while pending.count >= Self.maximumPendingRequests
-                || pendingByteCount > Self.maximumPendingByteCount, let oldest = pending.popFirst()
-            {
-                try await oldest.write.finish()
-                pendingByteCount -= oldest.byteCount
+            if existing.contains(entry.target) {
+                try await creations.finish()
+                try await overwrite(entry, with: data)
+            } else {
+                let reply = client.submit(entry.attributes.creation(of: entry.target, data))
+                try await creations.add(reply, byteCount: entry.dataByteCount)
             }
             progress.show("importing: \(Words.count(entries.count - index, "node")) left")
         }
-        for (_, write) in pending { try await write.finish() }
+        try await creations.finish()
         progress.finish()
         try await advanceCounters()
     }
 
-    private enum Write {
-        case creation(Pending<CreatedNode>)
-        case replacement(data: Pending<Stat>, acl: Pending<Stat>?)
+    /// The creations in flight. Requests execute in order, so each parent exists before its children.
+    private struct Creations {
+        private var pending: ArraySlice<(byteCount: Int, reply: Pending<CreatedNode>)> = []
+        private var byteCount = 0
 
-        func finish() async throws(ShellError) {
+        /// Waits for the oldest replies while too much is in flight.
+        mutating func add(_ reply: Pending<CreatedNode>, byteCount added: Int)
+            async throws(ShellError)
+        {
+            pending.append((added, reply))
+            byteCount += added
+            while pending.count >= maximumPendingRequests || byteCount > maximumPendingByteCount {
+                try await finishOldest()
+            }
+        }
+
+        mutating func finish() async throws(ShellError) {
+            while !pending.isEmpty { try await finishOldest() }
+        }
+
+        private mutating func finishOldest() async throws(ShellError) {
+            let oldest = pending.removeFirst()
+            byteCount -= oldest.byteCount
             do throws(ClientError) {
-                switch self {
-                case .creation(let creation): _ = try await creation.value
-                case .replacement(let data, let acl):
-                    _ = try await data.value
-                    _ = try await acl?.value
-                }
+                _ = try await oldest.reply.value
             } catch {
                 throw ShellError(error)
             }
         }
     }
 
-    private func submit(_ entry: Entry, _ data: [UInt8]?) -> Write {
-        let target = entry.target
-        guard existing.contains(target) else {
-            return .creation(client.submit(entry.attributes.creation(of: target, data)))
+    /// Not pipelined: after a refusal, the old value must keep its ACL, and later nodes their values.
+    private func overwrite(_ entry: Entry, with data: [UInt8]?) async throws(ShellError) {
+        do throws(ClientError) {
+            _ = try await client.submit(.setData(entry.target, data)).value
+            if entry.target != .root {
+                _ = try await client.submit(.setACL(entry.target, entry.attributes.acl)).value
+            }
+        } catch {
+            throw ShellError(error)
         }
-        return .replacement(
-            data: client.submit(.setData(target, data)),
-            acl: target == .root ? nil : client.submit(.setACL(target, entry.attributes.acl)))
     }
 
     private func advanceCounters() async throws(ShellError) {

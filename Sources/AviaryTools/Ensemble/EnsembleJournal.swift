@@ -68,16 +68,32 @@ extension EnsembleJournal {
 extension ZooKeeper {
     /// Creates or replaces a child of the member list, with that list's ACL.
     ///
-    /// - Returns: false if this client may not create it.
+    /// - Returns: false if this client may not write it.
     func putBelowMembers(_ path: Path, _ bytes: [UInt8]) async throws(ClientError) -> Bool {
-        do {
-            try await create(path, bytes, acl: try await getACL("/zookeeper/config").acl)
+        do throws(ClientError) {
+            try await put(path, bytes, acl: try await getACL("/zookeeper/config").acl)
+            return true
         } catch {
-            if error.refusal == .noAuth { return false }
-            guard error.refusal == .nodeExists else { throw error }
-            try await setData(path, bytes)
+            guard error.refusal == .noAuth else { throw error }
+            return false
         }
-        return true
+    }
+
+    private func put(_ path: Path, _ bytes: [UInt8], acl: [ACL]) async throws(ClientError) {
+        do {
+            try await create(path, bytes, acl: acl)
+            return
+        } catch {
+            guard error.refusal == .nodeExists else { throw error }
+        }
+        do {
+            try await setData(path, bytes)
+        } catch {
+            // Its ACL is from before a password change, or has a masked digest.
+            guard error.refusal == .noAuth else { throw error }
+            try await delete(path)
+            try await create(path, bytes, acl: acl)
+        }
     }
 
     func removeBelowMembers(_ path: Path) async throws(ClientError) {

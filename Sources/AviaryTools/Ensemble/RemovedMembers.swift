@@ -21,10 +21,14 @@ struct RemovedMembers: Sendable {
         }
     }
 
-    /// Records nothing if this client may not create the node.
+    /// Records nothing if the servers refuse: the record must never block a removal.
     static func add(_ leaving: [ServerID], _ zk: ZooKeeper) async throws(ClientError) {
         let all = try await read(zk).ids.filter { !leaving.contains($0) } + leaving
         let text = all.suffix(maximumCount).map(\.description).joined(separator: " ")
-        _ = try await zk.putBelowMembers(path, Array(text.utf8))
+        do {
+            _ = try await zk.putBelowMembers(path, Array(text.utf8))
+        } catch {
+            guard error.refusal != nil else { throw error }
+        }
     }
 }

@@ -1,8 +1,9 @@
 import AviaryClient
-import AviaryRecipes
 import AviaryTesting
 import TestSupport
 import Testing
+
+@testable import AviaryRecipes
 
 @Suite(.timeLimit(.minutes(2)))
 struct RetryTests {
@@ -50,7 +51,7 @@ struct RetryTests {
     {
         try await TestingServer.withServer { server in
             let sessions = Kept<[SessionID]>([])
-            try await ZooKeeper.withSessionRenewal(server.connectString) { zk in
+            try await ZooKeeper.withSessionRenewal(server.connectString, repeatable: true) { zk in
                 try await zk.waitUntilConnected()
                 if leavesNode { try await zk.create("/own", mode: .ephemeral) }
                 sessions.withLock { $0.append(zk.sessionID) }
@@ -58,6 +59,63 @@ struct RetryTests {
             }
             #expect(sessions.value.count == 2)
             #expect(Set(sessions.value).count == (leavesNode ? 2 : 1))
+        }
+    }
+
+    @Test func `a body that is not repeatable ends with an unknown outcome`() async throws {
+        let cases: [(any Error, runs: Int)] = [
+            (RecipeError.outcomeUnknown(lost), 1),
+            (RecipeError.outcomeUnknown(ClientError(.sessionExpired, .unknown)), 1),
+            (ClientError(.timedOut, .unknown, operation: "setData"), 1), (lost, 2),
+            (RecipeError.lockLost(nil), 2),
+        ]
+        try await TestingServer.withServer { server in
+            for (error, expected) in cases {
+                let runs = Kept(0)
+                let result: Void? = try? await ZooKeeper.withSessionRenewal(server.connectString) {
+                    zk in
+                    try await zk.waitUntilConnected()
+                    runs.withLock { $0 += 1 }
+                    if runs.value == 1 { throw error }
+                }
+                #expect(runs.value == expected && (result == nil) == (expected == 1), "\(error)")
+            }
+        }
+    }
+
+    @Test func `a node that was created again does not show that a write was lost`() async throws {
+        try await withSession { _, zk in
+            try await zk.create("/a")
+            let seen = zk.lastZxid
+            #expect(await zk.isKnownNotApplied(lost, to: "/a", [1], version: 0, sentAfter: seen))
+            try await zk.setData("/a", [1], version: 0)
+            try await zk.delete("/a")
+            #expect(await !zk.isKnownNotApplied(lost, to: "/a", [1], version: nil, sentAfter: seen))
+            try await zk.create("/a")
+            #expect(await !zk.isKnownNotApplied(lost, to: "/a", [1], version: 0, sentAfter: seen))
+        }
+    }
+
+    @Test(arguments: ["store", "conditional store", "fill"])
+    func `a value above the server's limit is not retried for ever`(kind: String) async throws {
+        var configuration = ClientConfiguration()
+        configuration.backoff = Self.fast
+        let value = String(repeating: "x", count: 5000)
+        try await TestingServer.withServer(settings: ["jute.maxbuffer": "4000"]) { server in
+            try await ZooKeeper.withSession(server.connectString, configuration: configuration) {
+                zk in
+                try await zk.waitUntilConnected()
+                try await zk.create("/a")
+                let node = ConfigurationNode(zk, at: "/a")
+                let error = await #expect(throws: ClientError.self) {
+                    switch kind {
+                    case "store": try await node.store(value)
+                    case "conditional store": try await node.store(value, ifVersion: 0)
+                    default: try await Rendezvous(zk, at: "/a").fill(value)
+                    }
+                }
+                #expect(error?.code == .connectionLost)
+            }
         }
     }
 

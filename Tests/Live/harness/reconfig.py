@@ -44,13 +44,13 @@ class Changing(ensembles.Ensemble):
     def line(self, identity):
         return f'{identity}={self.lines[identity]}'
 
-    def command(self, *words):
+    def command(self, *words, login=harness.SUPER_USER):
         """The exit status of `aviary ensemble`, and what it prints."""
         program = harness.command_line(harness.server_template(), '')[0]
         hosts = ','.join(member.hosts for member in self.running)
         run = subprocess.run(
             [program, 'ensemble', *map(str, words), '--server', hosts], capture_output=True, text=True, check=False,
-            timeout=LONGEST_COMMAND_SECONDS, env={**os.environ, 'AVIARY_AUTH': f'digest:{harness.SUPER_USER}'})
+            timeout=LONGEST_COMMAND_SECONDS, env={**os.environ, 'AVIARY_AUTH': f'digest:{login}'})
         return run.returncode, run.stdout + run.stderr
 
     def roles(self):

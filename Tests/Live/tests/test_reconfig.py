@@ -101,6 +101,17 @@ class Reconfigured(unittest.TestCase):
         self.assertEqual((0, '- nothing to do: server 1 has been removed already\n'), (status, text))
         self.assertIn('only voter', self.refuses(ensemble, 'remove', 2))
 
+    def test_a_record_from_another_login_does_not_block_a_removal(self):
+        ensemble = self.start([AVIARY] * 3)
+        shell = [harness.BIN / 'aviary', 'shell', '-q', '-server', ensemble[2].hosts]
+        subprocess.run([*shell, 'setAcl', '/zookeeper/config', 'world:anyone:cdrwa'], check=True, timeout=60,
+                       env={**os.environ, 'AVIARY_AUTH': f'digest:{harness.SUPER_USER}'})
+        client = ensemble[2].client()
+        self.assertEqual(0, client.create('/zookeeper/config/removed', b'9', acl=[(31, 'digest', 'old:x')]).error)
+        status, text = ensemble.command('remove', 1, login='new:secret')
+        self.assertEqual(0, status, text)
+        self.assertIn('nothing to do', ensemble.command('remove', 1, login='new:secret')[1])
+
     def test_of_two_simultaneous_changes_the_loser_leaves_no_trace(self):
         ensemble = self.start([AVIARY] * 3, [AVIARY] * 2)
         for new in (4, 5):

@@ -20,15 +20,15 @@ SHELL = [harness.command_line(harness.DEFAULT, '{cfg}')[0], 'shell', '--quiet', 
 
 
 class TransferCase(harness.ServerCase):
-    settings = ('extendedTypesEnabled=true',)
+    settings = ('extendedTypesEnabled=true', 'enforceQuota=true')
 
     def setUp(self):
         super().setUp()
         self.client = self.server.client()
         self.file = self.server.directory / (self.path[1:] + '.jsonl')
 
-    def shell(self, *words, code=0):
-        run = subprocess.run([*SHELL, self.server.hosts, *map(str, words)], text=True,
+    def shell(self, *words, code=0, chroot=''):
+        run = subprocess.run([*SHELL, self.server.hosts + chroot, *map(str, words)], text=True,
                              capture_output=True, timeout=100)
         self.assertEqual(code, run.returncode, f'{words}\n{run.stdout}\n{run.stderr}')
         return run
@@ -120,6 +120,29 @@ class Counts(TransferCase):
             self.shell('import', '--overwrite', path, self.file)
         self.assertEqual(9, self.add(later))
         self.assertEqual(4, self.add(earlier))
+
+    def test_overwriting_stops_at_the_first_refusal(self):
+        for name in ('', '/a', '/b'):
+            self.client.create(self.path + name, b'old')
+        self.shell('setquota', '-B', 100, self.path)
+        # The quota refuses the second line, which a rehearsal cannot foresee.
+        lines = [{'path': '/', 'data': 'new'}, {'path': '/a', 'data': 'x' * 200, 'acl': [['r', 'world', 'anyone']]},
+                 {'path': '/b', 'data': 'new'}]
+        self.file.write_text(''.join(json.dumps({'format': 2, **line}) + '\n' for line in lines))
+        self.shell('import', '--overwrite', self.path, self.file, code=1)
+        values = [self.shell('get', self.path + name).stdout.strip() for name in ('', '/a', '/b')]
+        self.assertEqual(['new', 'old', 'old'], values)
+        self.assertIn('cdrwa', self.shell('getAcl', self.path + '/a').stdout)
+
+    def test_an_import_creates_its_chroot(self):
+        self.make_queue(4, taken=2)
+        self.shell('export', self.path, self.file)
+        chroot = self.path + '-new'
+        refused = self.shell('import', '--dry-run', '/', self.file, chroot=chroot + '/below', code=1)
+        self.assertIn('the parent of the chroot does not exist', refused.stderr)
+        self.shell('import', '/', self.file, chroot=chroot)
+        self.assertEqual('[item-0000000002, item-0000000003]', self.shell('ls', chroot).stdout.strip())
+        self.assertEqual(4, self.add(chroot))
 
     def test_one_item_moves_into_a_queue_that_is_there(self):
         self.make_queue(8, taken=7)

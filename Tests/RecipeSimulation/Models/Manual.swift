@@ -1,7 +1,7 @@
 import AviaryClient
 import AviaryRecipes
 
-/// The manual's examples as they stand, with nothing around them but `withSessionRenewal`.
+/// The manual's examples as they stand, with nothing around them but a repeatable `withSessionRenewal`.
 extension Recipe {
     static let manual = [steadyService, service, brokenLead, bareCounter, rounds]
 
