@@ -22,7 +22,9 @@ extension Simulator {
     /// With the backlog of a narrow link, this stays below `syncLimit`.
     private static let longestJointPause: Int64 = 4_000_000
 
-    func pauseAll(for length: Int64) {
+    private func pauseAll(for length: Int64) {
+        // A server grants itself one grace period at a time, or a starved one would never act.
+        if members.contains(where: { $0.server?.isInGrace == true }) { return }
         // A step that is still running would make its member resume later than the others.
         let start = members.map(\.busyUntil).reduce(now, max)
         for member in members { pause(member.index, until: start + length + upTo(50_000)) }

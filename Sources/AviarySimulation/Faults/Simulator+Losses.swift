@@ -164,12 +164,17 @@ extension Simulator {
     func mayLoseData(of index: Int) -> Bool {
         guard knobs.reconfigures else { return true }
         if members.contains(where: \.hasOtherHistory) { return false }
-        let lost = members.filter { $0.index == index || checker.replicas[$0.index].isRecovering }
+        return !areRecoveringAQuorum(with: index)
+    }
+
+    /// Whether the recovering members, and one more, are a quorum of any configuration in use.
+    func areRecoveringAQuorum(with other: Int? = nil) -> Bool {
+        let lost = members.filter { $0.index == other || checker.replicas[$0.index].isRecovering }
             .map(\.id)
         let memberships = members.flatMap {
             [$0.quorum.membership, $0.membership, $0.server?.core.membership]
         }
-        return !memberships.flatMap { [$0?.committed, $0?.proposed] }
+        return memberships.flatMap { [$0?.committed, $0?.proposed] }
             .contains { $0?.verifier.isQuorum(lost) == true }
     }
 

@@ -41,6 +41,10 @@ extension Simulator {
     ///
     /// - Returns: whether there was something to do.
     func keepsOneHistory() -> Bool {
+        // A configuration that is proposed just after a loss can make that loss a quorum's.
+        if members.contains(where: { $0.server?.state.repair != nil }), areRecoveringAQuorum() {
+            checker.hadLostQuorum = true
+        }
         guard mayHaveTwoHistories, statistics[.interventions] < Self.maximumInterventions else {
             return false
         }

@@ -159,8 +159,13 @@ extension Simulator {
         _ body: (inout ServerCore, Now, inout StepEffects) -> Void
     ) {
         let member = members[server.member]
-        let before = server.core.role
+        let (before, wasRecovering) = (server.core.role, server.core.dataCondition.isRecovering)
         body(&server.core, member.now(at: now), &server.effects)
+        // A running member begins to recover only when it changes histories.
+        if !wasRecovering, server.core.dataCondition.isRecovering {
+            if !mayHaveTwoHistories { fail(.recovery, "\(member.id) distrusts the only history") }
+            checker.mayLoseData(server.member)
+        }
         let role = server.core.role
         if role != before {
             server.touched = []
@@ -247,10 +252,12 @@ extension Simulator {
         {
         case .ignore: break
         case .awaitGrace(let end):
+            server.isInGrace = true
             scheduleTimer(end, server)
             if sabotage == .resumesSilently { return }
             step(server) { core, now, effects in core.resumed(at: now, into: &effects) }
         case .fire:
+            server.isInGrace = false
             step(server) { core, now, effects in core.step(.deadlinePassed, at: now, into: &effects)
             }
         }
