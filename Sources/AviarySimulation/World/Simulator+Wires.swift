@@ -172,7 +172,11 @@ extension Simulator {
         {
             wire.pipes[side.rawValue].segments.removeFirst()
             if side == .acceptor { wire.takenByAcceptor += bytes.readableBytes }
-            wire[side].input.writeBuffer(&bytes)
+            if wire[side].input.readableBytes == 0 {
+                wire[side].input = bytes
+            } else {
+                wire[side].input.writeBuffer(&bytes)
+            }
             writes += 1
         }
         if case .quorum = wire.purpose, writes > 1 { statistics[.gatheredReads] += 1 }

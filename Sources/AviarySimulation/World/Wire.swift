@@ -125,7 +125,7 @@ final class Wire {
 
     subscript(side: Side) -> End {
         get { ends[side.rawValue] }
-        set { ends[side.rawValue] = newValue }
+        _modify { yield &ends[side.rawValue] }
     }
 
     /// Both ends are closed.
