@@ -53,9 +53,8 @@ package struct CoreTimer: Sendable {
 
 extension ServerCore {
     /// The process runs again after a pause. If the whole ensemble was paused, the followers spend
-    /// their grace period waiting for the leader's confirmation.
+    /// their grace period waiting for the leader's ping, and the leader for their answers.
     package mutating func resumed(at now: Now, into output: inout StepEffects) {
-        guard isMember, isLeading else { return }
-        step(.quorum(.confirmLeadership), at: now, into: &output)
+        step(.quorum(.resumed), at: now, into: &output)
     }
 }

@@ -107,6 +107,8 @@ extension QuorumPeer {
         case answerSync(LinkID)
         /// A client of this leader has asked for a sync, which waits for `nextSyncRound`.
         case confirmLeadership
+        /// The process runs again after a pause.
+        case resumed
         /// The tree does not match the digest of a transaction.
         case digestMismatch
         /// The answer to a `revalidate`.

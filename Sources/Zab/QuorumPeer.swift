@@ -483,6 +483,7 @@ extension Leader {
             logRead(durable.verified(log, settings), for: link, at: now, durable, into: &effects)
         case .answerSync(let link): sync(for: link, durable, into: &effects)
         case .confirmLeadership: requestConfirmation(into: &effects)
+        case .resumed: if isBroadcasting { ping(lastProposed, into: &effects) }
         case .handOverRequested(let epoch, _): handOver(requestedIn: epoch, durable)
         case .digestMismatch: if lastCommitted > epochZxid { hasMismatch = true }
         case .answer(let message, let link): answer(message, to: link, into: &effects)
@@ -541,7 +542,7 @@ extension Learner {
         case .voterLost(let server): if server == leader { isLeaderHeard = false }
         case .voterFound(let server): if server == leader { isLeaderHeard = true }
         case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested,
-            .learnerSending:
+            .learnerSending, .resumed:
             break
         }
     }

@@ -162,6 +162,12 @@ struct StalledLeaderTests {
             bench.fromLearner(.ack(zxid(6, 0)), link: 1) == [.sendToLearner(.upToDate, LinkID(1))])
     }
 
+    @Test func `a leader pings after a pause, even if a confirmation round is in flight`() {
+        var bench = PeerBench.serving()
+        bench.step(.confirmLeadership)
+        #expect(bench.step(.resumed) == [.sendToLearner(.ping(zxid(6, 0)), LinkID(2))])
+    }
+
     @Test func `a leader keeps a follower whose message is still arriving`() {
         var bench = PeerBench.serving { ($0.leaderTimeout, $0.syncLimit) = (500, 50) }
         for _ in 0..<20 {

@@ -107,7 +107,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
         case .writesWithoutWindow: "members take all writes that their clients send"
         case .proposesAllForwarded: "a leader proposes all that a learner forwards, in one step"
         case .appliesBacklogAtOnce: "a learner applies a backlog of commits in one step"
-        case .resumesSilently: "a leader does not confirm its quorum after a pause"
+        case .resumesSilently: "a leader does not ping its followers after a pause"
         }
     }
 }
