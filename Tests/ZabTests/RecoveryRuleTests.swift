@@ -352,6 +352,23 @@ struct RecoveryRuleTests {
         #expect(bench.peer.condition == .recovering(hadData: true))
     }
 
+    /// It proposed a member list as 5:8, installed the snapshot of epoch 7, and lost that leader before NEWLEADER.
+    @Test(arguments: [7, 8] as [Int64])
+    func `a leader keeps a proposed member list only if its history has the transaction`(
+        base: Int64
+    ) {
+        var summary = LogSummary.complete(upTo: zxid(5, base))
+        summary.lineage.enter(7, nonce: 77, after: zxid(5, base))
+        summary.last = zxid(7, 0)
+        var bench = PeerBench(3, with: summary) {
+            $0.mayReconfigure = true
+            $0.proposedEnsemble = $0.ensemble.versioned(zxid(5, 8))
+        }
+        bench.win(as: 3, with: [2: summary])
+        #expect(bench.ordered.contains(.listen))
+        #expect((bench.peer.membership.proposed != nil) == (base == 8))
+    }
+
     @Test func `an empty voter backs neither of two histories`() {
         var bench = PeerBench(1, of: 4, with: .empty)
         bench.hear(2, .complete())

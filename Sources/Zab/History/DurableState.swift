@@ -373,10 +373,16 @@ extension DurableState {
         if membership.agree(on: latest) { announceMembers(into: &effects) }
     }
 
-    /// Forgets a proposed configuration whose transaction did not reach the log before a crash.
+    /// Forgets a proposed configuration whose transaction is not in this history: it did not reach
+    /// the log before a crash, or a later leader's history has replaced it.
     mutating func withdrawLostProposal(into effects: inout [QuorumPeer.Effect]) {
-        guard let proposed = membership.proposed, proposed.version > appended else { return }
-        agree(on: nil, into: &effects)
+        guard let version = membership.proposed?.version else { return }
+        let isReplaced = summary.lineage.epochs.contains {
+            $0.nonce != 0 && $0.number > Int64(version.epoch) && $0.base < version
+        }
+        if version > appended || isReplaced && !version.beginsEpoch {
+            agree(on: nil, into: &effects)
+        }
     }
 
     private func announceMembers(into effects: inout [QuorumPeer.Effect]) {

@@ -120,15 +120,17 @@ extension Learner {
     }
 
     /// Applies committed transactions once they are in this server's log, unless the disk lags. A
-    /// backlog is applied one batch at a time, and pings are answered in between.
-    private mutating func applyCommitted(
+    /// backlog is applied one batch at a time, and pings are answered in between. Earlier epochs
+    /// are applied at once, because this epoch begins in the same step.
+    mutating func applyCommitted(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         if nextBatch != nil { return }
         var end = min(committed, durable.applicable)
         if durable.history.byteCount > settings.batchByteLimit, settings.applies(.commitBatches),
             let batchEnd = durable.history.endOfBatch(
-                after: durable.applied, upTo: end, byteCount: settings.batchByteLimit),
+                after: max(durable.applied, Zxid(epoch: epoch)), upTo: end,
+                byteCount: settings.batchByteLimit),
             batchEnd < end
         {
             (end, nextBatch) = (batchEnd, now)
@@ -138,7 +140,7 @@ extension Learner {
 
     /// A sync is answered when everything that was committed before it can be read, and before what
     /// was committed after it is applied: a client is answered in the order of its requests.
-    mutating func applyCommitted(
+    private mutating func applyCommitted(
         upTo end: Zxid, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         while let first = late.first, first.after <= max(end, durable.applied) {

@@ -327,7 +327,7 @@ extension Learner {
         (nextHeartbeat, nextBatch) = (nil, nil)
         send(.ack(Zxid(epoch: epoch)), into: &effects)
         acknowledge(durable, into: &effects)
-        applyCommitted(upTo: min(committed, durable.applicable), &durable, into: &effects)
+        applyCommitted(at: now, &durable, into: &effects)
         let isWhole = pending.first.map { Int64($0.epoch) >= epoch } ?? true
         if isWhole { effects.append(.startEpoch(Zxid(epoch: epoch))) }
         if let role { effects.append(.changed(role)) }
