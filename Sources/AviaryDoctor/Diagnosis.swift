@@ -31,6 +31,10 @@ package struct Diagnosis: Sendable {
         self.skipped = skipped.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
+    /// The commands have no DIGEST-MD5 login, and neither --cert nor --auth is SASL.
+    static let waysToLogIn =
+        "with --cert or --auth, or with --kerberos or --keytab if the servers require SASL"
+
     package var skippedAsFindings: [Finding] {
         skipped.flatMap { remedy, checks in
             checks.map { Self.unknown("The check \($0) was skipped.", "To run it, \(remedy).", $0) }
@@ -54,7 +58,7 @@ package struct Diagnosis: Sendable {
         return [
             Self.unknown(
                 "The member list could not be read.",
-                "Add conf to 4lw.commands.whitelist, or log in with --cert or --auth.")
+                "Add conf to 4lw.commands.whitelist, or log in \(Self.waysToLogIn).")
         ]
     }
 

@@ -6,7 +6,7 @@ extension DoctorCheck {
     static let safety = [openRoot, openToAll, lockedOut, versions, certificates, revocations]
 
     private static let logInRemedy =
-        "log in with --cert or --auth as a user who may read the ACL of /"
+        "log in as a user who may read the ACL of /, \(Diagnosis.waysToLogIn)"
 
     /// Without any authentication an open root is ZooKeeper's normal state, and nobody could own it.
     private static let openRoot = DoctorCheck("open-root") { facts in

@@ -27,8 +27,9 @@ struct EnsemblePlanTests {
         let leader = up.first { id in members.contains { $0.id == id && !$0.isObserver } }
         let statuses = members.map { member in
             let mode = member.id == leader ? "leader" : member.isObserver ? "observer" : "follower"
-            let status: EnsembleView.Status =
+            var status: EnsembleView.Status =
                 up.contains(member.id) ? .init(.inSync, mode: mode) : .init(others)
+            if up.contains(member.id) { status.server = "zk\(member.id):2181" }
             return (member.id, status)
         }
         return EnsembleView(

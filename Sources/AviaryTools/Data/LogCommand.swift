@@ -45,7 +45,8 @@ package struct LogCommand: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             "Only what touches this path or one below it.",
-            discussion: "A name has to match as a whole: /app is not /apple.", valueName: "path"))
+            discussion: "A name has to match as a whole: /app is not /apple.", valueName: "path"),
+        transform: PathArgument.init)
     var path: PathArgument?
 
     @Option(help: ArgumentHelp("Only of this session, as in 0x1000027d5630000.", valueName: "id"))

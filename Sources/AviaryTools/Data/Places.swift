@@ -149,11 +149,20 @@ struct TimeArgument: ExpressibleByArgument {
     }
 }
 
-struct PathArgument: ExpressibleByArgument {
+struct PathArgument {
     let path: Path
 
-    init?(argument: String) {
+    /// An option's `transform`, which unlike `ExpressibleByArgument` can say what is wrong.
+    init(_ argument: String) throws {
         path = Path([UInt8](argument.utf8))
-        if !path.isValid { return nil }
+        if path.isValid { return }
+        let hasTrailingSlash =
+            argument.hasSuffix("/") && Path([UInt8](argument.utf8.dropLast())).isValid
+            && argument != "//"
+        throw ValidationError(
+            hasTrailingSlash
+                ? "a path does not end with a slash; write \(argument.dropLast())"
+                : "write an absolute path such as /app/config, without empty names, . or .., or "
+                    + "control characters")
     }
 }

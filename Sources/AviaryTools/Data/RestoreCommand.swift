@@ -60,10 +60,12 @@ package struct RestoreCommand: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             "Only this path, what is below it, and what leads to it.",
-            valueName: "path"))
+            valueName: "path"), transform: PathArgument.init)
     var subtree: PathArgument?
 
-    @Option(name: .customLong("as"), help: ArgumentHelp("Put it here instead.", valueName: "path"))
+    @Option(
+        name: .customLong("as"), help: ArgumentHelp("Put it here instead.", valueName: "path"),
+        transform: PathArgument.init)
     var newPath: PathArgument?
 
     @Option(
@@ -128,7 +130,7 @@ package struct RestoreCommand: ParsableCommand {
             let files = try Place.open(try source.snapshots(), progress)
             let logs = try Place.open(try source.logs(), progress)
             var restoration = Restoration(try settings())
-            var tree = try restoration.prepare(snapshots: files, logs: logs)
+            var tree = try point.prepare(&restoration, snapshots: files, logs: logs)
             let last = tree.lastProcessedZxid
             try point.checkTime(
                 reached: last, snapshots: files, logs: logs, in: try source.snapshots())
@@ -179,14 +181,16 @@ package struct RestoreCommand: ParsableCommand {
             isDataDir
             ? names.filter { !$0.hasPrefix("log.") && !$0.hasPrefix("snapshot.") }
             : Self.allowedNames + SetAside.names(in: target.dataDir)
-        if let found = NewDirectory.whatIsIn(target.dataDir, besides: allowed)
-            ?? NewDirectory.whatIsIn("\(target.dataDir)/\(inner)")
-            ?? NewDirectory.whatIsIn("\(target.logDir)/\(inner)")
-        {
+        let advice = "name a new directory, or run `aviary data set-aside \(newDir)`"
+        for directory in [target.dataDir, target.logDir] {
+            guard let found = NewDirectory.whatIsIn("\(directory)/\(inner)") else { continue }
             throw StorageError(
                 .failed,
-                "\(newDir) is not empty (\(found)); name a new directory, or run `aviary data "
-                    + "set-aside` on it")
+                "\(directory) already holds data (\(found)), perhaps from an earlier restore; \(advice)"
+            )
+        }
+        if let found = NewDirectory.whatIsIn(target.dataDir, besides: allowed) {
+            throw StorageError(.failed, "\(target.dataDir) is not empty (\(found)); \(advice)")
         }
         return target
     }

@@ -30,6 +30,24 @@ struct RestorePoint: ParsableArguments {
         toZxid.map { .zxid($0.zxid) } ?? toTime.map { .time($0.milliseconds) } ?? .end
     }
 
+    /// Builds the tree of this point. If that is the final tree and it lacks the subtree, the error
+    /// says how to choose an earlier one.
+    func prepare<Source: FileSystem & ~Copyable>(
+        _ restoration: inout Restoration, snapshots: borrowing Source, logs: borrowing Source
+    ) throws(StorageError) -> DataTree {
+        do throws(StorageError) {
+            return try restoration.prepare(snapshots: snapshots, logs: logs)
+        } catch {
+            guard toZxid == nil, toTime == nil, error.code == .missing,
+                error.message.hasPrefix("there is no /")
+            else { throw error }
+            throw StorageError(
+                .missing,
+                "\(error.message); if it was deleted, choose a point before that with --to-time or "
+                    + "--to-zxid (`aviary log` shows the deletion)")
+        }
+    }
+
     /// Refuses a time after a backup was taken, or in the future: the source would supply an older
     /// state than the one asked for.
     ///

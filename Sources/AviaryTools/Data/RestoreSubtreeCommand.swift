@@ -37,12 +37,13 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
     @Argument(help: "A backup, or a server's zoo.cfg or dataDir.", completion: .file())
     var source: String
 
-    @Argument(help: "The top node of the subtree.")
+    @Argument(help: "The top node of the subtree.", transform: PathArgument.init)
     var path: PathArgument
 
     @Option(
         name: .customLong("as"),
-        help: ArgumentHelp("Restore it to this path, whose parent must exist.", valueName: "path"))
+        help: ArgumentHelp("Restore it to this path, whose parent must exist.", valueName: "path"),
+        transform: PathArgument.init)
     var newPath: PathArgument?
 
     @OptionGroup var point: RestorePoint
@@ -109,7 +110,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         var restoration = Restoration(settings)
         let files = try Place.open(try directories.snapshots(), progress)
         let logs = try Place.open(try directories.logs(), progress)
-        let tree = try restoration.prepare(snapshots: files, logs: logs)
+        let tree = try point.prepare(&restoration, snapshots: files, logs: logs)
         try point.checkTime(
             reached: tree.lastProcessedZxid, snapshots: files, logs: logs,
             in: try directories.snapshots())

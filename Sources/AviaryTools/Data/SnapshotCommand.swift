@@ -48,7 +48,9 @@ package struct SnapshotCommand: ParsableCommand {
         help: ArgumentHelp("List this many of the largest nodes and subtrees.", valueName: "count"))
     var largest: Int?
 
-    @Option(help: ArgumentHelp("Only this path and what is below it.", valueName: "path"))
+    @Option(
+        help: ArgumentHelp("Only this path and what is below it.", valueName: "path"),
+        transform: PathArgument.init)
     var path: PathArgument?
 
     @Flag(help: "Apply the logs after the snapshot, as a start would.")

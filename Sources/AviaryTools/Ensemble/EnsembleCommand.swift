@@ -237,7 +237,9 @@ struct EnsembleTransferCommand: AsyncParsableCommand {
             Apache or of an earlier release is demoted instead, and promoted again at once. If the \
             command is interrupted in between, run it again.
 
-            To name the new leader, all voters must be Aviary servers of this release or a later one.
+            To name the new leader, all voters must be Aviary servers of this release or a later one. \
+            The command first waits, up to --timeout, until that voter keeps up with the leader. If \
+            it does not, the leader stays as it is.
             """)
 
     @OptionGroup var options: EnsembleChangeOptions

@@ -123,6 +123,8 @@ struct EnsemblePlan: Sendable {
                 absent.isEmpty
                 ? "the other voters are no quorum without the leader; leave out its number"
                 : absent.map(remedy).joined(separator: "; ")
+        } else if view[successor].server == nil {
+            reason = "its lag is unknown; add its client address to --server"
         } else {
             return
         }

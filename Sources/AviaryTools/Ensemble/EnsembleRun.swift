@@ -19,6 +19,8 @@ struct EnsembleRun: Sendable {
 
     /// How long a server may take to start listening, or to rejoin after an election.
     private static let startLimit = Duration.seconds(10)
+    /// How long a server may fail to answer while it catches up.
+    static let silenceLimit = startLimit * 2
 
     /// Plans a change, or the rest of it if it was interrupted, and checks all that can be checked.
     init(_ change: EnsembleChange, _ client: EnsembleClient, triesHandOver: Bool = true)
@@ -95,7 +97,8 @@ struct EnsembleRun: Sendable {
     func carryOut(catchUpLimit: Duration, asJSON: Bool) async throws {
         if plan.completion != nil { return }
         if plan.isHandOver {
-            try await HandOver(successor: plan.successor, view: view, client: client).run()
+            try await HandOver(successor: plan.successor, view: view, client: client).run(
+                catchUpLimit: catchUpLimit)
         } else if !plan.steps.isEmpty,
             try await !client.withSession({ try await journal.write($0) })
         {
@@ -263,7 +266,7 @@ struct EnsembleRun: Sendable {
             let waited = ContinuousClock.now - began
             if let awaited, !now.hasCaughtUp(awaited) {
                 if now[awaited].server != nil, now[awaited].state != .down { lastSeen = .now }
-                if waited > limit || ContinuousClock.now - lastSeen > Self.startLimit * 2 {
+                if waited > limit || ContinuousClock.now - lastSeen > Self.silenceLimit {
                     let problem = waited > limit ? "did not catch up in time" : "stopped answering"
                     throw EnsembleRefusal(reason: "server \(awaited) \(problem), see its log")
                 }

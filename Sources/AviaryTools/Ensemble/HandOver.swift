@@ -25,10 +25,20 @@ struct HandOver {
     /// The successor loses an election if another voter has logged more than it has.
     private static let maximumElections = 3
 
-    /// - Throws: `Unsupported`, or `EnsembleRefusal` if the wrong server was elected.
-    func run() async throws {
+    /// - Parameter catchUpLimit: how long to wait for the successor to keep up with the leader.
+    /// - Throws: `Unsupported`, or `EnsembleRefusal` if the successor lags or the wrong server was
+    ///   elected.
+    func run(catchUpLimit: Duration) async throws {
         var view = view
+        let deadline = ContinuousClock.now + catchUpLimit
         for _ in 0..<Self.maximumElections {
+            if let successor {
+                view = try await SuccessorWait(
+                    successor: successor, client: client, deadline: deadline
+                )
+                .run(in: view.configuration)
+                if view.leader == successor { return }
+            }
             guard let leader = view.leader else { break }
             view = try await election(replacing: leader, in: view)
             if let successor {

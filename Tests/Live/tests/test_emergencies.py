@@ -27,6 +27,11 @@ class SeparateLogDisk(ToolCase):
         self.assertEqual(0, run.returncode, run.stderr)
         return run.stdout
 
+    def complaint(self, code, *words):
+        run = self.run_tool(*words)
+        self.assertEqual(code, run.returncode, run.stderr)
+        return run.stderr
+
     def test_every_tool_finds_the_log_or_fails(self):
         self.shell("create /precious x")
         self.server.kill()
@@ -40,9 +45,10 @@ class SeparateLogDisk(ToolCase):
         self.assertIn("precious", self.ends(0, "snapshot", self.zoo_cfg, "--replay"))
         self.ends(0, "backup", self.zoo_cfg, "out")
         shutil.rmtree(data / "version-2")
-        self.ends(2, "restore", "out", self.zoo_cfg)
+        self.assertIn(f"{self.logs} already holds data", self.complaint(2, "restore", "out", self.zoo_cfg))
         self.ends(0, "data", "set-aside", self.zoo_cfg)
         self.ends(0, "restore", "out", self.zoo_cfg)
+        self.assertIn(f"{data} already holds data", self.complaint(2, "restore", "out", self.zoo_cfg))
         self.ends(0, "data", "verify", data)
         self.server.start()
         self.assertEqual("x\n", self.shell("get /precious"))
@@ -90,7 +96,8 @@ class SeparateLogDisk(ToolCase):
         self.shell("deleteall /top")
         deletion = next(each for each in self.lines("log", self.zoo_cfg) if each["type"] in ("multi", "delete"))
         command = ("data", "restore-subtree", self.zoo_cfg, "/top/app", "--server", self.server.hosts)
-        self.ends(1, *command)
+        self.assertIn("--to-time", self.complaint(1, *command))
+        self.assertIn("does not end with a slash; write /copy", self.complaint(2, *command, "--as", "/copy/"))
         command += ("--to-zxid", hex(int(deletion["zxid"], 16) - 1))
         self.ends(2, *command, "--as", "/absent/app")
 

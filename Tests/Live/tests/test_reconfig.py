@@ -10,7 +10,7 @@ import subprocess
 import unittest
 
 import harness
-from harness import ensembles, rawclient
+from harness import ensembles, proxied, rawclient
 from harness.ensembles import APACHE, AVIARY
 from harness.marks import FULL, needs_apache, needs_kazoo
 from harness.reconfig import Changing
@@ -19,6 +19,7 @@ from harness.steady_writer import SteadyWriter
 CARELESS_COMMANDS = 300 if FULL else 12
 SEED = int(os.environ.get('AVIARY_SEED', '1'))
 WRITES_BETWEEN = 20
+LAG_SECONDS = 0.7
 
 
 @unittest.skipIf(harness.is_apache(), 'the command is of Aviary')
@@ -148,6 +149,31 @@ class Reconfigured(unittest.TestCase):
         for member in ensemble.members:
             self.assertRegex(member.words('conf'), r'version=[0-9a-f]*0{8}\b')
             self.assertEqual(set(), writer.missing(member))
+
+    def test_the_leader_hands_over_only_to_a_voter_that_keeps_up(self):
+        ensemble = proxied.TorturedEnsemble([AVIARY] * 3, ('syncLimit=20', 'leaderTimeout=10000', harness.SUPER_DIGEST))
+        self.addCleanup(ensemble.stop)
+        ensemble.start()
+        leader, slow = ensemble.leader(), ensemble.followers()[0]
+        epoch = leader.zxid() >> 32
+        writer = SteadyWriter([leader])
+        self.addCleanup(writer.stop)
+        writer.start()
+        ensemble.proxy.order('delay', [[leader.identity, slow.identity]], LAG_SECONDS)
+        writer.wait_for_more(WRITES_BETWEEN, ensembles.LONGEST_WAIT_SECONDS)
+
+        def transfer(*options):
+            return subprocess.run([harness.BIN / 'aviary', 'ensemble', 'transfer', str(slow.identity), '--server',
+                                   ensemble.hosts, '--auth', f'digest:{harness.SUPER_USER}', *options],
+                                  capture_output=True, text=True, timeout=120, check=False)
+        run = transfer('--timeout', '1')
+        self.assertEqual(1, run.returncode, run.stderr)
+        self.assertRegex(run.stderr, rf'server {slow.identity} cannot take over: it is \d+ transactions? behind')
+        self.assertEqual(('leader', epoch), (leader.mode(), leader.zxid() >> 32))
+        ensemble.proxy.order('heal')
+        writer.stop()
+        run = transfer()
+        self.assertEqual((0, 'leader'), (run.returncode, slow.mode()), run.stderr)
 
     def test_a_file_for_reconfig_keeps_its_groups_and_indented_lines(self):
         ensemble = self.start([AVIARY] * 3)

@@ -1,0 +1,61 @@
+import AviaryDoctor
+import AviarySystem
+import AviaryWire
+import Zab
+
+/// Waits until the voter that is to lead keeps up with the leader. One that lags would lose the
+/// election, and clients would have been interrupted for nothing.
+struct SuccessorWait {
+    let successor: ServerID
+    let client: EnsembleClient
+    let deadline: ContinuousClock.Instant
+
+    /// At this many polls in a row, the successor must have applied what the leader had committed at
+    /// the poll before.
+    private static let pollsInStep = 3
+
+    /// - Returns: the members' states once the successor keeps up, or leads.
+    /// - Throws: `EnsembleRefusal` if it lags after the deadline, or has stopped answering.
+    func run(in members: EnsembleConfiguration) async throws -> EnsembleView {
+        var before = await client.view(of: members)
+        var (streak, lastSeen, isAnnounced) = (0, ContinuousClock.now, false)
+        while streak < Self.pollsInStep, before.leader != successor {
+            try await Task.sleep(for: EnsembleClient.pollInterval)
+            let now = await client.view(of: members)
+            if now[successor].server != nil, now[successor].state != .down { lastSeen = .now }
+            let lag = lag(in: now, behind: before)
+            before = now
+            guard let lag else {
+                streak += 1
+                continue
+            }
+            streak = 0
+            if .now > deadline || .now - lastSeen > EnsembleRun.silenceLimit {
+                throw EnsembleRefusal(
+                    reason: "server \(successor) cannot take over: \(lag)"
+                        + (now.leader.map { "; server \($0) remains the leader" } ?? ""))
+            }
+            if !isAnnounced {
+                writeToStandardError("waiting for server \(successor) to catch up: \(lag)\n")
+            }
+            isAnnounced = true
+        }
+        return before
+    }
+
+    /// The successor's lag, as a clause; nil if it has applied what the leader had committed `before`.
+    private func lag(in now: EnsembleView, behind before: EnsembleView) -> String? {
+        guard now[successor].state == .inSync, let applied = now[successor].zxid else {
+            return now[successor].state == .down ? "it does not answer" : "it is not in sync"
+        }
+        guard let leader = now.leader, let latest = now[leader].zxid,
+            let committed = before[leader].zxid
+        else { return "the leader is unknown" }
+        // Until a leader commits something, its followers may show a zxid of an earlier epoch.
+        if applied >= committed || committed.beginsEpoch { return nil }
+        let count =
+            Int64(latest.counter) - Int64(applied.epoch == latest.epoch ? applied.counter : 0)
+        return "it is \(count) transaction\(count == 1 ? "" : "s") behind the leader "
+            + "(at \(applied), the leader at \(latest))"
+    }
+}
