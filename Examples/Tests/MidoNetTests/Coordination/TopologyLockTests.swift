@@ -80,7 +80,9 @@ struct TopologyLockTests {
         try await withLock { server, zk in
             let (begun, begin) = AsyncStream<Void>.makeStream()
             let (gone, go) = AsyncStream<Void>.makeStream()
-            try await Fleet.withHosts(1, server.connectString, timeout: .seconds(1)) { slow, _ in
+            try await Fleet.withHosts(1, server.connectString, timeout: .seconds(4)) { slow, _ in
+                // If the session ends before the lock is taken, the test must fail and not hang.
+                defer { begin.finish() }
                 let lock = TopologyLock(zk: slow, root: "/")
                 do {
                     try await lock.run { grant in
