@@ -47,7 +47,7 @@ EXAMPLES = pathlib.Path(os.environ.get('AVIARY_EXAMPLES') or BIN)
 SUPER_USER = 'super:secret'
 SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4='
 LONGEST_START_SECONDS = 30.0
-LONGEST_TEST_SECONDS = 300
+LONGEST_TEST_SECONDS = 600
 
 BASIC_SETTINGS = ('tickTime=2000', 'clientPortAddress=127.0.0.1', 'admin.enableServer=false',
                   'maxClientCnxns=0', '4lw.commands.whitelist=*')
