@@ -292,6 +292,4 @@ class Faults(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if FULL:
-        harness.LONGEST_TEST_SECONDS = 600
     harness.main()
