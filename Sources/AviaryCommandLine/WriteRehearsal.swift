@@ -166,8 +166,13 @@ package struct WriteRehearsal: Sendable {
                 ($0.path, $0.acl, zk.submit(.getACL($0.path)))
             }
             for (path, acl, read) in batch {
-                // If the ACL may not be read, it may not be set either, which is reported below.
-                let live = (try? await read.value.acl) ?? []
+                var live: [ACL] = []
+                do throws(ClientError) {
+                    live = try await read.value.acl
+                } catch {
+                    // If the ACL may not be read, it may not be set either, which is reported below.
+                    guard error.refusal == .noAuth || error.refusal == .noNode else { throw error }
+                }
                 if let acl, Set(acl) != Set(live) { changing[path] = acl }
                 guard seen.insert(.overwrite(from: live, to: acl)).inserted else { continue }
                 var multi = Multi()

@@ -44,7 +44,7 @@ struct HandOver {
             if let successor {
                 if view.leader == successor { return }
                 if view[successor].state != .inSync { break }
-            } else if view.leader == leader {
+            } else if view[leader].mode == "leader" {
                 throw EnsembleRefusal(
                     reason: "server \(leader) was elected again; check the other voters with "
                         + "`aviary doctor`")
