@@ -2,10 +2,10 @@ import AviarySimulation
 import Testing
 
 struct SimulationTests {
-    @Test(arguments: [0, 45, 90] as [UInt64])
+    @Test(arguments: [0, 60, 120] as [UInt64])
     func `crashes, cuts and stalls break no promise`(first: UInt64) {
         var statistics = SimulationStatistics()
-        for seed in first..<first + 45 {
+        for seed in first..<first + 60 {
             let outcome = Simulator(seed: seed).run()
             #expect(outcome.violation == nil, "seed \(seed)")
             if outcome.violation != nil { return }
