@@ -73,8 +73,7 @@ extension ConnectionEnd {
     /// assumes that its session is alive.
     var discardsBacklog: Bool {
         switch self {
-        case .leaderLagging: true
-        case .sessionOver, .movedOn, .roleChanged, .barred, .unreadReplies: true
+        case .sessionOver, .movedOn, .roleChanged, .barred, .leaderLagging, .unreadReplies: true
         default: false
         }
     }

@@ -1,5 +1,3 @@
-import Zab
-
 /// Decides when a driver schedules the core's timer, and what it does when the timer fires. Times
 /// are in monotonic milliseconds.
 ///
@@ -9,7 +7,7 @@ package struct CoreTimer: Sendable {
     package enum Action: Hashable, Sendable {
         /// An earlier deadline or a grace period has superseded this timer.
         case ignore
-        /// Schedule the timer for the end of the grace period, and call `ServerCore.resumed`.
+        /// Schedule the timer for the end of the grace period, and send `QuorumPeer.Event.resumed`.
         case awaitGrace(until: Int64)
         /// Send `deadlinePassed`.
         case fire
@@ -21,7 +19,7 @@ package struct CoreTimer: Sendable {
     private let tolerance: Int64
     private let grace: Int64
     private var due: Int64?
-    private var isInGrace = false
+    package private(set) var isInGrace = false
 
     /// - Parameter tolerance: how late a timer may be without counting as a pause.
     package init(tolerance: Int64 = 500, grace: Int64 = 200) {
@@ -48,13 +46,5 @@ package struct CoreTimer: Sendable {
         isInGrace = now - scheduled > tolerance && !isInGrace
         due = isInGrace ? now + grace : nil
         return due.map { .awaitGrace(until: $0) } ?? .fire
-    }
-}
-
-extension ServerCore {
-    /// The process runs again after a pause. If the whole ensemble was paused, the followers spend
-    /// their grace period waiting for the leader's ping, and the leader for their answers.
-    package mutating func resumed(at now: Now, into output: inout StepEffects) {
-        step(.quorum(.resumed), at: now, into: &output)
     }
 }

@@ -465,7 +465,7 @@ final class Host: Sendable {
             if now - due >= Self.pauseMilliseconds { state.withLock { $0.pauses.add(now - due) } }
             logger.warning("the server was paused; delaying session expiry")
             scheduleTimer(end)
-            enter { core, effects, now in core.resumed(at: now, into: &effects) }
+            enter { core, effects, now in core.step(.quorum(.resumed), at: now, into: &effects) }
         case .fire:
             enter { core, effects, now in core.step(.deadlinePassed, at: now, into: &effects) }
         }

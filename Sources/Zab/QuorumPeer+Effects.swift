@@ -107,7 +107,8 @@ extension QuorumPeer {
         case answerSync(LinkID)
         /// A client of this leader has asked for a sync, which waits for `nextSyncRound`.
         case confirmLeadership
-        /// The process runs again after a pause.
+        /// The process runs again after a pause. If the whole ensemble was paused, the followers
+        /// spend their grace period waiting for the leader's ping, and the leader for their answers.
         case resumed
         /// The tree does not match the digest of a transaction.
         case digestMismatch

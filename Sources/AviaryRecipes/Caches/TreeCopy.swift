@@ -162,19 +162,16 @@ extension TreeCopy {
     private mutating func readAll() async throws(ClientError) -> [CachedNode] {
         var found: [CachedNode] = []
         var denied: Set<Path> = []
-        let skips: (Path) -> Bool = { [root, whenUnreadable] path in
-            guard path != root, whenUnreadable == .skip else { return false }
-            denied.insert(path)
-            return true
-        }
         var level =
             extent == .children ? try await zk.childPaths(of: [root], scope: .background) : [root]
         while !level.isEmpty {
-            let read = try await zk.readNodes(level, scope: .background, skipsDenied: skips)
+            let read = try await zk.readNodes(level, scope: .background) { skip($0, into: &denied) }
             found += read
             if extent == .children { break }
             let parents = read.filter { $0.stat.numChildren > 0 }.map(\.path)
-            level = try await zk.childPaths(of: parents, scope: .background, skipsDenied: skips)
+            level = try await zk.childPaths(of: parents, scope: .background) {
+                skip($0, into: &denied)
+            }
         }
         setUnreadable(denied)
         return found
@@ -182,14 +179,16 @@ extension TreeCopy {
 
     private mutating func read(_ paths: [Path]) async throws(ClientError) -> [CachedNode] {
         var denied = unreadable
-        let found = try await zk.readNodes(paths, scope: .background) {
-            [root, whenUnreadable] path in
-            guard path != root, whenUnreadable == .skip else { return false }
-            denied.insert(path)
-            return true
-        }
+        let found = try await zk.readNodes(paths, scope: .background) { skip($0, into: &denied) }
         setUnreadable(denied)
         return found
+    }
+
+    /// Records a node whose ACL denies the read, if it may be left out.
+    private func skip(_ path: Path, into denied: inout Set<Path>) -> Bool {
+        guard path != root, whenUnreadable == .skip else { return false }
+        denied.insert(path)
+        return true
     }
 
     private mutating func setUnreadable(_ paths: Set<Path>) {

@@ -24,7 +24,7 @@ extension Simulator {
 
     private func pauseAll(for length: Int64) {
         // A server grants itself one grace period at a time, or a starved one would never act.
-        if members.contains(where: { $0.server?.isInGrace == true }) { return }
+        if members.contains(where: { $0.server?.timer.isInGrace == true }) { return }
         // A step that is still running would make its member resume later than the others.
         let start = members.map(\.busyUntil).reduce(now, max)
         for member in members { pause(member.index, until: start + length + upTo(50_000)) }

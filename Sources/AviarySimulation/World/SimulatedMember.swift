@@ -143,8 +143,6 @@ final class LiveServer {
     var snapshotEndsAt: Int64 = 0
 
     var timer: CoreTimer
-    /// Whether the timer was late, and has not fired since.
-    var isInGrace = false
     /// The transactions whose cost is still to be paid, if steps take time.
     var unapplied: Deque<Proposal> = []
 

@@ -252,12 +252,12 @@ extension Simulator {
         {
         case .ignore: break
         case .awaitGrace(let end):
-            server.isInGrace = true
             scheduleTimer(end, server)
             if sabotage == .resumesSilently { return }
-            step(server) { core, now, effects in core.resumed(at: now, into: &effects) }
+            step(server) { core, now, effects in
+                core.step(.quorum(.resumed), at: now, into: &effects)
+            }
         case .fire:
-            server.isInGrace = false
             step(server) { core, now, effects in core.step(.deadlinePassed, at: now, into: &effects)
             }
         }

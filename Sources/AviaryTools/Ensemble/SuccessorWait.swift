@@ -1,5 +1,6 @@
 import AviaryDoctor
 import AviarySystem
+import AviaryText
 import AviaryWire
 import Zab
 
@@ -55,7 +56,7 @@ struct SuccessorWait {
         if applied >= committed || committed.beginsEpoch { return nil }
         let count =
             Int64(latest.counter) - Int64(applied.epoch == latest.epoch ? applied.counter : 0)
-        return "it is \(count) transaction\(count == 1 ? "" : "s") behind the leader "
+        return "it is \(Words.count(Int(count), "transaction")) behind the leader "
             + "(at \(applied), the leader at \(latest))"
     }
 }

@@ -135,14 +135,8 @@ extension Learner {
         {
             (end, nextBatch) = (batchEnd, now)
         }
-        applyCommitted(upTo: end, &durable, into: &effects)
-    }
-
-    /// A sync is answered when everything that was committed before it can be read, and before what
-    /// was committed after it is applied: a client is answered in the order of its requests.
-    private mutating func applyCommitted(
-        upTo end: Zxid, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
-    ) {
+        // A sync is answered when everything that was committed before it can be read, and before what
+        // was committed after it is applied: a client is answered in the order of its requests.
         while let first = late.first, first.after <= max(end, durable.applied) {
             apply(upTo: first.after, &durable, into: &effects)
             late.removeFirst()

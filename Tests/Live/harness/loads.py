@@ -3,10 +3,9 @@
 import concurrent.futures
 import contextlib
 import socket
-import struct
 import threading
 
-from harness import rawclient
+from harness import bulk, operations, rawclient
 
 VALUE = b"x" * 950_000
 # Together they exceed the send queue of a link between members.
@@ -26,15 +25,7 @@ def send_all(host, requests, in_flight=1):
     """Sends (code, record) pairs in a session of their own, and checks that each succeeds."""
     client = connect(host)
     with contextlib.closing(client.socket):
-        for first in range(0, len(requests), in_flight):
-            batch = requests[first:first + in_flight]
-            for request in batch:
-                client.send(*request)
-            for code, _ in batch:
-                reply = client.receive()
-                errors = reply.body.multi_errors() if code == rawclient.MULTI and not reply.error else [reply.error]
-                if any(errors):
-                    raise AssertionError(f"a write through member {host.number} failed with {set(errors)}")
+        bulk.complete(client, requests, window=in_flight)
         client.close_session()
 
 
@@ -91,4 +82,4 @@ class Bystanders:
         while not self.ending.wait(PING_SECONDS):
             for client in self.clients:
                 with contextlib.suppress(OSError):
-                    client.socket.send(struct.pack(">iii", 8, rawclient.PING_XID, rawclient.PING), socket.MSG_DONTWAIT)
+                    client.socket.send(operations.PING_FRAME, socket.MSG_DONTWAIT)
