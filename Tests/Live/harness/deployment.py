@@ -179,6 +179,10 @@ class DeploymentCase(unittest.TestCase):
         wait(lambda: all(host.mode() for host in hosts), f"that members {[host.number for host in hosts]} serve")
         return sorted(hosts, key=lambda host: host.mode() != "leader")
 
+    def write_to_all(self) -> set[str]:
+        """Creates a node through each member. A single write only needs a quorum, and may leave a member empty."""
+        return {name for host in self.hosts for name in host.write()}
+
     def new_leader(self, *hosts):
         return wait(lambda: next((host for host in hosts if host.mode() == "leader"), None), "a new leader")
 

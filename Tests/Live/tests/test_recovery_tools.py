@@ -245,7 +245,7 @@ class Advice(DeploymentCase, ToolCase):
 
     def recover_without_the_others(self):
         survivor, *others = self.deploy(*GROWING)
-        survivor.write()
+        self.write_to_all()
         for host in self.hosts:
             host.terminate()
         lost = ",".join(str(host.number) for host in others)
@@ -296,7 +296,7 @@ class Advice(DeploymentCase, ToolCase):
 
     def test_ensemble_status_says_why_a_member_stays_out(self):
         leader, _, apart = self.deploy(*GROWING)
-        leader.write()
+        self.write_to_all()
         apart.terminate()
         apart.configure([], "clientPort=2181")
         self.start(apart)

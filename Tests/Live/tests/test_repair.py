@@ -148,7 +148,7 @@ class Repair(DeploymentCase):
 
     def test_a_repair_ends_a_standalone_interlude(self):
         leader, strayed, _ = self.deploy()
-        written = leader.write()
+        written = self.write_to_all()
         strayed.kill()
         self.run_standalone(strayed, lambda host: None)
         (strayed.data / "version-2/currentEpoch").write_text("")
