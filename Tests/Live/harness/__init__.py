@@ -119,14 +119,16 @@ def free_port():
 
 def wait_until(condition, seconds=15.0, what='the condition'):
     """The first true value of `condition()`; raises TooLong after `seconds`."""
-    end = time.monotonic() + seconds
+    began = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
+        waited = time.monotonic() - began
+        if waited > seconds:
             raise TooLong(f'{what} did not come true within {seconds} s')
-        time.sleep(0.01)
+        # Backing off leaves the CPU to the servers, and delays the result by at most a twentieth.
+        time.sleep(min(max(0.01, waited / 20), 0.1))
 
 
 def command_line(template, configuration):
