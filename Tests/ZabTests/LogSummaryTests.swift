@@ -71,6 +71,21 @@ struct LogSummaryTests {
         #expect(!own.covers(other) && !other.covers(own))
     }
 
+    /// A member has lost its file `history`, and the leader's side has lost its lineage and begun another.
+    @Test func `a history id is compared with the lineage of a member that has lost its own`() {
+        var leader = LogSummary(
+            lineage: Self.lineage((7, 0, zxid(6, 2)), (8, 88, zxid(6, 2))), last: zxid(8, 2),
+            committed: zxid(8, 2))
+        let member = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 5))
+        leader.history = HistoryID(value: 11, epoch: 1)
+        #expect(leader.covers(member) && !member.conflicts(with: leader))
+        leader.history = HistoryID(value: 99, epoch: 1)
+        #expect(!leader.covers(member) && member.conflicts(with: leader))
+        // The member was down when the id was drawn.
+        leader.history = HistoryID(value: 99, epoch: 5)
+        #expect(leader.covers(member))
+    }
+
     /// The directory of a standalone server, or of Apache's, tells only where its log ends.
     @Test
     func `a log that is all that is known does not go with an ensemble that began without it`() {

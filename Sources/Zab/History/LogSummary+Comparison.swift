@@ -77,6 +77,15 @@ extension LogSummary {
         history.flatMap { last > .zero && last >= Zxid(epoch: $0.epoch) ? $0 : nil }
     }
 
+    /// Whether this log belongs to another history than `id`. An id is the nonce of the epoch that drew it, so the
+    /// lineage can tell if this server has lost its own id.
+    private func rulesOut(_ id: HistoryID?) -> Bool {
+        guard let id else { return false }
+        if let own = establishedHistory { return own.value != id.value }
+        let nonce = lineage.epochs.first { $0.number == id.epoch }?.nonce ?? 0
+        return nonce != 0 && nonce != id.value && min(last, committed) > Zxid(epoch: id.epoch)
+    }
+
     /// Whether both summaries have a history id, established or not, and the ids differ.
     func hasOtherID(than other: LogSummary) -> Bool {
         guard let history, let theirs = other.history else { return false }
@@ -126,11 +135,7 @@ extension LogSummary {
     /// Whether the server described by `other` may follow a leader with this log: they share a
     /// history, and this log has everything that the other server knows to be committed.
     package func covers(_ other: LogSummary) -> Bool {
-        if let own = establishedHistory, let theirs = other.establishedHistory,
-            own.value != theirs.value
-        {
-            return false
-        }
+        if rulesOut(other.establishedHistory) || other.rulesOut(establishedHistory) { return false }
         // A server without transactions loses none, whatever epochs it has been in.
         if other.last <= .zero { return true }
         let committed = other.lastCommitted ?? other.committed
