@@ -102,6 +102,8 @@ struct Connection: Sendable {
     var watched: [UInt32] = []
     /// Stale ids are dropped when `watched` reaches this size.
     var watchedLimit = 64
+    /// How far the next frame has been applied, if it is a long setWatches.
+    var setWatchesCursor: SetWatchesCursor?
     var membership = TenantTable.Membership()
     var statistics = ConnectionStatistics()
     /// Why this server is closing the connection, if it is.

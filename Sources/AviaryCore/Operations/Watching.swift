@@ -66,20 +66,38 @@ extension ServerCore {
         _ header: RequestHeader, _ source: consuming JuteReader, _ code: OpCode, on slot: UInt32,
         reply: inout ByteBuffer
     ) {
-        var reader = source
-        let request: SetWatchesRequest
+        let body = source
+        var cursor = connections[slot].setWatchesCursor.take() ?? SetWatchesCursor(code)
         do throws(WireError) {
-            request =
-                code == .setWatches
-                ? try SetWatchesRequest(from: &reader)
-                : try SetWatchesRequest(withPersistentFrom: &reader)
+            while !cursor.isAtEnd { rearm(try cursor.nextSlice(of: body), on: slot, reply: &reply) }
         } catch {
             writeReply(
                 header.xid, tree.lastProcessedZxid, error: .marshallingError, to: &reply, slot)
             return
         }
-        rearm(request, on: slot, reply: &reply)
         writeReply(header.xid, tree.lastProcessedZxid, to: &reply, slot)
+    }
+
+    /// Applies the next slice of a long setWatches, unless it is the last one or is malformed.
+    ///
+    /// - Returns: true if the frame must stay with the driver until the connection's next turn.
+    mutating func applySliceOfSetWatches(
+        _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer
+    ) -> Bool {
+        let begun = connections[slot].setWatchesCursor.take()
+        var reader = JuteReader(frame)
+        guard admission == .admit, connections[slot].phase == .established,
+            connections[slot].waiting.isEmpty, let header = try? RequestHeader(from: &reader),
+            let code = OpCode(rawValue: header.type), code.setsWatches
+        else { return false }
+        var cursor = begun ?? SetWatchesCursor(code)
+        defer { connections[slot].setWatchesCursor = cursor }
+        guard !cursor.isAtLastSlice(of: reader.remaining),
+            let slice = try? cursor.nextSlice(of: reader)
+        else { return false }
+        rearm(slice, on: slot, reply: &reply)
+        connections[slot].input = .pending
+        return true
     }
 
     private mutating func rearm(

@@ -60,6 +60,11 @@ extension ServerCore {
                 let admission = admission(
                     of: frame, isLast: range.upperBound == bytes.byteCount, on: slot, reply: &reply)
                 if admission == .wait { break }
+                if range.count > SetWatchesCursor.sliceBytes,
+                    applySliceOfSetWatches(frame, admission, on: slot, reply: &reply)
+                {
+                    break
+                }
                 statistics.packetsReceived += 1
                 connections[slot].statistics.received += 1
                 let payers = tenants.isEmpty ? [] : tenants.payers(of: frame, on: connections[slot])
