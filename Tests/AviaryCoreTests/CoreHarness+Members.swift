@@ -15,7 +15,8 @@ extension CoreHarness {
     ) -> CoreHarness {
         var quorum = QuorumSettings(
             server: ServerID(id),
-            ensemble: EnsembleConfiguration(voters: (1...3).map { ServerID($0) }))
+            ensemble: EnsembleConfiguration(
+                voters: (1...3).map { ServerID($0) }, observers: id > 3 ? [ServerID(id)] : []))
         quorum.tickTime = 2000
         quorum.endOfEpoch = endOfEpoch
         return CoreHarness(
@@ -41,13 +42,31 @@ extension CoreHarness {
     static func follower(_ change: (inout ServerSettings) -> Void = { _ in }) -> CoreHarness {
         let harness = member(1, change)
         harness.elect(3, with: 3)
-        harness.step(.quorum(.leaderConnected(leaderLink)))
+        harness.joinLeader()
+        return harness
+    }
+
+    /// Server 4, which observes server 3, an Apache server, in epoch 1.
+    static func observer() -> CoreHarness {
+        let harness = member(4)
+        for (voter, state) in [(1, .following), (3, .leading)] as [(Int64, Notification.State)] {
+            let vote = Notification(
+                state: state, leader: ServerID(3), zxid: .zero, electionEpoch: 1, peerEpoch: 1,
+                configuration: nil)
+            harness.step(.quorum(.vote(vote, from: ServerID(voter))))
+        }
+        harness.advance(milliseconds: 200)
+        harness.joinLeader()
+        return harness
+    }
+
+    private func joinLeader() {
+        step(.quorum(.leaderConnected(Self.leaderLink)))
         for message in [
             .leaderInfo(zxid(1, 0), protocolVersion: LearnerInfo.currentProtocol), .diff(.zero),
             .newLeader(zxid(1, 0), configuration: nil), .upToDate,
-        ] as [LeaderMessage] { harness.fromLeader(message) }
-        harness.peers.removeAll()
-        return harness
+        ] as [LeaderMessage] { fromLeader(message) }
+        peers.removeAll()
     }
 
     func elect(_ leader: Int64, with voter: Int64, round: Int64 = 1, epoch: Int64 = 0) {

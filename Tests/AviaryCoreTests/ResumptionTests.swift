@@ -27,6 +27,36 @@ struct ResumptionTests {
         #expect(client.replies().map(\.error) == [-110])
     }
 
+    @Test(arguments: [false, true])
+    func `an observer of an Apache leader resumes a session only after a sync`(isClosed: Bool)
+        throws
+    {
+        let harness = CoreHarness.observer()
+        try #require(harness.core.role == .observing(ServerID(3)))
+        func inform(_ txn: Txn, _ code: OpCode, cxid: Int32, _ zxid: Zxid) {
+            let entry = harness.entry(txn, code, session: session, cxid: cxid, zxid: zxid)
+            harness.fromLeader(.inform(zxid, entry))
+        }
+        inform(.createSession(timeoutMilliseconds: 10_000), .createSession, cxid: 0, zxid(1, 1))
+        let client = try #require(harness.connect())
+        client.shake(session: session, password: session.password)
+        harness.fromLeader(.revalidated(session, isValid: true))
+        client.send(.create) { $0.writeCreate("/taken") }
+        #expect(client.connectResponse() == nil)
+        guard case .request(let request) = harness.saidToLeader().last else {
+            Issue.record("the observer has forwarded no request")
+            return
+        }
+        #expect(request.type == OpCode.sync.rawValue)
+        inform(.error(-101), .error, cxid: 1, zxid(1, 2))
+        if isClosed { inform(.closeSession(ephemerals: []), .closeSession, cxid: 0, zxid(1, 3)) }
+        harness.fromLeader(.sync)
+        #expect(client.connectResponse()?.session == (isClosed ? SessionID.none : session))
+        if isClosed { return }
+        inform(.error(-110), .error, cxid: 1, zxid(1, 3))
+        #expect(client.replies().map(\.error) == [-110])
+    }
+
     @Test func `a leader confirms a session only after committing its earlier writes`() throws {
         let harness = CoreHarness.leader()
         let client = try #require(harness.connect())

@@ -74,6 +74,11 @@ extension ServerCore {
             switch forwarded.syncs.popFirst() {
             case .client(let sync):
                 if case .sync(let path, _) = sync.work { completeSync(of: path, for: sync.caller) }
+                if case .revalidation(let session, _, _) = sync.work,
+                    let id = sync.caller.connection
+                {
+                    revalidated(session, tree.sessions[session] != nil, for: id)
+                }
                 releaseHeld()
             case .observer(let link): drive(.answer(.sync, link))
             case nil: break
@@ -82,6 +87,7 @@ extension ServerCore {
             let asker = forwarded.takeRevalidation(of: session)
             if isValid { forwarded.owners[session] = asker }
             switch asker {
+            case .client(let id) where isValid && observesApache: confirmAfterSync(session, for: id)
             case .client(let id) where isValid: confirmSession(session, for: id)
             case .client(let id): revalidated(session, false, for: id)
             case .observer(let link) where isValid:
@@ -92,6 +98,27 @@ extension ServerCore {
             }
         default: break
         }
+    }
+
+    private var observesApache: Bool {
+        if case .observing = peer.role { !peer.followsAviary } else { false }
+    }
+
+    /// See `confirmSession`. An Apache leader answers a revalidation at once, and an observer sees
+    /// no proposals to wait for. The leader answers a sync only after committing them.
+    private mutating func confirmAfterSync(_ session: SessionID, for id: ConnectionID) {
+        let waiting = InFlight(
+            zxid: .zero, work: .revalidation(of: session, isValid: true, over: nil),
+            caller: InFlight.Caller(
+                request: .createSession, xid: 0, connection: id,
+                arrivedAt: now.monotonicMilliseconds))
+        forwarded.syncs.append(.client(waiting))
+        var body = ByteBuffer()
+        body.writeJute(Path.root.bytes)
+        let request = ForwardedRequest(
+            session: session, cxid: 0, type: OpCode.sync.rawValue, body: body.readableBytesSpan,
+            identities: nil)
+        drive(.forward(.request(request)))
     }
 
     /// Relays an observer's message to the leader, which treats the observer's clients as ours.
