@@ -67,7 +67,6 @@ extension ServerCore {
                 }
                 statistics.packetsReceived += 1
                 connections[slot].statistics.received += 1
-                let payers = tenants.isEmpty ? [] : tenants.payers(of: frame, on: connections[slot])
                 let replyStart = reply.writerIndex
                 switch connections[slot].phase {
                 case .established: try request(frame, admission, on: slot, reply: &reply)
@@ -77,7 +76,7 @@ extension ServerCore {
                 let moved = range.count + reply.writerIndex - replyStart
                 turnWork += Self.workPerFrame + moved / Self.bytesPerWork
                 if !tenants.isEmpty {
-                    tenants.charge(moved, to: payers, on: &connections[slot], at: now)
+                    tenants.charge(requestBytes: moved, on: &connections[slot], at: now)
                 }
                 offset = range.upperBound
             }

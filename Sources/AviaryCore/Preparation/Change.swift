@@ -41,7 +41,8 @@ extension WritePreparer {
             nameLength: path.byteCount - parentLength - 1, dataLength: node.dataLength,
             owner: node.stat.owner)
         noteMemory(-bytes, by: zxid, in: tree)
-        noteQuota(at: path, nodes: -1, bytes: -node.dataLength, by: zxid, in: tree)
+        let quota = quotaRoot(of: path, in: tree)
+        noteQuota(of: quota, nodes: -1, bytes: -node.dataLength, by: zxid, in: tree)
     }
 
     mutating func prepareSetData(
@@ -56,9 +57,11 @@ extension WritePreparer {
         }
         try checkAccess(to: before, .write, for: asker, in: tree)
         let length = request.data?.byteCount ?? 0
+        var quota: Path?
         if length != before.dataLength {
+            quota = quotaRoot(of: request.path, in: tree)
             try checkQuota(
-                at: request.path, nodes: 0, bytes: length - before.dataLength, for: asker, in: tree)
+                of: quota, nodes: 0, bytes: length - before.dataLength, for: asker, in: tree)
         }
         try checkVersion(request.version, against: before.stat.version)
         var node = before
@@ -69,7 +72,7 @@ extension WritePreparer {
         if length != before.dataLength {
             let bytes = length - before.dataLength
             try claimMemory(bytes, at: request.path, for: node, by: asker, in: tree)
-            noteQuota(at: request.path, nodes: 0, bytes: bytes, by: asker.zxid, in: tree)
+            noteQuota(of: quota, nodes: 0, bytes: bytes, by: asker.zxid, in: tree)
         }
         node.content = NodeDigest.content(path: path, data: request.data)
         let digestBefore = outstanding.set(

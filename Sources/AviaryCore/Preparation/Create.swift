@@ -56,7 +56,8 @@ extension WritePreparer {
         let parentOwner = before.stat.owner.session(extendedTypes: settings.extendedTypes)
         if parentOwner != nil { throw .noChildrenForEphemerals }
         let dataLength = record.data?.byteCount ?? 0
-        try checkQuota(at: path, nodes: 1, bytes: dataLength, for: asker, in: tree)
+        let quota = quotaRoot(of: path, in: tree)
+        try checkQuota(of: quota, nodes: 1, bytes: dataLength, for: asker, in: tree)
         let stat = StatPersisted(
             createdBy: asker.zxid, at: asker.time,
             owner: record.owner(code, session: asker.session))
@@ -69,7 +70,7 @@ extension WritePreparer {
             owner: stat.owner)
         try claimMemory(
             bytes + tree.acls.growth(by: record.acl), at: path, for: node, by: asker, in: tree)
-        noteQuota(at: path, nodes: 1, bytes: dataLength, by: asker.zxid, in: tree)
+        noteQuota(of: quota, nodes: 1, bytes: dataLength, by: asker.zxid, in: tree)
 
         let parentPath = path.extracting(first: place.pathLength)
         var parent = before

@@ -17,19 +17,21 @@ package struct QuotaExcess: Hashable, Sendable {
 }
 
 extension WritePreparer {
+    /// The node whose quota covers a path; nil if there is none.
+    @inline(__always)
+    func quotaRoot(of path: RawSpan, in tree: borrowing DataTree) -> Path? {
+        tree.quotas.isEmpty ? nil : tree.quotas.root(of: Path([UInt8](copying: path)))
+    }
+
     /// Rejects a write that would exceed a hard limit, if quotas are enforced. Any exceeded limit
     /// is reported to the operator.
     ///
     /// Source: ZooKeeperServer.checkQuota, 3.9.5. Deviation: outstanding writes count too, so
     /// neither a multi nor pipelining gets past a limit.
     mutating func checkQuota(
-        at path: RawSpan, nodes: Int, bytes: Int, for asker: Asker,
-        in tree: borrowing DataTree
+        of root: Path?, nodes: Int, bytes: Int, for asker: Asker, in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
-        if tree.quotas.isEmpty { return }
-        guard let root = tree.quotas.root(of: Path([UInt8](copying: path))),
-            let limitsID = tree.find(QuotaTable.limitsPath(of: root))
-        else { return }
+        guard let root, let limitsID = tree.find(QuotaTable.limitsPath(of: root)) else { return }
         guard let text = tree.data(of: limitsID), let limits = QuotaText(text) else {
             if settings.enforceQuota { throw .marshallingError }
             return
@@ -48,10 +50,9 @@ extension WritePreparer {
 
     /// Counts an accepted operation until it is applied.
     mutating func noteQuota(
-        at path: RawSpan, nodes: Int, bytes: Int, by zxid: Zxid, in tree: borrowing DataTree
+        of root: Path?, nodes: Int, bytes: Int, by zxid: Zxid, in tree: borrowing DataTree
     ) {
-        guard !tree.quotas.isEmpty, let root = tree.quotas.root(of: Path([UInt8](copying: path)))
-        else { return }
+        guard let root else { return }
         growth.forget(upTo: tree.lastProcessedZxid)
         growth.add(OutstandingGrowth.QuotaGrowth(nodes: nodes, bytes: bytes), below: root, by: zxid)
     }

@@ -63,7 +63,8 @@ extension TenantTable {
     ) -> Bool {
         let time = now.monotonicMilliseconds
         var resumeAt = time
-        for id in payers(of: frame, on: connection) {
+        connection.membership.payers = payers(of: frame, on: connection)
+        for id in connection.membership.payers {
             let readyAt = max(self[id].requests.readyAt, self[id].bytes.readyAt)
             if readyAt > time { self[id].usage.delayedRequests += 1 }
             resumeAt = max(resumeAt, readyAt)
@@ -78,9 +79,8 @@ extension TenantTable {
     }
 
     /// Charges a request that was just processed. If it is a write, its reply is charged later.
-    mutating func charge(
-        _ bytes: Int, to payers: [Tenant.ID], on connection: inout Connection, at now: Now
-    ) {
+    mutating func charge(requestBytes bytes: Int, on connection: inout Connection, at now: Now) {
+        let payers = connection.membership.payers
         charge(bytes, to: payers, at: now)
         let writes = connection.waiting.count - connection.parkedCount
         if writes > connection.membership.writePayers.count {
