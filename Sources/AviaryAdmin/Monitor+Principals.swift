@@ -16,9 +16,9 @@ extension Monitor {
 
     func branch(
         at path: Path, for principal: AdminPrincipal
-    ) throws(ZooKeeperError) -> ServerCore.Branch {
+    ) throws(ZooKeeperError) -> TreeBranch {
         try read { core in
-            Result<ServerCore.Branch, ZooKeeperError> { () throws(ZooKeeperError) in
+            Result<TreeBranch, ZooKeeperError> { () throws(ZooKeeperError) in
                 try core.branch(at: path, for: principal.identities)
             }
         }.get()

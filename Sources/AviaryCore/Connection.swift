@@ -212,6 +212,17 @@ struct ConnectionTable: Sendable {
 
     func count(from host: ByteString) -> Int { countsByHost[host] ?? 0 }
 
+    /// The reason to refuse another connection from this address; nil if it is allowed.
+    func refusal(of remote: RemoteAddress, _ settings: ServerSettings) -> ConnectionEnd? {
+        let limit = settings.maxClientCnxns
+        if limit > 0 && count(from: remote.host) >= limit {
+            return .tooManyOfAddress(limit: limit)
+        }
+        let limitOfAll = settings.maxCnxns
+        return limitOfAll > 0 && count >= limitOfAll
+            ? .tooMany(limit: limitOfAll) : nil
+    }
+
     mutating func add(remote: RemoteAddress, at now: Now) -> ConnectionID {
         count += 1
         countsByHost[remote.host, default: 0] += 1

@@ -235,7 +235,7 @@ package struct ServerCore: ~Copyable, Sendable {
     ) -> ConnectionID? {
         enter(&output, at: now)
         defer { leave(&output) }
-        if let end = refusal(of: remote) {
+        if let end = connections.refusal(of: remote, settings) {
             statistics.connectionsRejected += 1
             effects.notices.append(
                 .connectionEnded(EndedConnection(remote: remote, session: .none, end: end)))
@@ -245,17 +245,6 @@ package struct ServerCore: ~Copyable, Sendable {
         let due = now.monotonicMilliseconds + settings.sessionlessTimeoutMilliseconds
         sessionless.append((due: due, id: id))
         return id
-    }
-
-    /// The reason to refuse another connection from this address; nil if it is allowed.
-    private func refusal(of remote: RemoteAddress) -> ConnectionEnd? {
-        let limit = settings.maxClientCnxns
-        if limit > 0 && connections.count(from: remote.host) >= limit {
-            return .tooManyOfAddress(limit: limit)
-        }
-        let limitOfAll = settings.maxCnxns
-        return limitOfAll > 0 && connections.count >= limitOfAll
-            ? .tooMany(limit: limitOfAll) : nil
     }
 
     /// Removes a closed connection. Its session lives on until it times out.

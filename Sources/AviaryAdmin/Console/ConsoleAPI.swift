@@ -195,7 +195,7 @@ struct ConsoleAPI: Sendable {
 
     /// The server's lock is held only to take a snapshot, in O(1).
     private func walk(
-        _ request: AdminRequest, _ body: @escaping @Sendable (ServerCore.Branch) -> AdminResponse
+        _ request: AdminRequest, _ body: @escaping @Sendable (TreeBranch) -> AdminResponse
     ) -> AdminResponse {
         longRequest {
             do throws(ZooKeeperError) {

@@ -8,7 +8,7 @@ import NIOHTTP1
 struct TreeExport {
     private static let maximumBytes = 16 << 20
 
-    private let branch: ServerCore.Branch
+    private let branch: TreeBranch
     /// The export's first line, which is serialized last, once the counts are known.
     private var first: ExportLine?
     private var rest: [UInt8] = []
@@ -16,7 +16,7 @@ struct TreeExport {
     private var maskedACLs = 0
 
     /// Builds the export. This is slow, but holds no lock.
-    static func response(of branch: ServerCore.Branch) -> AdminResponse {
+    static func response(of branch: TreeBranch) -> AdminResponse {
         var export = TreeExport(branch: branch)
         let unreadable = branch.walk { export.add($1, at: $0) }
         if export.rest.count > maximumBytes {
@@ -43,7 +43,7 @@ struct TreeExport {
             body: String(decoding: head + export.rest, as: UTF8.self))
     }
 
-    private mutating func add(_ node: TreeSnapshot.Node, at path: Path) -> ServerCore.Branch.Step {
+    private mutating func add(_ node: TreeSnapshot.Node, at path: Path) -> TreeBranch.Step {
         // The servers' own nodes cannot be imported.
         if branch.path == .root, path == "/zookeeper" { return .skipChildren }
         if node.clientStat.ephemeralOwner != 0 {

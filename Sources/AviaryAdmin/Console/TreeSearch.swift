@@ -21,7 +21,7 @@ struct TreeSearch: Sendable {
     }
 
     /// Runs the search. This is slow, but holds no lock.
-    func response(in branch: ServerCore.Branch) -> AdminResponse {
+    func response(in branch: TreeBranch) -> AdminResponse {
         let deadline = Clock.now.monotonicMilliseconds + Self.maximumMilliseconds
         var matches: [(path: Path, excerpt: String?)] = []
         var searched = 0

@@ -104,17 +104,12 @@ extension ServerCore {
     /// There is nothing to guess about a certificate or a ticket, so it is not throttled.
     package mutating func countRefusedCredential() { statistics.authFailures += 1 }
 
-    /// Checks a digest against the known digests: the superuser's and any in the ACL of `/`. Nil
-    /// for any other user.
-    package func isCorrect(digest identity: Identity) -> Bool? {
-        let superuser = authentication.digest?.superDigest.map {
-            [Identity(scheme: "digest", id: $0)]
-        }
-        let known = (superuser ?? []) + tree.acl(of: .root).map(\.identity)
-        if known.contains(identity) { return true }
-        let user = identity.digestUser
-        return known.contains { $0.digestUser == user } ? false : nil
+    var knownDigests: KnownDigests {
+        KnownDigests(superDigest: authentication.digest?.superDigest, rootACL: tree.acl(of: .root))
     }
+
+    /// See `KnownDigests.isCorrect`.
+    package func isCorrect(digest identity: Identity) -> Bool? { knownDigests.isCorrect(identity) }
 }
 
 extension Identity {

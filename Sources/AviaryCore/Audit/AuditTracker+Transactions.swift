@@ -1,6 +1,39 @@
 import AviaryWire
+import NIOCore
+import Zab
 
 extension AuditTracker {
+    /// To be called for exactly the requests of this server's clients that become transactions.
+    mutating func note(
+        _ xid: Int32, _ code: OpCode, _ body: JuteReader, on connection: borrowing Connection,
+        _ known: KnownDigests
+    ) {
+        let (author, change) = Self.describe(code, body, by: connection.identities, known)
+        requests.append(
+            Request(session: connection.session, xid: xid, author: author, change: change))
+    }
+
+    /// Appends the audit tag to a transaction that is about to be proposed.
+    func tag(
+        _ entry: inout ByteBuffer, of body: borrowing WriteBody, from origin: Origin,
+        _ known: KnownDigests, applied: Zxid
+    ) {
+        let (author, _) = Self.describe(body.code, body.reader, by: origin.identities, known)
+        tag(author, from: origin.link, applied: applied)?.write(to: &entry)
+    }
+
+    private static func describe(
+        _ code: OpCode, _ body: JuteReader, by identities: [Identity], _ known: KnownDigests
+    ) -> (AuditAuthor, AuditedChange?) {
+        var author = AuditAuthor(
+            identities: known.redacted(identities),
+            host: identities.first { $0.scheme == "ip" }?.id ?? "unknown")
+        var reader = body
+        // A malformed request changes nothing, and has no line.
+        let change = try? AuditedChange.requested(code, &reader, flags: &author.createFlags)
+        return (author, change)
+    }
+
     /// Makes the audit lines of a transaction that is about to be applied to `tree`.
     ///
     /// - Returns: false if nobody asked this server to account for the transaction.

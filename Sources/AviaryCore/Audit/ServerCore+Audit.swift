@@ -1,5 +1,4 @@
 package import AviaryWire
-import NIOCore
 import Zab
 
 /// The audit log: one line for each change, on the server whose client requested it.
@@ -12,42 +11,9 @@ extension ServerCore {
         audits.written = max(audits.written, zxid)
     }
 
-    /// Identities without password hashes. Any password yields a digest identity, so a known user
-    /// with a wrong password is marked `unverified`.
+    /// See `KnownDigests.redacted`.
     package func auditIdentities(_ identities: [Identity]) -> [Identity] {
-        identities.map { identity in
-            guard let user = identity.digestUser else { return identity }
-            let isImpostor = isCorrect(digest: identity).map(!) ?? (user == "super")
-            return Identity(scheme: isImpostor ? "unverified" : identity.scheme, id: user)
-        }
-    }
-
-    /// To be called for exactly the requests of this server's clients that become transactions.
-    mutating func noteForAudit(
-        _ xid: Int32, _ code: OpCode, _ body: JuteReader, on slot: UInt32
-    ) {
-        let (author, change) = describe(code, body, by: connections[slot].identities)
-        audits.requests.append(
-            AuditTracker.Request(
-                session: connections[slot].session, xid: xid, author: author, change: change))
-    }
-
-    private func describe(
-        _ code: OpCode, _ body: JuteReader, by identities: [Identity]
-    ) -> (AuditAuthor, AuditedChange?) {
-        var author = AuditAuthor(
-            identities: auditIdentities(identities),
-            host: identities.first { $0.scheme == "ip" }?.id ?? "unknown")
-        var reader = body
-        // A malformed request changes nothing, and has no line.
-        let change = try? AuditedChange.requested(code, &reader, flags: &author.createFlags)
-        return (author, change)
-    }
-
-    /// Appends the audit tag to a transaction that is about to be proposed.
-    func tag(_ entry: inout ByteBuffer, of body: borrowing WriteBody, from origin: Origin) {
-        let (author, _) = describe(body.code, body.reader, by: origin.identities)
-        audits.tag(author, from: origin.link, applied: tree.lastProcessedZxid)?.write(to: &entry)
+        knownDigests.redacted(identities)
     }
 
     /// To be called before the transaction is applied.

@@ -127,36 +127,8 @@ extension ServerCore {
         return limit > 0 && now.monotonicMilliseconds - since > limit
     }
 
-    /// About how large the reply to a request would be now. This only decides when requests wait;
-    /// nobody is charged for it.
     func expectedBytes(_ frame: RawSpan, on slot: UInt32) -> Int {
-        var reader = JuteReader(frame)
-        guard connections[slot].phase == .established,
-            let header = try? RequestHeader(from: &reader), let code = OpCode(rawValue: header.type)
-        else { return 0 }
-        if code == .multiRead {
-            let operations = (try? MultiRequest(from: &reader))?.operations ?? []
-            return operations.reduce(0) { $0 + expectedBytes($1.opCode, at: $1.path.bytes.raw) }
-        }
-        if code == .getEphemerals {
-            return (tree.ephemerals[connections[slot].session]?.count ?? 0) * Self.smallReplyBytes
-        }
-        guard code == .getData || code == .getChildren || code == .getChildren2,
-            let path = try? reader.readRange()
-        else { return Self.smallReplyBytes }
-        return expectedBytes(code, at: reader.span(path))
+        guard connections[slot].phase == .established else { return 0 }
+        return tree.expectedReplyBytes(frame, of: connections[slot].session)
     }
-
-    private func expectedBytes(_ code: OpCode, at path: RawSpan) -> Int {
-        guard let id = tree.find(path) else { return Self.smallReplyBytes }
-        let (length, count, first) = tree.nodes.read(id) {
-            ($0.dataLength, Int($0.numChildren), $0.firstChild)
-        }
-        if code == .getData { return Self.smallReplyBytes + length }
-        let nameBytes = first == .none ? 0 : 4 + tree.nodes.read(first) { $0.nameLength }
-        return Self.smallReplyBytes + count * nameBytes
-    }
-
-    /// The size allowed for a reply header and a Stat.
-    private static let smallReplyBytes = 128
 }

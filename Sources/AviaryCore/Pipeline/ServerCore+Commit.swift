@@ -34,7 +34,7 @@ extension ServerCore {
     {
         var reader = JuteReader(bytes)
         let header = try TxnHeader(from: &reader)
-        var record = Record(reader, create2s)
+        var record = CommittedRecord(reader, create2s)
         let isObserved = observedChanges?.take() ?? false
         events.areWanted = !watches.isEmpty || isObserved
         var result = OperationResult.done

@@ -237,7 +237,7 @@ extension ServerCore {
                 sessions.inherit(id, timeoutMilliseconds: timeout, overlap: overlap, at: now)
             }
             reaper = ContainerReaper(settings: settings, at: now)
-            noteSequenceNumbers()
+            effects.notices += tree.sequenceWarnings
         case .following, .observing: break
         }
         if let leaderID {

@@ -5,58 +5,9 @@ import Zab
 
 /// Answers committed requests.
 extension ServerCore {
-    /// The parts of a transaction that a reply needs besides its result.
-    struct Record: ~Escapable {
-        /// A reader positioned after the transaction header.
-        let reader: JuteReader
-        /// Set for a multi.
-        var multi: (parts: TxnParts, results: [OperationResult])?
-        /// The indices of the operations that were requested as create2.
-        var create2s: Set<Int>?
-
-        @_lifetime(copy reader)
-        init(_ reader: JuteReader, _ create2s: Set<Int>?) {
-            self.reader = reader
-            self.create2s = create2s
-        }
-
-        /// The path, which is the first field of most records.
-        var path: RawSpan {
-            @_lifetime(copy self) get { Self.path(at: reader) }
-        }
-
-        /// The data of a setData or reconfig.
-        var data: RawSpan {
-            @_lifetime(copy self) get {
-                var reader = reader
-                guard let record = try? SetDataRecord(from: &reader), let data = record.data else {
-                    return self.reader.span(0..<0)
-                }
-                return data
-            }
-        }
-
-        /// The opcode that the client used for an operation of a multi.
-        func code(_ index: Int, of part: TxnParts.Part) -> OpCode {
-            part.type == .create && create2s?.contains(index) == true ? .create2 : part.type
-        }
-
-        @_lifetime(copy self)
-        func path(of part: TxnParts.Part) -> RawSpan {
-            Self.path(at: JuteReader(reader.span(part.record)))
-        }
-
-        @_lifetime(copy source)
-        private static func path(at source: JuteReader) -> RawSpan {
-            var reader = source
-            guard let range = try? reader.readRange() else { return source.span(0..<0) }
-            return source.span(range)
-        }
-    }
-
     mutating func answer(
         _ caller: InFlight.Caller, _ header: TxnHeader, _ result: OperationResult,
-        of record: borrowing Record
+        of record: borrowing CommittedRecord
     ) {
         if header.type == .createSession { return complete(caller) { _, _, _ in } }
         if header.type == .error, case .failed(let code) = result,
@@ -118,7 +69,7 @@ extension ServerCore {
 
     private mutating func writeResult(
         _ caller: InFlight.Caller, _ zxid: Zxid, _ result: OperationResult,
-        of record: borrowing Record,
+        of record: borrowing CommittedRecord,
         to reply: inout ByteBuffer, _ slot: UInt32
     ) {
         switch result {
@@ -158,58 +109,23 @@ extension ServerCore {
     }
 
     private mutating func writeResults(
-        _ caller: InFlight.Caller, _ zxid: Zxid, of record: borrowing Record,
+        _ caller: InFlight.Caller, _ zxid: Zxid, of record: borrowing CommittedRecord,
         to reply: inout ByteBuffer, _ slot: UInt32
     ) {
         guard let multi = record.multi else { return }
         let (parts, results) = (multi.parts.list, multi.results)
         var byteCount = MultiHeader.byteCount
         for index in parts.indices {
-            byteCount += Self.byteCount(of: results[index], parts[index], index, record)
+            byteCount += record.byteCount(of: results[index], parts[index], index)
         }
         writeReply(
             caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
             byteCount: byteCount
         ) { fields in
             for index in parts.indices {
-                Self.write(results[index], parts[index], index, record, to: &fields)
+                record.write(results[index], parts[index], index, to: &fields)
             }
             MultiHeader.end.write(to: &fields)
-        }
-    }
-
-    private static func byteCount(
-        of result: OperationResult, _ part: TxnParts.Part, _ index: Int,
-        _ record: borrowing Record
-    ) -> Int {
-        switch result {
-        case .failed: MultiHeader.byteCount + 4
-        case .created:
-            MultiHeader.byteCount + JuteFields.byteCount(of: record.path(of: part))
-                + (record.code(index, of: part) == .create ? 0 : Stat.byteCount)
-        case .changed: MultiHeader.byteCount + Stat.byteCount
-        case .done: MultiHeader.byteCount
-        }
-    }
-
-    private static func write(
-        _ result: OperationResult, _ part: TxnParts.Part, _ index: Int,
-        _ record: borrowing Record, to fields: inout JuteFields
-    ) {
-        switch result {
-        case .failed(let error):
-            MultiHeader(type: -1, done: false, error: error).write(to: &fields)
-            fields.write(error)
-        case .created(let stat):
-            let form: OpCode = record.code(index, of: part) == .create ? .create : .create2
-            MultiHeader(type: form.rawValue, done: false, error: 0).write(to: &fields)
-            fields.write(record.path(of: part))
-            if form == .create2 { stat.write(to: &fields) }
-        case .changed(let stat):
-            MultiHeader(type: part.type.rawValue, done: false, error: 0).write(to: &fields)
-            stat.write(to: &fields)
-        case .done:
-            MultiHeader(type: part.type.rawValue, done: false, error: 0).write(to: &fields)
         }
     }
 }

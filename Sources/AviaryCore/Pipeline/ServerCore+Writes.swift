@@ -67,18 +67,7 @@ extension ServerCore {
         _ xid: Int32, _ code: OpCode, _ body: JuteReader, on slot: UInt32
     ) {
         throttle.wait(.inFlight(cost: body.remaining), on: &connections[slot])
-        if settings.audits { noteForAudit(xid, code, body, on: slot) }
-    }
-
-    /// The sender of a request.
-    struct Origin {
-        let session: SessionID
-        let identities: [Identity]
-        let xid: Int32
-        /// The sender's connection; nil if a learner forwarded the request.
-        let connection: ConnectionID?
-        /// The link to the forwarding learner, if any.
-        var link: LinkID?
+        if settings.audits { audits.note(xid, code, body, on: connections[slot], knownDigests) }
     }
 
     mutating func submit(_ body: borrowing WriteBody, for origin: Origin) {
@@ -99,13 +88,17 @@ extension ServerCore {
                 if !preparer.prepareMulti(body, for: asker, in: tree, into: &entry) { change = nil }
             } else if code == .reconfig {
                 let request = try decode(ReconfigRequest.self, from: &reader)
-                try prepareReconfiguration(request, for: asker, into: &entry)
+                try preparer.prepareReconfiguration(
+                    request, for: asker, isMember: isMember, peer, in: tree, into: &entry)
             } else {
                 try preparer.prepare(code, &reader, for: asker, in: tree, into: &entry)
             }
             if let change { tenants.noteProposed(change, at: asker.zxid) }
             var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
-            if settings.audits, isMember { tag(&bytes, of: body, from: origin) }
+            if settings.audits, isMember {
+                audits.tag(
+                    &bytes, of: body, from: origin, knownDigests, applied: tree.lastProcessedZxid)
+            }
             entries.keep(bytes)
             propose(bytes, as: code, body.create2s, xid: origin.xid, for: origin.connection)
         } catch {

@@ -25,8 +25,13 @@ extension ServerCore {
         let upgrades = settings.localSessionsUpgrading
         switch LocalWrite(code, reader, isReadOnly: isReadOnly, mayUpgrade: upgrades) {
         case .close:
-            let frame = reader.span(0..<reader.position + reader.remaining)
-            closeLocalSession(header, frame, on: slot, reply: &reply)
+            // The session ends in request order, after the replies to earlier requests.
+            connections[slot].phase = .ending
+            if connections[slot].waiting.isEmpty {
+                localSessionClosed(header.xid, on: slot, reply: &reply)
+            } else {
+                park(reader.span(0..<reader.position + reader.remaining), code, on: slot)
+            }
             return false
         case .refuse(let error):
             refuse(header.xid, error, on: slot, reply: &reply)
@@ -37,18 +42,6 @@ extension ServerCore {
             submitSession(id, timeoutMilliseconds: connections[slot].timeoutMilliseconds, for: nil)
             return true
         case .propose: return true
-        }
-    }
-
-    /// Closes the session in request order, after the replies to earlier requests.
-    private mutating func closeLocalSession(
-        _ header: RequestHeader, _ frame: RawSpan, on slot: UInt32, reply: inout ByteBuffer
-    ) {
-        connections[slot].phase = .ending
-        if connections[slot].waiting.isEmpty {
-            localSessionClosed(header.xid, on: slot, reply: &reply)
-        } else {
-            park(frame, .closeSession, on: slot)
         }
     }
 

@@ -55,10 +55,49 @@ extension TenantTable {
 
     // MARK: Rates
 
+    enum Pace: Equatable {
+        case proceed
+        /// The request's delay begins.
+        ///
+        /// Kazoo drops a connection whose ping goes unanswered, however many other replies it gets.
+        /// That ping may not even have been read, so the reply is sent unasked; clients do not match
+        /// ping replies with requests.
+        case delay(answersPing: Bool)
+        case stillDelayed
+    }
+
+    /// Caps a delay at this fraction of the session timeout, because the client's pings queue
+    /// behind the delayed request and cannot renew the session.
+    private static let longestDelaysPerTimeout: Int32 = 8
+
+    /// Charges a connection's next request once, and decides whether it has to wait.
+    mutating func pace(
+        _ frame: RawSpan, on connection: inout Connection, _ access: AccessControl, at now: Now
+    ) -> Pace {
+        if connection.phase == .new { return .proceed }
+        join(&connection, access)
+        if connection.membership.isDelayed(at: now) { return .stillDelayed }
+        if connection.membership.resumeAt.take() != nil { return .proceed }
+        let longest = Int64(connection.timeoutMilliseconds / Self.longestDelaysPerTimeout)
+        guard delay(frame, on: &connection, maximumMilliseconds: longest, at: now) else {
+            return .proceed
+        }
+        let time = now.monotonicMilliseconds
+        let answersPing =
+            connection.phase == .established && connection.membership.heartbeatAt <= time
+        if answersPing { connection.membership.heartbeatAt = time + longest / 2 }
+        return .delay(answersPing: answersPing)
+    }
+
+    /// The next connection whose delay is over.
+    mutating func popDelayed(at now: Now) -> ConnectionID? {
+        deadline <= now.monotonicMilliseconds ? delays.popMin()?.connection : nil
+    }
+
     /// Charges a request, and delays it by at most `maximumMilliseconds` if a rate is exceeded.
     ///
     /// - Returns: whether it is delayed.
-    mutating func delay(
+    private mutating func delay(
         _ frame: RawSpan, on connection: inout Connection, maximumMilliseconds: Int64, at now: Now
     ) -> Bool {
         let time = now.monotonicMilliseconds

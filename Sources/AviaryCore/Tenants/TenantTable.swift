@@ -1,6 +1,7 @@
 import AviaryWire
 import DequeModule
 import HeapModule
+import Zab
 
 /// A server's per-tenant state, except for the counts that the watch table and the tree keep.
 struct TenantTable: ~Copyable, Sendable {
@@ -87,6 +88,21 @@ struct TenantTable: ~Copyable, Sendable {
     }
 
     var deadline: Int64 { isEmpty ? .max : delays.min?.resumeAt ?? .max }
+
+    /// Each tenant's usage, with the counts of the watch table and the tree.
+    func usage(watches: TenantCounts, ephemerals: TenantCounts, as role: QuorumPeer.Role) -> [(
+        tenant: Tenant, usage: TenantUsage
+    )] {
+        accounts.enumerated().map { index, account in
+            var usage = account.usage
+            usage.watches = watches[Tenant.ID(index)]
+            let isByIdentity = if case .identity = account.tenant.scope { true } else { false }
+            if isByIdentity ? role == .leading : role != .looking {
+                usage.ephemerals = ephemerals[Tenant.ID(index)]
+            }
+            return (tenant: account.tenant, usage: usage)
+        }
+    }
 
     /// The superuser belongs to no tenant, so that an operator always gets in.
     func tenant(of own: [Identity], _ access: AccessControl) -> Tenant.ID? {

@@ -64,14 +64,13 @@ extension WritePreparer {
     }
 }
 
-extension ServerCore {
-    /// Warns of parents that passed the threshold before this server became leader.
-    mutating func noteSequenceNumbers() {
-        for id in tree.busyParents.sorted() {
-            let count = tree.nodes[id].stat.cversion
-            if count < SequenceNumbers.warned { continue }
-            let left = SequenceNumbers.end - count
-            effects.notices.append(.sequenceNumbers(below: tree.path(of: id), left: left))
+extension DataTree {
+    /// Warnings for a new leader, of parents that have passed the threshold before.
+    var sequenceWarnings: [StepEffects.Notice] {
+        busyParents.sorted().compactMap { id in
+            let count = nodes[id].stat.cversion
+            if count < SequenceNumbers.warned { return nil }
+            return .sequenceNumbers(below: path(of: id), left: SequenceNumbers.end - count)
         }
     }
 }

@@ -9,16 +9,16 @@ package struct Audience: Sendable, Hashable {
     package static let everyone = Audience(acls: [])
 }
 
-extension ServerCore {
+extension DataTree {
     /// - Parameter acl: the ACL of the node itself, which may have been deleted.
     func audience(of path: Path, acl: [ACL]) -> Audience {
         var acls = [acl]
         let bytes = path.bytes
         for end in bytes.indices where bytes[end] == UInt8(ascii: "/") {
-            guard let id = end == 0 ? .root : tree.find(bytes.raw.extracting(0..<end)) else {
+            guard let id = end == 0 ? .root : find(bytes.raw.extracting(0..<end)) else {
                 return Audience(acls: nil)
             }
-            if acls.last != tree.acl(of: id) { acls.append(tree.acl(of: id)) }
+            if acls.last != self.acl(of: id) { acls.append(self.acl(of: id)) }
         }
         return Audience(acls: acls)
     }

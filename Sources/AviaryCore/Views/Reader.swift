@@ -14,6 +14,19 @@ package struct Reader: Sendable {
     /// The list as `getACL` shows it to this reader, who may not see password hashes.
     package func masked(_ list: [ACL]) -> [ACL] { access.masked(list, for: identities) }
 
+    /// Whether this reader could come across a path: it may list every ancestor, and read the node if
+    /// that exists.
+    func mayDiscover(_ path: Path, in tree: borrowing DataTree) -> Bool {
+        let bytes = path.bytes
+        for end in 0...bytes.count where end == bytes.count || bytes[end] == UInt8(ascii: "/") {
+            guard let id = end == 0 ? .root : tree.find(bytes.raw.extracting(0..<end)) else {
+                break
+            }
+            guard mayRead(tree.acl(of: id)) else { return false }
+        }
+        return true
+    }
+
     func check(_ list: [ACL]) throws(ZooKeeperError) { try access.check(list, .read, identities) }
 }
 

@@ -6,28 +6,6 @@ package struct PathWatchers: Sendable {
     package let watchers: [(session: SessionID, modes: WatchModes)]
 }
 
-/// A copy of the sessions and their ephemeral nodes, taken in O(1), and listed without the lock.
-package struct SessionsSnapshot: Sendable {
-    fileprivate let tracker: SessionTracker
-    fileprivate let timeouts: [SessionID: Int32]?
-    fileprivate let owned: [SessionID: [NodeID]]
-    fileprivate let nodes: NodeTable
-
-    /// The sessions due at each time, in order; times are monotonic milliseconds.
-    package var dueTimes: [(at: Int64, sessions: [SessionID])] { tracker.dueTimes }
-
-    /// All sessions and their timeouts, in the order of their ids, on a learner. Nil on a leader,
-    /// which knows the sessions' expiry times.
-    package var learnerSessions: [(id: SessionID, timeoutMilliseconds: Int32)]? {
-        timeouts?.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-    }
-
-    /// Each session with ephemeral nodes, and their paths; both sorted.
-    package var ephemerals: [(session: SessionID, paths: [Path])] {
-        owned.sorted { $0.key < $1.key }.map { ($0.key, $0.value.map(nodes.path).sorted()) }
-    }
-}
-
 /// Lists whose length grows with the data. None holds the lock for long.
 extension ServerCore {
     /// The watches listed in one call: about a millisecond's work.

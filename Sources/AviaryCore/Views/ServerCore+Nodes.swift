@@ -27,17 +27,9 @@ extension ServerCore {
             watchers: sessions(ofWatchers: watches.watchers(of: path.bytes.raw)))
     }
 
-    /// Whether a client with these identities could come across this path: it may list every ancestor, and read the
-    /// node if that exists.
+    /// See `Reader.mayDiscover`.
     package func mayDiscover(_ path: Path, as identities: [Identity]) -> Bool {
-        let bytes = path.bytes
-        for end in 0...bytes.count where end == bytes.count || bytes[end] == UInt8(ascii: "/") {
-            guard let id = end == 0 ? .root : tree.find(bytes.raw.extracting(0..<end)) else {
-                break
-            }
-            guard preparer.access.permits(tree.acl(of: id), .read, identities) else { return false }
-        }
-        return true
+        reader(with: identities).mayDiscover(path, in: tree)
     }
 
     /// A snapshot and the node's id in it, for listing its children without the lock.
@@ -47,7 +39,16 @@ extension ServerCore {
         (tree.snapshot, try readable(path, for: identities))
     }
 
-    func readable(_ path: Path, for identities: [Identity]) throws(ZooKeeperError) -> NodeID {
+    package func branch(at path: Path, for identities: [Identity]) throws(ZooKeeperError)
+        -> TreeBranch
+    {
+        let id = try readable(path, for: identities)
+        return TreeBranch(
+            tree: tree.snapshot, root: id, path: path, reader: reader(with: identities))
+    }
+
+    private func readable(_ path: Path, for identities: [Identity]) throws(ZooKeeperError) -> NodeID
+    {
         guard let id = tree.find(path) else { throw .noNode }
         try preparer.access.check(tree.acl(of: id), .read, identities)
         return id

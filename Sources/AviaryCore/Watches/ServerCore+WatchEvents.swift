@@ -10,7 +10,7 @@ extension ServerCore {
             notify(event.type, fired.path(of: event), event.acl, zxid)
             if isObserved {
                 let path = Path(repairing: fired.path(of: event))
-                let audience = audience(of: path, acl: event.acl)
+                let audience = tree.audience(of: path, acl: event.acl)
                 effects.notices.append(
                     .treeChanged(event.type, ByteString(path.bytes), zxid, audience))
             }

@@ -2,10 +2,11 @@ import AviaryWire
 import Zab
 
 /// Source: PrepRequestProcessor.pRequest2Txn, case reconfig, ZooKeeper 3.9.5.
-extension ServerCore {
+extension WritePreparer {
     /// The checks are in ZooKeeper's order, with authorization last.
     func prepareReconfiguration(
-        _ request: ReconfigRequest, for asker: Asker, into entry: inout LogEntryWriter
+        _ request: ReconfigRequest, for asker: Asker, isMember: Bool, _ peer: borrowing QuorumPeer,
+        in tree: borrowing DataTree, into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         guard settings.reconfigEnabled else { throw .reconfigDisabled }
         guard isMember else { throw .unimplemented }
@@ -24,8 +25,8 @@ extension ServerCore {
         }
         guard peer.canDecide(in: next) else { throw .newConfigNoQuorum }
         let path = ReservedPath.config.bytes
-        guard let node = preparer.state(of: path.raw, in: tree) else { throw .noNode }
-        try preparer.checkAccess(to: node, .write, for: asker, in: tree)
+        guard let node = state(of: path.raw, in: tree) else { throw .noNode }
+        try checkAccess(to: node, .write, for: asker, in: tree)
         let record = SetDataRecord(path: path.raw, data: next.text.bytes.raw, version: -1)
         entry.write(.reconfig, byteCount: record.byteCount) { record.write(to: &$0) }
     }
