@@ -1,0 +1,16 @@
+import Testing
+
+/// Slow, stalling, silent and send-before-read clients of several tenants, against one core.
+struct FlowSimulationTests {
+    private static let seeds: Range<UInt64> = 0..<24
+
+    @Test func `flow control keeps its promises to every kind of client`() {
+        var cases: Set<FlowSimulation.Case> = []
+        for seed in Self.seeds {
+            let simulation = FlowSimulation(seed: seed)
+            #expect(throws: Never.self, "seed \(seed)") { try simulation.run() }
+            cases.formUnion(simulation.cases)
+        }
+        #expect(FlowSimulation.Case.allCases.filter { !cases.contains($0) } == [])
+    }
+}
