@@ -91,9 +91,8 @@ struct Connection: Sendable {
     /// The number of entries in `waiting` that are not in flight.
     private(set) var parkedCount = 0
     var input = Input.consumed
-    /// The size of the next frame that was left with the driver, or of its expected reply if the
-    /// buffers were full; 0 if there is none.
-    var leftFrameBytes = 0
+    /// That of the next frame, if one was left with the driver.
+    var demand = RequestThrottle.Demand()
     /// Whether the connection is in `RequestThrottle.held`.
     var isHeld = false
     /// The current frames were throttled for so long that they are rejected.

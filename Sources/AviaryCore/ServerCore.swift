@@ -87,6 +87,8 @@ package struct ServerCore: ~Copyable, Sendable {
     // Reused so that a request allocates nothing.
     var events = WatchEvents()
     var firedSlots: [UInt32] = []
+    /// The recipients of the events that `notifyOfEvents` has batched.
+    var batchSlots: [UInt32] = []
 
     /// Whether the server is standalone or a member of an ensemble.
     package enum Standing: Sendable {

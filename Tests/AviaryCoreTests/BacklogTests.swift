@@ -75,7 +75,7 @@ struct BacklogTests {
         for _ in 0..<count { _ = writer.create("/\(value)", flags: 2) }
     }
 
-    @Test(arguments: [(3, false), (12, true)])
+    @Test(arguments: [(3, false), (24, true)])
     func `only a stalled watcher is dropped, and only under pressure`(events: Int, isDropped: Bool)
     {
         let (slow, stalled) = (watcher(), watcher())
@@ -101,6 +101,56 @@ struct BacklogTests {
         }
         #expect(received == 50 && !prompt.isClosed)
         #expect(behind.replies().isEmpty && behind.isClosed)
+    }
+
+    /// Copies of the events would take ten times the budget.
+    @Test
+    func `watchers share the events of one transaction, which count until the last has read them`()
+    {
+        let owner = harness.client()
+        let name = String(repeating: "n", count: 200)
+        for _ in 0..<500 { _ = owner.create("/\(name)", flags: 3) }
+        let watchers = (0..<40).map { _ in watcher() }
+        owner.send(.closeSession)
+        for watcher in watchers {
+            #expect((100_000..<400_000).contains(harness.core.bufferedBytes))
+            #expect(watcher.replies().count == 500 && !watcher.isClosed)
+            harness.core.checkInvariants()
+        }
+        #expect(harness.core.bufferedBytes == 0)
+    }
+
+    @Test func `large reads between the writes of many clients wait for room`() {
+        let clients = (0..<30).map { _ in harness.client() }
+        _ = clients[0].create("/a", String(repeating: "x", count: 40_000))
+        harness.persistsAtOnce = false
+        for client in clients {
+            client.send(.setData) { $0.writeSet("/", "") }
+            client.send(.getData) { $0.writeRead("/a", watch: false) }
+        }
+        harness.persist()
+        #expect(harness.core.bufferedBytes < 200_000)
+        for client in clients {
+            #expect(client.replies().map(\.error) == [0, 0] && !client.isClosed)
+        }
+    }
+
+    @Test func `a large write does not wait for the unread replies of others`() {
+        let (slow, writer) = (harness.client(), harness.client())
+        slow.report(unsent: 250_000, hasProgressed: true)
+        #expect(writer.create("/a", value)?.error == 0)
+    }
+
+    @Test func `a client whose request waits for room gets a ping reply whenever it is heard`() {
+        let (slow, held) = (harness.client(timeout: 40_000), harness.client(timeout: 10_000))
+        _ = held.create("/a", value)
+        slow.report(unsent: 250_000, hasProgressed: true)
+        #expect(held.get("/a") == nil)
+        for isHeard in [true, false, true] {
+            harness.advance(milliseconds: 3000)
+            held.report(isHeard: isHeard)
+            #expect(held.replies().map(\.xid) == (isHeard ? [SpecialXid.ping] : []))
+        }
     }
 
     @Test func `a request is answered behind the events so far, however many follow`() {

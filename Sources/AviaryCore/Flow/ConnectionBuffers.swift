@@ -9,7 +9,11 @@ struct ConnectionBuffers: Sendable {
     private struct Piece: Sendable {
         let bytes: ByteBuffer
         let charge: Int
+        let share: BufferLedger.Share?
     }
+
+    /// What one more holder of a shared piece costs, with room for its queue to grow.
+    fileprivate static let referenceBytes = 2 * MemoryLayout<Piece>.stride
 
     /// The output that precedes `Connection.outbox`.
     private var pieces: Deque<Piece> = []
@@ -32,13 +36,17 @@ struct ConnectionBuffers: Sendable {
     /// Makes further requests wait for the pieces queued so far, but not for later events.
     mutating func endTurn() { piecesBeforeNextTurn = pieces.count }
 
-    /// - Parameter isRepeat: an earlier piece of this connection has the same storage.
+    /// - Parameters:
+    ///   - isRepeat: an earlier piece of this connection has the same storage.
+    ///   - share: identifies storage that other connections get too.
     mutating func append(
-        _ bytes: ByteBuffer, isRepeat: Bool = false, _ ledger: inout BufferLedger, at now: Now
+        _ bytes: ByteBuffer, isRepeat: Bool = false, share: BufferLedger.Share? = nil,
+        _ ledger: inout BufferLedger, at now: Now
     ) {
         if bytes.readableBytes == 0 { return }
-        let piece = Piece(bytes: bytes, charge: isRepeat ? 0 : bytes.readableBytes)
+        let piece = Piece(bytes: bytes, charge: isRepeat ? 0 : bytes.readableBytes, share: share)
         pieces.append(piece)
+        if let share { ledger.retain(share, byteCount: piece.charge) }
         ledger.change(&self, at: now) { $0.queued += piece.charge }
     }
 
@@ -56,6 +64,7 @@ struct ConnectionBuffers: Sendable {
             }
             piecesBeforeNextTurn = max(0, piecesBeforeNextTurn - 1)
             ledger.change(&self, at: now) { $0.queued -= next.charge }
+            if let share = next.share { ledger.release(share, byteCount: next.charge) }
         }
         if pieces.isEmpty { pieces = [] }
         progressAt = now.monotonicMilliseconds
@@ -64,6 +73,9 @@ struct ConnectionBuffers: Sendable {
 
     mutating func discard(_ ledger: inout BufferLedger, at now: Now) {
         ledger.change(&self, at: now) { $0 = BufferUsage() }
+        for piece in pieces {
+            if let share = piece.share { ledger.release(share, byteCount: piece.charge) }
+        }
         (pieces, piecesBeforeNextTurn, isDiscarded) = ([], 0, true)
     }
 }
@@ -82,8 +94,15 @@ struct BufferUsage: Hashable, Sendable {
 
 /// Adds up the buffers of all connections.
 struct BufferLedger: Sendable {
+    typealias Share = Int
+
     var budget: MemoryBudget
+    /// Counts a shared piece once, whereas each of its connections counts it in full.
     private(set) var usage = BufferUsage()
+    /// By how much that makes `usage` smaller than the sum of the connections'.
+    private(set) var savedBytes = 0
+    private var referenceCounts: [Share: Int] = [:]
+    private var lastShare: Share = 0
     /// Connections that may read further ahead once another has released some of its input.
     var starved: [ConnectionID] = []
     /// When to look for stalled connections next, in monotonic milliseconds.
@@ -93,6 +112,29 @@ struct BufferLedger: Sendable {
 
     var isUnderPressure: Bool {
         usage.total > budget.pressureBytes || usage.unsent > budget.replyBytes
+    }
+
+    mutating func newShare() -> Share {
+        lastShare += 1
+        return lastShare
+    }
+
+    fileprivate mutating func retain(_ share: Share, byteCount: Int) {
+        let others = referenceCounts[share] ?? 0
+        referenceCounts[share] = others + 1
+        if others > 0 { save(byteCount - ConnectionBuffers.referenceBytes) }
+    }
+
+    fileprivate mutating func release(_ share: Share, byteCount: Int) {
+        let others = referenceCounts[share, default: 1] - 1
+        referenceCounts[share] = others > 0 ? others : nil
+        if others > 0 { save(ConnectionBuffers.referenceBytes - byteCount) }
+        if referenceCounts.isEmpty { referenceCounts = [:] }
+    }
+
+    private mutating func save(_ byteCount: Int) {
+        savedBytes += byteCount
+        usage.queued -= byteCount
     }
 
     /// Changes a connection's usage, and the total with it.

@@ -23,18 +23,18 @@ extension ServerCore {
     mutating func admission(
         of frame: RawSpan, isLast: Bool, on slot: UInt32, reply: inout ByteBuffer
     ) -> Admission {
-        var bytes = frame.byteCount
+        var demand = RequestThrottle.Demand(frameBytes: frame.byteCount)
         if areBuffersFull, !isLast || !admitsLoneReads {
-            bytes = max(bytes, expectedBytes(frame, on: slot))
+            demand.replyBytes = expectedBytes(frame, on: slot)
         }
         let isTurnOver =
             reply.readableBytes >= settings.maximumReplyBatchBytes
             || turnWork >= settings.maximumTurnWork || connections[slot].isSuspended
-        if isTurnOver || isThrottled(slot, frameBytes: bytes)
+        if isTurnOver || isThrottled(slot, demand)
             || (!tenants.isEmpty && isDelayedByRate(frame, on: slot, reply: &reply))
         {
             connections[slot].input = .pending
-            connections[slot].leftFrameBytes = bytes
+            connections[slot].demand = demand
             return .wait
         }
         let mayBeRefused =
@@ -72,14 +72,11 @@ extension ServerCore {
     }
 
     @inline(__always)
-    private func isThrottled(_ slot: UInt32, frameBytes: Int) -> Bool {
-        let expected = connections[slot].expectedReplyBytes
-        if expected > 0, throttle.expectedReplyBytes > buffers.budget.replyBytes { return true }
-        let cost =
-            connections[slot].waiting.isEmpty ? nil : connections[slot].waitingCost + expected
+    private func isThrottled(_ slot: UInt32, _ demand: RequestThrottle.Demand) -> Bool {
+        let cost = connections[slot].waitingCost + connections[slot].expectedReplyBytes
         return throttle.holds(
-            frameBytes: frameBytes, waitingCost: cost, outstanding: outstandingCount,
-            isFull: areBuffersFull)
+            demand, waitingCost: connections[slot].waiting.isEmpty ? nil : cost,
+            outstanding: outstandingCount, isFull: areBuffersFull)
     }
 
     /// What the driver is to do with a connection's socket next.
@@ -91,7 +88,7 @@ extension ServerCore {
         {
             return .wait
         }
-        guard isThrottled(slot, frameBytes: connections[slot].leftFrameBytes) else {
+        guard isThrottled(slot, connections[slot].demand) else {
             return input == .consumed ? .read : .takeMore
         }
         if input == .pending {
@@ -111,7 +108,7 @@ extension ServerCore {
         var candidates: [ConnectionID] = []
         swap(&candidates, &throttle.held)
         for id in candidates where connections.contains(id) {
-            if isThrottled(id.slot, frameBytes: connections[id.slot].leftFrameBytes) {
+            if isThrottled(id.slot, connections[id.slot].demand) {
                 throttle.held.append(id)
             } else {
                 connections[id.slot].isHeld = false

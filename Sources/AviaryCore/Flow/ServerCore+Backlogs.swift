@@ -8,9 +8,10 @@ extension ServerCore {
 
     package var bufferedBytes: Int { buffers.usage.total + throttle.outstandingCost }
 
-    /// Whether large requests, and requests for large replies, have to wait.
+    /// Whether pipelined requests, and requests for large replies, have to wait.
     var areBuffersFull: Bool {
-        buffers.usage.unsent + throttle.outstandingCost > buffers.budget.replyBytes
+        buffers.usage.unsent + throttle.outstandingCost + throttle.expectedReplyBytes
+            > buffers.budget.replyBytes
     }
 
     /// Accounts for a driver's buffers.
@@ -35,7 +36,10 @@ extension ServerCore {
         if readAhead < before.readAhead { wakeStarved() }
         if report.unsentBytes < before.unsent { releaseHeld() }
         if isClosing { return nil }
-        if report.isHeard { sessions.touch(connections[slot].session, at: now) }
+        if report.isHeard {
+            sessions.touch(connections[slot].session, at: now)
+            if connections[slot].isHeld { answerPingEarly(on: slot) }
+        }
         // No connection gets more than it leaves for the others.
         let free = max(0, buffers.budget.readAheadBytes - buffers.usage.readAhead)
         if readAhead >= free, !connections[slot].buffers.isStarved {
@@ -44,6 +48,21 @@ extension ServerCore {
         }
         return BacklogReport.ownInputBytes + free
     }
+
+    /// A held connection's pings are behind its requests, and its client would give up on a silent
+    /// server. Call only when the client has been heard: a reply tells it that its session is alive.
+    private mutating func answerPingEarly(on slot: UInt32) {
+        let interval = Int64(connections[slot].timeoutMilliseconds / Self.keepAlivesPerTimeout)
+        guard connections[slot].phase == .established, connections[slot].buffers.usage.unsent == 0,
+            now.monotonicMilliseconds - connections[slot].statistics.lastResponseAt >= interval
+        else { return }
+        var reply = exchange(&connections[slot].outbox, with: ByteBuffer())
+        writeReply(SpecialXid.ping, tree.lastProcessedZxid, to: &reply, slot)
+        connections[slot].outbox = reply
+        list(slot)
+    }
+
+    private static let keepAlivesPerTimeout: Int32 = 8
 
     private mutating func wakeStarved() {
         for id in exchange(&buffers.starved, with: []) where connections.contains(id) {

@@ -4,6 +4,13 @@
 /// Source: RequestThrottler and ZooKeeperServer.shouldThrottle, ZooKeeper 3.9.5. The bounds in bytes
 /// are Aviary's own.
 struct RequestThrottle: Sendable {
+    /// The memory that a request needs.
+    struct Demand: Sendable {
+        var frameBytes = 0
+        /// The expected size of its reply; estimated only while the buffers are full.
+        var replyBytes = 0
+    }
+
     private static let smallFrameBytes = 4096
 
     private let settings: ServerSettings
@@ -57,13 +64,14 @@ struct RequestThrottle: Sendable {
     ///   - outstanding: the number of requests on the whole server.
     ///   - isFull: whether the buffers have used up their budget.
     @inline(__always)
-    func holds(frameBytes: Int, waitingCost: Int?, outstanding: Int, isFull: Bool) -> Bool {
+    func holds(_ demand: Demand, waitingCost: Int?, outstanding: Int, isFull: Bool) -> Bool {
         let limit = settings.requestThrottleMaxRequests
         if limit > 0 && outstanding >= limit { return true }
         // An idle connection may always send one small request.
         guard let waitingCost else {
-            return frameBytes > Self.smallFrameBytes
-                && (isFull || inFlightBytes > 2 * settings.writeWindowBytes)
+            return isFull && demand.replyBytes > Self.smallFrameBytes
+                || demand.frameBytes > Self.smallFrameBytes
+                    && inFlightBytes > 2 * settings.writeWindowBytes
         }
         return isFull || outstanding > settings.globalOutstandingLimit
             || inFlightBytes > settings.writeWindowBytes

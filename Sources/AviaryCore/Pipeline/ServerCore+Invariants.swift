@@ -47,7 +47,8 @@ extension ServerCore {
             }
         }
         precondition(
-            connections.all.reduce(0) { $0 + $1.buffers.usage.total } == buffers.usage.total,
+            connections.all.reduce(0) { $0 + $1.buffers.usage.total }
+                == buffers.usage.total + buffers.savedBytes,
             "buffers are counted")
         precondition(
             connections.all.reduce(0) { $0 + $1.expectedReplyBytes } == throttle.expectedReplyBytes,

@@ -25,7 +25,7 @@ extension ServerCore {
         let slot = id.slot
         connections[slot].isLate = isHeldTooLong(slot)
         connections[slot].input = .consumed
-        connections[slot].leftFrameBytes = 0
+        connections[slot].demand = RequestThrottle.Demand()
         let before = statistics.packetsReceived
         var reply = ByteBuffer()
         swap(&reply, &connections[slot].outbox)

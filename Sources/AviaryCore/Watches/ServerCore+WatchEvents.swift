@@ -6,8 +6,9 @@ extension ServerCore {
     mutating func notifyOfEvents(_ zxid: Zxid, isObserved: Bool) {
         var fired = WatchEvents()
         swap(&fired, &events)
+        var batch = ByteBuffer()
         for event in fired.list {
-            notify(event.type, fired.path(of: event), event.acl, zxid)
+            notify(event.type, fired.path(of: event), event.acl, zxid, batch: &batch)
             if isObserved {
                 let path = Path(repairing: fired.path(of: event))
                 let audience = tree.audience(of: path, acl: event.acl)
@@ -15,40 +16,60 @@ extension ServerCore {
                     .treeChanged(event.type, ByteString(path.bytes), zxid, audience))
             }
         }
+        deliver(&batch)
+        batchSlots.removeAllForReuse()
         if isObserved { observedChanges?.told(fired.list.count) }
         fired.removeAll()
         swap(&fired, &events)
     }
 
-    /// Puts an event into the outbox of each connection that watches and may read the node.
+    /// Sends an event to each connection that watches and may read the node.
+    ///
+    /// - Parameter batch: consecutive events with the same recipients, who share one copy.
     private mutating func notify(
-        _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ zxid: Zxid
+        _ type: WatchEventType, _ path: RawSpan, _ acl: [ACL], _ zxid: Zxid,
+        batch: inout ByteBuffer
     ) {
         watches.fire(type, at: path, into: &firedSlots)
         if firedSlots.isEmpty { return }
         statistics.countWatches(firedSlots.count, of: type)
-        var frame = ByteBuffer()
-        Self.writeNotification(type, path, zxid, to: &frame)
         let isOpen = acl == ACL.openToAll
-        for slot in firedSlots where connections[slot].exists && connections[slot].phase != .closing
-        {
-            guard isOpen || preparer.access.permits(acl, .read, connections[slot].identities) else {
-                continue
-            }
-            if frame.readableBytes >= settings.outboxPieceBytes { queueOutbox(of: slot) }
-            if connections[slot].outbox.readableBytes == 0 {
-                // Watchers with an empty outbox share one frame.
-                connections[slot].outbox = frame
+        var slots = exchange(&firedSlots, with: [])
+        slots.removeAll {
+            !connections[$0].exists || connections[$0].phase == .closing
+                || !isOpen && !preparer.access.permits(acl, .read, connections[$0].identities)
+        }
+        if slots != batchSlots {
+            deliver(&batch)
+            swap(&slots, &batchSlots)
+        }
+        slots.removeAllForReuse()
+        firedSlots = slots
+        let start = batch.writerIndex
+        Self.writeNotification(type, path, zxid, to: &batch)
+        for slot in batchSlots { connections[slot].statistics.sent += 1 }
+        statistics.packetsSent += batchSlots.count
+        statistics.watchBytes += batchSlots.count * (batch.writerIndex - start)
+        if batch.readableBytes >= settings.outboxPieceBytes { deliver(&batch) }
+    }
+
+    private mutating func deliver(_ batch: inout ByteBuffer) {
+        if batch.readableBytes == 0 { return }
+        let frames = exchange(&batch, with: ByteBuffer())
+        let share = frames.readableBytes >= settings.outboxPieceBytes ? buffers.newShare() : nil
+        for slot in batchSlots where connections[slot].phase != .closing {
+            if let share {
+                queueOutbox(of: slot)
+                connections[slot].buffers.append(frames, share: share, &buffers, at: now)
+            } else if connections[slot].outbox.readableBytes == 0 {
+                connections[slot].outbox = frames
             } else {
-                connections[slot].outbox.writeImmutableBuffer(frame)
+                connections[slot].outbox.writeImmutableBuffer(frames)
+                accountForOutbox(of: slot)
             }
-            connections[slot].statistics.sent += 1
-            statistics.packetsSent += 1
-            statistics.watchBytes += frame.readableBytes
-            accountForOutbox(of: slot)
             list(slot)
         }
-        firedSlots.removeAllForReuse()
+        if share != nil { enforceCeiling() }
     }
 
     static func writeNotification(

@@ -73,6 +73,9 @@ struct ClientListener: Sendable {
         try options?.setOption(.allowRemoteHalfClosure, value: true)
         // A second read that finds nothing would add noticeably to the cost of every request.
         try options?.setOption(.maxMessagesPerRead, value: 1)
+        // A large reply stays allocated until its last byte is sent, and is only accounted for while
+        // its channel is unwritable.
+        try options?.setOption(.writeBufferWaterMark, value: .init(low: 1, high: 64 << 10))
         let client = ClientConnectionHandler(
             host: host, words: words, buffers: own, isPlain: tls == nil)
         guard let tls, let queue else {

@@ -154,6 +154,15 @@ class OneServer(BudgetCase):
             self.assertTrue(self.quiet.call(*get("/large")).body.buffer() == LARGE)
             self.assert_within_limit(self.server)
 
+    def test_replies_count_until_the_kernel_has_taken_their_last_byte(self):
+        # On loopback, the kernel's buffers take all but the end of four such replies.
+        bulk.complete(self.quiet, [create("/large", b"x" * 1_000_000)])
+        for client in [self.client(self.server) for _ in range(LIMIT >> 20)]:
+            client.socket.sendall(b"".join(client.encode(*get("/large")) for _ in range(50)))
+        for _ in range(100):
+            self.assertEqual(OK, self.quiet.call(*set_data("/tree", b"x" * 100_000)).error)
+        self.assert_within_limit(self.server)
+
     def survive_a_full_tree(self, growth):
         self.fill(growth, [self.server], self.server)
         self.assertEqual(OK, self.quiet.call(*get("/tree")).error)
