@@ -209,7 +209,9 @@ package struct ServerCore: ~Copyable, Sendable {
             sessionless.first?.due ?? .max, peer.deadline?.milliseconds ?? .max,
             readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline, buffers.deadline,
             tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
-        if isLeading { return min(due, expiryDeadline, reaper.deadline) }
+        if isLeading {
+            return min(due, expiryDeadline, reaper.deadline(applied: tree.lastProcessedZxid))
+        }
         return makesLocalSessions ? min(due, expiryDeadline) : due
     }
 

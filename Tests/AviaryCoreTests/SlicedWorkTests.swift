@@ -51,6 +51,24 @@ struct SlicedWorkTests {
         #expect(harness.core.tree.find("/old") == nil)
     }
 
+    @Test func `the reaper deletes in slices, each after the commit of the last`() {
+        var tree = DataTree(hashSeed: 42, extendedTypes: true)
+        var stat = StatPersisted()
+        stat.owner = .ttl(milliseconds: 1)
+        for number in 0..<1000 {
+            tree.load(path: Array("/n\(number)".utf8), data: nil, acl: ACL.openToAll, stat: stat)
+        }
+        let harness = CoreHarness({ $0.maximumContainersPerMinute = 6_000_000 }, tree: tree)
+        harness.persistsAtOnce = false
+        harness.advance(milliseconds: 60_000)
+        let slice = harness.core.outstandingCount
+        harness.advance(milliseconds: 10)
+        #expect(slice < 1000 && harness.core.outstandingCount == slice)
+        harness.persist()
+        harness.advance(milliseconds: 1)
+        #expect(harness.core.outstandingCount == 1000 - slice)
+    }
+
     @Test func `the watches of many small connections go in slices`() {
         let harness = CoreHarness()
         let clients = (0..<8).map { _ in harness.client() }

@@ -26,8 +26,13 @@ extension ServerCore {
 
     /// Drops the ids of watches that have fired; the cost is amortised over as many new watches.
     private mutating func dropStaleWatches(of slot: UInt32) {
-        let live = Set(connections[slot].watched.filter { watches.isLive($0, slot: slot) })
-        connections[slot].watched = live.sorted()
+        var live: [UInt32] = []
+        // Mostly sorted already, so this is much faster than a set.
+        for number in connections[slot].watched.sorted()
+        where number != live.last && watches.isLive(number, slot: slot) {
+            live.append(number)
+        }
+        connections[slot].watched = live
         connections[slot].watchedLimit = max(64, 2 * live.count)
     }
 

@@ -20,6 +20,9 @@ struct ContainerReaper: Sendable {
     /// The deletes that are left until `renewAt`.
     private var allowance = 0
     private var renewAt = Int64.min
+    /// The last delete that was proposed. Slices wait for each other's commits, or one commit would
+    /// apply them all.
+    fileprivate var barrier = Zxid.zero
 
     init(settings: ServerSettings, at now: Now) {
         intervalMilliseconds = settings.containerCheckIntervalMilliseconds
@@ -31,14 +34,16 @@ struct ContainerReaper: Sendable {
     }
 
     /// When the next scan or batch is due, in monotonic milliseconds.
-    var deadline: Int64 { cursor == nil ? nextCheck : nextStep }
+    func deadline(applied: Zxid) -> Int64 {
+        cursor == nil ? nextCheck : applied < barrier ? .max : nextStep
+    }
 
     /// Scans the next slice, if it is due, and returns the nodes to delete.
     mutating func scan(_ tree: borrowing DataTree, _ settings: ServerSettings, at now: Now)
         -> [Path]
     {
         let time = now.monotonicMilliseconds
-        guard deadline <= time else { return [] }
+        guard deadline(applied: tree.lastProcessedZxid) <= time else { return [] }
         if cursor == nil { (nextCheck, renewAt) = (time + intervalMilliseconds, time) }
         if renewAt <= time { (allowance, renewAt) = (perStep, time + stepMilliseconds) }
         var slot = cursor ?? 0
@@ -87,6 +92,7 @@ extension ServerCore {
             preparer.recordDelete(
                 of: path.bytes.raw, parentLength, node, zxid: lastProposed.next, in: tree)
             propose(.delete(path), as: .deleteContainer, session: .none, xid: 0, for: nil)
+            reaper.barrier = lastProposed
         }
     }
 }

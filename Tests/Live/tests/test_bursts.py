@@ -9,6 +9,8 @@ from harness.operations import create, multi
 # Long names make the same 40 MB out of fewer nodes.
 BURST_BYTES = 40_000_000
 MULTI_BYTES = 400_000
+# What a create takes in a multi, besides its path.
+CREATE_BYTES = 50
 NODE_DELETED = 2
 
 
@@ -22,10 +24,10 @@ class Bursts(harness.ServerCase):
 
     def populate(self, client, parent, name_length, flags=0):
         """Creates children whose paths add up to the burst's size, and returns their number."""
-        count = MULTI_BYTES // (len(parent) + name_length)
+        count = MULTI_BYTES // (len(parent) + name_length + CREATE_BYTES)
         names = [f"{STAMP}{number:0{name_length - len(STAMP)}d}" for number in range(count)]
         batch = multi([create(f"{parent}/{name}", flags=flags) for name in names])
-        batches = range(BURST_BYTES // MULTI_BYTES)
+        batches = range(BURST_BYTES // (count * (len(parent) + name_length)))
         bulk.complete(client, [create(parent), *(stamped(batch, number) for number in batches)])
         return count * len(batches)
 
