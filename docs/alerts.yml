@@ -150,6 +150,26 @@ groups:
             A snapshot or a sync with the leader can double the use. Raise the limit to twice the use, on all
             members, or delete nodes.
 
+      - alert: AviaryTreeFilling
+        expr: max by (job) (aviary_memory_tree_bytes / (aviary_memory_tree_limit_bytes > 0)) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          finding: tree-full
+          summary: "The tree of {{ $labels.job }} takes {{ $value | humanizePercentage }} of the memory that it may use."
+          description: >-
+            At 100%, writes that add to it are refused. Delete nodes, or raise the lowest memory limit; aviary doctor
+            names the member that has it.
+
+      - alert: AviaryTreeFull
+        expr: increase(aviary_memory_refused_writes_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          finding: tree-full
+          summary: "{{ $labels.instance }} refuses writes because the tree is full."
+          description: >-
+            Delete nodes, or raise the lowest memory limit; aviary doctor names the member that has it.
+
       - alert: AviaryDiskFilling
         expr: aviary_disk_free_bytes / aviary_disk_size_bytes < 0.1
         for: 10m
@@ -190,8 +210,8 @@ groups:
           finding: large-answers
           summary: "The largest answer of {{ $labels.instance }} had {{ $value }} bytes. Java clients refuse more than 1048575."
           description: >-
-            Split the children of the node that it was about. Until then, the same higher jute.maxbuffer on clients
-            and servers.
+            If it was a list of children, spread them over several nodes; if it was a multiRead or a large value, read
+            less at once. Until then, set the same higher jute.maxbuffer on clients and servers.
 
       - alert: ZooKeeperDescriptors
         expr: open_file_descriptor_count / max_file_descriptor_count > 0.85

@@ -130,6 +130,10 @@ extension ClientError: CustomStringConvertible {
 }
 
 extension ZooKeeperError {
+    /// The likely cause of `systemError`.
+    package static let fullTreeHint =
+        "the tree may have reached a server's memory limit; check with `aviary doctor`"
+
     fileprivate var explanation: String {
         switch self {
         case .noNode: "there is no such node; for a create, there is no parent"
@@ -152,6 +156,7 @@ extension ZooKeeperError {
         case .sessionClosedRequireAuth: "the server wants clients to authenticate first"
         case .ephemeralOnLocalSession: "a local session cannot have ephemeral nodes"
         case .marshallingError: "the server could not read the request, or it is not allowed there"
+        case .systemError: "the server refused it: \(self) (\(rawValue)); \(Self.fullTreeHint)"
         default: "the server refused it: \(self) (\(rawValue))"
         }
     }

@@ -2,6 +2,10 @@ package import AviaryCore
 import AviarySystem
 
 extension ServerSettings {
+    /// The program itself needs about this much. A lower value was meant in another unit, and would
+    /// stop the growth of the whole ensemble's tree.
+    static let minimumMemoryLimitBytes = 32 << 20
+
     /// `memoryLimit`, or else the current limit of the cgroup or the machine. Reads files.
     package var effectiveMemoryLimit: Int {
         memoryLimitBytes > 0 ? memoryLimitBytes : MemoryLimit.own.bytes

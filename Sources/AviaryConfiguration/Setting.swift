@@ -29,6 +29,8 @@ package enum Setting: Sendable {
     /// A negative value turns the feature off, and a value above 1 selects the default.
     case snapshotSizeFactor
     case peerType
+    /// 0, or at least `ServerSettings.minimumMemoryLimitBytes`.
+    case memoryLimit
 
     static let natural = 0...Int(Int32.max)
     static let positive = 1...Int(Int32.max)
@@ -83,6 +85,7 @@ package enum Setting: Sendable {
         switch self {
         case .integer(_, _, "a port"): nil
         case .integer(_, _, let unit), .raisedInteger(_, _, let unit): unit
+        case .memoryLimit: "bytes"
         case .interval: "hours, or with `ms`, `s`, `m`, `h` or `d`"
         default: nil
         }
@@ -105,6 +108,7 @@ package enum Setting: Sendable {
         case .digestAlgorithm: configuration.security.digestAlgorithm.rawValue
         case .snapshotCompression: configuration.snapshotCompression.rawValue
         case .snapshotSizeFactor: "\(configuration.snapshotSizeFactor)"
+        case .memoryLimit: "\(configuration.core.memoryLimitBytes)"
         case .peerType: configuration.peerType?.rawValue ?? ""
         }
     }

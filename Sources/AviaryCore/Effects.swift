@@ -70,7 +70,7 @@ package struct StepEffects: ~Copyable, Sendable {
         /// A write exceeded a quota, whether or not it was rejected.
         case quotaExceeded(QuotaExcess)
         /// A write was rejected because the tree has reached a voter's memory limit.
-        case treeFull(bytes: Int, limit: Int)
+        case treeFull(bytes: Int, wanted: Int, limit: TreeLimit)
         /// A parent is running out of sequence numbers, or has none left.
         case sequenceNumbers(below: Path, left: Int32)
         case connectionEnded(EndedConnection)

@@ -10,7 +10,7 @@ extension DoctorCheck {
     private static let stalledWrites = DoctorCheck("stalled-writes") { facts in
         let advice = "Free disk space, or repair the disk; the server's log has the error."
         let stalled = facts.members.filter { !$0.now.isLogWritable }
-        if stalled.isEmpty, facts.serving.isEmpty { return .lacking("srvr") }
+        if stalled.isEmpty, !facts.hasQuorum { return .lacking("srvr") }
         if stalled.isEmpty, facts.doSessionsTimeOut {
             return .all([
                 (

@@ -6,7 +6,7 @@ extension DoctorCheck {
     static let load = [
         largeAnswers, largeRequests, endlessSession, pauses, watches, connectionLimit, leaks,
         uneven,
-        overload, descriptors, memory,
+        overload, descriptors, memory, fullTree,
     ]
 
     /// Java clients reject longer replies, and servers reject longer requests.
@@ -20,8 +20,8 @@ extension DoctorCheck {
             .soon,
             "The largest answer of \(member.name) had \(size.whole) bytes. Java clients refuse more than "
                 + "\(juteLimit.whole), and reconnect forever.",
-            "Split the children of the node that it was about. Until then, the same higher jute.maxbuffer on "
-                + "clients and servers."
+            "If it was a list of children, spread them over several nodes; if it was a multiRead or a large "
+                + "value, read less at once. Until then, set the same higher jute.maxbuffer on clients and servers."
         )
     }
 
@@ -178,17 +178,47 @@ extension DoctorCheck {
         )
     }
 
+    private static let mebibyte = Double(1 << 20)
+
     /// Apache's servers do not report a limit.
     private static let memory = ofValues("memory") { member, _ in
         guard let used = member.now.value("memory_resident_bytes"),
             let limit = member.now.value("memory_limit_bytes"), limit > 0, used >= 0.6 * limit
         else { return nil }
-        let mebibyte = Double(1 << 20)
         return (
             used >= 0.85 * limit ? .serious : .soon,
             "\(member.name) uses \((used / mebibyte).whole) of \((limit / mebibyte).whole) MiB of memory; "
                 + "a snapshot or a sync with the leader can double that.",
             "Raise the memory limit to twice the use, on all members; or delete nodes."
+        )
+    }
+
+    /// docs/alerts.yml uses the same value.
+    private static let nearlyFullShare = 0.8
+
+    /// The leader knows the lowest limit of all voters; a follower knows only its own.
+    private static let fullTree = ofValues("tree-full") { member, facts in
+        let mode = member.now.mode
+        guard mode == "leader" || mode == "standalone" || mode == "follower" && facts.leader == nil,
+            let used = member.now.value("memory_tree_bytes"),
+            let limit = member.now.value("memory_tree_limit_bytes"), limit > 0,
+            used >= nearlyFullShare * limit
+        else { return nil }
+        var owner = member.name
+        if let id = member.now.values?["memory_tree_limit_server_id"] {
+            let name = facts.members.first { $0.id?.description == id }?.name
+            owner = "server \(id)" + (name.map { " (\($0))" } ?? "")
+        }
+        let isFull = limit - used < juteLimit
+        return (
+            isFull ? .serious : .soon,
+            "The tree is \(isFull ? "full" : "nearly full"): it takes \((used / mebibyte).whole) of the "
+                + "\((limit / mebibyte).whole) MiB that the memory limit of \(owner) leaves for it. Writes that "
+                + "do not fit are refused with SystemError.",
+            "Delete nodes, or raise that limit (memoryLimit, or the container's) as far as the machine has memory."
+                + (mode == "standalone"
+                    ? ""
+                    : " Do the same for voters with as low a limit, and restart one at a time.")
         )
     }
 }

@@ -59,6 +59,8 @@ package struct EnsembleFacts: Sendable {
     /// Whether nothing is known of the other members.
     var isOfOneMember: Bool { members.count == 1 && configuration?.members.count ?? 1 > 1 }
     var serving: [MemberFacts] { members.filter { $0.now.mode != nil } }
+    /// Whether any server can take writes. A read-only member serves, but has no quorum.
+    var hasQuorum: Bool { serving.contains { $0.now.mode != "read-only" } }
     var leader: MemberFacts? {
         let leaders = members.distinctLeaders
         return leaders.first { $0.id != nil && $0.id == view?.leader } ?? leaders.first

@@ -71,8 +71,8 @@ package struct DoctorCheck: Sendable {
         case .words(let words):
             remedy = facts.remedy(forMissing: words.first { !facts.hasAnswer(to: $0) } ?? words[0])
         }
-        // Without a leader, servers report only that they are not serving.
-        return .notMade(facts.serving.isEmpty ? "restore quorum first" : remedy)
+        // Without a leader, servers open no session, and most report only that they are not serving.
+        return .notMade(facts.hasQuorum ? remedy : "restore quorum first")
     }
 
     /// All checks, in the order in which their findings are best read.

@@ -362,10 +362,8 @@ final class Host: Sendable {
                     "path": "\(excess.root)", "limit": "\(excess.limit.rawValue)",
                     "allowed": "\(excess.allowed)", "wanted": "\(excess.wanted)",
                 ])
-        case .treeFull(let bytes, let limit):
-            logger.error(
-                "the tree has reached a member's memory limit, so writes that add to it are refused; delete nodes, or raise the limit",
-                metadata: ["treeMiB": "\(bytes >> 20)", "limitMiB": "\(limit >> 20)"])
+        case .treeFull(let bytes, let wanted, let limit):
+            logFullTree(bytes: bytes, wanted: wanted, limit)
         case .sequenceNumbers(let parent, 0):
             logger.warning(
                 "sequential creates are refused, as their parent's sequence counter is exhausted; replace it",

@@ -38,6 +38,15 @@ private func refusal(after lines: String...) throws -> String {
         #expect(reading.warnings.map(\.description) == [])
     }
 
+    @Test func `a memory limit that was meant in another unit is refused`() throws {
+        for bytes in [1, 512, (32 << 20) - 1] {
+            #expect(try refusal(after: "memoryLimit=\(bytes)").contains("the unit is bytes"))
+        }
+        for bytes in [0, 32 << 20, 1 << 40] {
+            #expect(try parse("memoryLimit=\(bytes)").configuration.core.memoryLimitBytes == bytes)
+        }
+    }
+
     @Test func `ZooKeeper's sample file is taken without a warning`() throws {
         let text = """
             # The number of milliseconds of each tick

@@ -27,7 +27,7 @@ struct TreeLimitTests {
         let harness = CoreHarness { $0.memoryLimitBytes = 500_000 }
         let client = harness.client()
         fill(client)
-        let limit = harness.core.treeLimitBytes ?? 0
+        let limit = harness.core.treeLimit?.bytes ?? 0
         #expect((limit - 200...limit).contains(harness.core.tree.memoryBytes))
         #expect(client.create("/more")?.error == Self.full)
         #expect(client.set("/n0", value + value)?.error == Self.full)
@@ -52,7 +52,7 @@ struct TreeLimitTests {
     @Test func `writes in flight count`() {
         let harness = CoreHarness { $0.memoryLimitBytes = 50_000_000 }
         let client = harness.client()
-        harness.core.preparer.treeLimitBytes = 30_000
+        harness.core.preparer.limitTree(to: TreeLimit(bytes: 30_000, server: ServerID(1)))
         harness.persistsAtOnce = false
         for number in 0..<20 { client.send(.create) { $0.writeCreate("/n\(number)", value) } }
         harness.persist()
@@ -83,11 +83,26 @@ struct TreeLimitTests {
     @Test func `a leader keeps to the lowest limit of its voters`() {
         let harness = CoreHarness.leader()
         let client = harness.client()
-        #expect(harness.core.treeLimitBytes == nil)
+        #expect(harness.core.treeLimit == nil)
         harness.fromLearner(.treeLimit(2000))
         #expect(client.create("/a", value)?.error == Self.full)
         harness.fromLearner(.treeLimit(20_000))
         #expect(client.create("/a", value)?.error == 0)
+    }
+
+    @Test func `a refusal is reported once for each limit, with the voter that has it`() {
+        let harness = CoreHarness.leader { $0.memoryLimitBytes = 10_000 }
+        let client = harness.client()
+        let own = harness.core.treeLimit ?? TreeLimit(bytes: 0, server: ServerID(0))
+        #expect(own.server == ServerID(3))
+        for bytes in [20_000, 20_000, 1000, 1000] as [Int64] {
+            harness.fromLearner(.treeLimit(bytes))
+            #expect(client.create("/a", value)?.error == Self.full)
+        }
+        let reported = harness.notices.compactMap { notice -> TreeLimit? in
+            if case .treeFull(_, _, let limit) = notice { limit } else { nil }
+        }
+        #expect(reported == [own, TreeLimit(bytes: 1000, server: ServerID(1))])
     }
 
     @Test func `a follower applies what is committed, and sends an Apache leader no limit`() {

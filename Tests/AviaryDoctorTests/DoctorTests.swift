@@ -399,6 +399,43 @@ import Zab
         #expect(Self.checks { $0.unfinishedChange = "transfer" } == ["unfinished-change"])
     }
 
+    @Test(
+        arguments: [(79, 100, nil), (80, 100, .soon), (100, 100, .serious), (100, 0, nil)]
+            as [(Int, Int, Finding.Urgency?)])
+    func `a full tree is reported once, with the member whose limit binds`(
+        used: Int, limit: Int, urgency: Finding.Urgency?
+    ) {
+        var facts = Self.healthy
+        for index in facts.members.indices {
+            facts.members[index].now.values?["memory_tree_bytes"] = "\(used << 20)"
+            facts.members[index].now.values?["memory_tree_limit_bytes"] = "\(limit << 20)"
+        }
+        facts.members[1].now.values?["memory_tree_limit_server_id"] = "3"
+        let findings = Self.findings(facts)
+        #expect(findings.map(\.urgency) == urgency.map { [$0] } ?? [])
+        #expect(findings.allSatisfy { $0.problem.contains("server 3 (zk3:2181)") })
+    }
+
+    @Test func `on a read-only member, neither the disks nor the whitelist are blamed`() {
+        var facts = Self.healthy
+        facts.members.removeLast(2)
+        facts.members[0].now.server["Mode"] = "read-only"
+        facts.members[0].before = facts.members[0].now
+        facts.members[0].clockOffset = nil
+        facts.configuration = nil
+        facts.doSessionsTimeOut = true
+        let diagnosis = Diagnosis(facts, DoctorCheck.all)
+        #expect(diagnosis.findings.contains { $0.check == "no-leader" })
+        #expect(!diagnosis.findings.contains { $0.check == "stalled-writes" })
+        #expect(diagnosis.skipped.map(\.remedy) == ["restore quorum first"])
+    }
+
+    @Test func `the advice for a large answer covers a multiRead`() {
+        var facts = Self.healthy
+        facts.members[0].now.values?["max_client_response_size"] = "20000000"
+        #expect(Self.findings(facts).map { $0.advice.contains("multiRead") } == [true])
+    }
+
     @Test func `one hint names all missing words, but none that timed out`() {
         var facts = Self.healthy
         for index in facts.members.indices {

@@ -18,8 +18,8 @@ extension ConfigurationKey {
             "snapSizeLimitInKb", .limit(\.core.snapSizeLimitBytes, unit: 1024, of: "KiB"),
             "About how large the log grows between two snapshots; 0: no limit.")
         ConfigurationKey(
-            "memoryLimit", .number(\.core.memoryLimitBytes, in: 0...Int.max, of: "bytes"),
-            "The memory that the server budgets for; 0: the limit of its cgroup, or the machine's memory.",
+            "memoryLimit", .memoryLimit,
+            "The memory that the server budgets for, at least 32 MiB; 0: the limit of its cgroup, or the machine's memory.",
             example: "1073741824", note: "Aviary's own key.")
         ConfigurationKey(
             "refuseGrowthWhenFull", .boolean(\.core.refusesGrowthWhenFull),

@@ -1,3 +1,4 @@
+import AviaryCore
 import AviaryDigests
 import AviaryStorage
 import AviaryWire
@@ -15,6 +16,8 @@ extension ZooCfgReading {
             let given = try number(entry, range, "a whole number", example)
             field.set(&configuration, max(given, least))
             if given < least { warn(entry, "is raised from \(given) to \(least), the least") }
+        case .memoryLimit:
+            configuration.core.memoryLimitBytes = try memoryLimit(entry, example)
         case .interval(let field):
             configuration[keyPath: field] = try interval(entry)
         case .fraction(let field):
@@ -60,6 +63,20 @@ extension ZooCfgReading {
             }
             configuration.peerType = type
         }
+    }
+
+    private func memoryLimit(
+        _ entry: PropertiesText.Entry, _ example: String
+    ) throws(ConfigurationError) -> Int {
+        let bytes = try number(entry, 0...Int.max, "bytes", example)
+        let least = ServerSettings.minimumMemoryLimitBytes
+        guard bytes == 0 || bytes >= least else {
+            throw refusal(
+                entry,
+                "is too low for any server; the unit is bytes, so write at least \(least) (\(least >> 20) MiB), "
+                    + "as in \(entry.key)=\(example)")
+        }
+        return bytes
     }
 
     private func interval(_ entry: PropertiesText.Entry) throws(ConfigurationError) -> Int64 {

@@ -5,8 +5,8 @@ import Zab
 extension ServerCore {
     package var memoryBudget: MemoryBudget { buffers.budget }
 
-    /// The size beyond which the tree may not grow: on a leader, the lowest of the voters' limits.
-    package var treeLimitBytes: Int? { preparer.treeLimitBytes }
+    /// On a leader, the lowest of the voters' limits; its own if none is lower.
+    package var treeLimit: TreeLimit? { preparer.treeLimit }
 
     /// Sets the memory limit, which may change while the server runs.
     package mutating func limitMemory(to bytes: Int, into output: inout StepEffects) {
@@ -35,9 +35,14 @@ extension ServerCore {
     }
 
     mutating func updateTreeLimit() {
-        let others = ensemble?.voters.compactMap { learnerTreeLimits[$0] } ?? []
-        let limit = (others + [buffers.budget.treeBytes].compactMap(\.self)).min()
-        preparer.treeLimitBytes = settings.refusesGrowthWhenFull ? limit : nil
+        var limits =
+            buffers.budget.treeBytes.map { [TreeLimit(bytes: $0, server: settings.server)] } ?? []
+        for voter in ensemble?.voters ?? [] {
+            guard let bytes = learnerTreeLimits[voter] else { continue }
+            limits.append(TreeLimit(bytes: bytes, server: voter))
+        }
+        let lowest = limits.min { $0.bytes < $1.bytes }
+        preparer.limitTree(to: settings.refusesGrowthWhenFull ? lowest : nil)
     }
 
     private mutating func announceTreeLimit() {

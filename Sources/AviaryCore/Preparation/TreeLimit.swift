@@ -1,4 +1,10 @@
-import AviaryWire
+package import AviaryWire
+
+/// The size beyond which the tree may not grow, and the voter whose memory limit sets it.
+package struct TreeLimit: Hashable, Sendable {
+    package let bytes: Int
+    package let server: ServerID
+}
 
 /// Refuses writes that would make the tree larger than a voter can hold.
 extension WritePreparer {
@@ -6,6 +12,12 @@ extension WritePreparer {
     /// those below `/zookeeper`: locks, elections and operators keep working.
     private static let reservesPerLimit = 32
     private static let maximumReservedWriteBytes = 2048
+
+    /// A refusal under another limit has a new cause, and is reported at once.
+    mutating func limitTree(to limit: TreeLimit?) {
+        if limit != treeLimit { fullNotices = NoticePace(perMinute: 1) }
+        treeLimit = limit
+    }
 
     /// Call after all other checks of an operation.
     ///
@@ -17,13 +29,14 @@ extension WritePreparer {
         _ bytes: Int, at path: RawSpan, for node: NodeState, by asker: Asker,
         in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
-        if bytes > 0, let limit = treeLimitBytes, node.isCounted || !Self.isBelowMembers(path) {
+        if bytes > 0, let limit = treeLimit, node.isCounted || !Self.isBelowMembers(path) {
             growth.forget(upTo: tree.lastProcessedZxid)
             let wanted = tree.memoryBytes + growth.memoryBytes + bytes
-            if wanted > limit, wanted - limit > reserve(for: node, growing: bytes, of: limit) {
+            let excess = wanted - limit.bytes
+            if excess > 0, excess > reserve(for: node, growing: bytes, of: limit.bytes) {
                 refusedGrowthCount += 1
                 if fullNotices.admits(at: asker.time) {
-                    notices.append(.treeFull(bytes: wanted - bytes, limit: limit))
+                    notices.append(.treeFull(bytes: wanted - bytes, wanted: bytes, limit: limit))
                 }
                 throw .systemError
             }
@@ -43,7 +56,7 @@ extension WritePreparer {
     }
 
     mutating func noteMemory(_ bytes: Int, by zxid: Zxid, in tree: borrowing DataTree) {
-        if treeLimitBytes == nil || bytes == 0 { return }
+        if treeLimit == nil || bytes == 0 { return }
         if bytes < 0 { growth.forget(upTo: tree.lastProcessedZxid) }
         growth.add(memoryBytes: bytes, by: zxid)
     }

@@ -26,8 +26,8 @@ struct WritePreparer: ~Copyable, Sendable {
     var outstanding: OutstandingChanges
     var prepared = PreparedWrites()
     var growth = OutstandingGrowth()
-    /// See `ServerCore.treeLimitBytes`.
-    var treeLimitBytes: Int?
+    /// See `ServerCore.treeLimit`.
+    var treeLimit: TreeLimit?
     /// Writes that the tree limit has rejected, until the core counts them.
     var refusedGrowthCount = 0
     var fullNotices = NoticePace(perMinute: 1)

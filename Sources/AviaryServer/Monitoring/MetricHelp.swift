@@ -17,7 +17,7 @@ enum MetricHelp {
     static let onlyInWords: Set<String> = [
         "followers", "fsync_threshold_exceed_count", "disk_free_bytes", "disk_size_bytes",
         "memory_resident_bytes", "tls_crl_bytes", "tls_crl_missing_entries", "leader_id",
-        "possible_data_loss_after_zxid",
+        "possible_data_loss_after_zxid", "memory_tree_limit_server_id",
     ]
 
     /// Gauges that are still reported while a member is not serving, since they may be the reason.

@@ -20,7 +20,7 @@ extension Metrics {
         gauge("approximate_data_size", core.tree.approximateDataSize)
         gauge("sequence_numbers_used_percent", core.tree.sequenceNumbersUsedPercent)
         gauge("memory_tree_bytes", core.tree.memoryBytes)
-        gauge("memory_tree_limit_bytes", core.treeLimitBytes ?? 0)
+        gauge("memory_tree_limit_bytes", core.treeLimit?.bytes ?? 0)
         gauge("memory_buffer_bytes", core.bufferedBytes)
         counter("memory_refused_writes_total", s.growthRefused)
         counter("memory_dropped_connections_total", s.backlogsDropped)
@@ -72,7 +72,11 @@ extension Metrics {
     mutating func addEnsemble(_ core: borrowing ServerCore, at now: Now) {
         guard core.isMember else { return }
         switch core.role {
-        case .leading: text("peer_state", "leading - broadcast")
+        case .leading:
+            text("peer_state", "leading - broadcast")
+            if let limit = core.treeLimit {
+                gauge("memory_tree_limit_server_id", limit.server.rawValue)
+            }
         case .following(let leader):
             text("peer_state", "following - broadcast")
             gauge("leader_id", leader.rawValue)

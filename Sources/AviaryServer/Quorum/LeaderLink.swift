@@ -22,6 +22,7 @@ final class LeaderLink: ChannelInboundHandler {
     /// Non-nil while the incoming bytes are a snapshot stream instead of packets.
     private var tree: IncomingTree?
     private var isOver = false
+    private var hasBegunCatchUp = false
 
     init(
         _ links: LeaderLinks, _ channel: any Channel, to server: ServerID, id: LinkID,
@@ -128,7 +129,24 @@ final class LeaderLink: ChannelInboundHandler {
             if !messages.isEmpty { events.append(.quorum(.receivedFromLeader(messages, id))) }
         }
         try packets.takeMessages(decoder, into: &messages)
+        if !hasBegunCatchUp { logCatchUp(in: messages) }
         if case .snap(let zxid) = messages.last { expectTree(zxid) }
+    }
+
+    /// The leader chooses a method once for each link.
+    private func logCatchUp(in messages: [LeaderMessage]) {
+        for message in messages {
+            let method: String
+            switch message {
+            case .diff: method = "a diff"
+            case .trunc(let zxid): method = "a diff, after truncating the log to \(zxid)"
+            case .snap(let zxid): method = "a snapshot at \(zxid)"
+            default: continue
+            }
+            hasBegunCatchUp = true
+            return links.logger.info(
+                "synchronizing with the leader from \(method)", metadata: ["peer": "\(server)"])
+        }
     }
 
     private func expectTree(_ zxid: Zxid) {

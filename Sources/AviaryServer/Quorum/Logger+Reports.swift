@@ -104,7 +104,8 @@ extension QuorumPeer.Resignation {
             "the leader's epoch is stale: this server has accepted epoch \(epoch); if this persists, the "
                 + "others were restored, and `aviary data set-aside` lets this server take their data"
         case .leaderLost: "lost the connection to the leader"
-        case .leaderSilent: "the leader timed out"
+        case .leaderSilent:
+            "the leader timed out, or has dropped this server for lagging; see the leader's log"
         case .leaderStalled: "the leader makes no progress, and another voter is looking for one"
         case .unexpected(let what): "protocol error from the leader: \(what)"
         case .historyRefused: "the leader's history diverges, and it sent no snapshot"

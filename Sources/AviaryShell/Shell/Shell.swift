@@ -125,6 +125,9 @@ final class Shell {
             }
             if let path = error.path { json.add("path", path) }
         }
+        if error.code == .systemError, form != .json {
+            console.error("Hint: \(ZooKeeperError.fullTreeHint).")
+        }
     }
 
     /// Reruns an earlier line, which replaces the redo command in the history.

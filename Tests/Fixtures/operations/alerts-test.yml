@@ -125,6 +125,23 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{alertname="ZooKeeperTwoLeaders", job="zookeeper"}', value: 1}]
 
+  - name: the tree fills up, and another has no limit
+    interval: 1m
+    input_series:
+      - {series: 'aviary_memory_tree_bytes{job="zookeeper", instance="zk1"}', values: '70x9 85x9 100x9'}
+      - {series: 'aviary_memory_tree_limit_bytes{job="zookeeper", instance="zk1"}', values: '100x29'}
+      - {series: 'aviary_memory_refused_writes_total{job="zookeeper", instance="zk1"}', values: '0x19 1+1x9'}
+      - {series: 'aviary_memory_tree_bytes{job="zookeeper-test", instance="t1"}', values: '70x29'}
+      - {series: 'aviary_memory_tree_limit_bytes{job="zookeeper-test", instance="t1"}', values: '0x29'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m, exp_samples: []}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{labels: '{alertname="AviaryTreeFilling", job="zookeeper"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 25m
+        exp_samples: [{labels: '{alertname="AviaryTreeFull"}', value: 1}]
+
   - name: everything else that can go wrong
     interval: 1m
     input_series:

@@ -120,6 +120,11 @@ class HardQuotas(unittest.TestCase):
         owner.close_session()
         self.assertEqual([OK] * (self.NODES - 1) + [QUOTA_EXCEEDED], self.errors(*self.creates(self.NODES)))
 
+    def test_a_lowered_limit_holds_from_its_reply_on(self):
+        self.set_quota("-N", self.NODES)
+        self.set_quota("-N", 2)
+        self.assertEqual([OK, QUOTA_EXCEEDED], self.errors(*self.creates(2)))
+
     def test_bytes_are_limited_through_multis_and_pipelines(self):
         self.set_quota("-B", self.BYTES)
         half, first, second = bytes(self.BYTES // 2), f"{self.root}/n0", f"{self.root}/n1"

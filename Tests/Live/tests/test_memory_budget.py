@@ -6,15 +6,17 @@ has to find it.
 """
 
 import itertools
+import json
 import os
 import pathlib
 import shlex
 import socket
+import subprocess
 import tempfile
 import unittest
 
 import harness
-from harness import bulk, ensembles, operations
+from harness import bulk, doctor, ensembles, operations
 from harness.bulk import BATCH, STAMP, stamped
 from harness.marks import FULL, only_aviary
 from harness.operations import SYSTEM_ERROR, create, delete, get, multi, set_data
@@ -197,6 +199,27 @@ class OneServer(BudgetCase):
         self.pause_watchers_during_writes()
 
 
+class Messages(BudgetCase):
+    def test_the_shell_and_a_lock_point_to_the_full_tree(self):
+        server = harness.Server([f"memoryLimit={32 << 20}"])
+        self.addCleanup(server.stop)
+        client = self.client(server.start())
+        for size in (len(LARGE), 10_000, 200, 0):
+            creates = (create(f"/{size}-{number}", bytes(size)) for number in range(60))
+            self.assertIn(SYSTEM_ERROR, set(bulk.errors(client, creates)))
+
+        def run(tool, *arguments):
+            return subprocess.run([doctor.PROGRAM, tool, "-server", server.hosts, *arguments], capture_output=True,
+                                  text=True, timeout=WAIT_SECONDS, check=False)
+        path = "/" + "x" * 100
+        shell = run("shell", "-q", "create", path)
+        self.assertEqual((1, ""), (shell.returncode, shell.stdout))
+        self.assertRegex(shell.stderr, f"^KeeperErrorCode = SystemError for {path}\nHint: .*memory limit")
+        self.assertEqual(-1, json.loads(run("shell", "-q", "--json", "create", path).stderr)["code"])
+        self.assertRegex(run("lock", path, "--", "true").stderr, r"systemError \(-1\); .*memory limit")
+        self.assertIn("memory limit of this server,", server.log_text())
+
+
 class RefusalTurnedOff(BudgetCase):
     def test_the_tree_may_outgrow_the_limit(self):
         limit = 64 << 20
@@ -221,10 +244,16 @@ class SmallestFollower(BudgetCase):
             self.assertEqual(OK, client.call(*operations.sync()).error)
         self.assert_within_limit(self.small)
 
+    def assert_operators_are_told(self):
+        self.assertRegex("".join(doctor.findings(self.leader.hosts, "tree-full")), r"is full: .* of server 1\b")
+        self.assertIn("memory limit of server 1,", self.ensemble.wait_for_leader().log_text())
+        self.assertRegex(self.small.log_text(), "synchronizing with the leader from a (diff|snapshot)")
+
     def test_every_leader_keeps_to_the_limit_of_the_smallest_voter(self):
         growth = Growth(1, LARGE)
         self.fill(growth, [self.leader, self.other], self.small)
         self.assert_undisturbed()
+        self.assert_operators_are_told()
         self.ensemble.restart(self.small)
         self.assert_serves(growth, self.small)
         self.leader.kill()
