@@ -77,13 +77,15 @@ extension LogSummary {
         history.flatMap { last > .zero && last >= Zxid(epoch: $0.epoch) ? $0 : nil }
     }
 
-    /// Whether this log belongs to another history than `id`. An id is the nonce of the epoch that drew it, so the
-    /// lineage can tell if this server has lost its own id.
-    private func rulesOut(_ id: HistoryID?) -> Bool {
-        guard let id else { return false }
+    /// Whether this log belongs to another history than the other's id names. An id is the nonce of the
+    /// epoch that drew it, so it can stand in for that epoch if the other's lineage has lost it.
+    private func rulesOutID(of other: LogSummary) -> Bool {
+        guard let id = other.establishedHistory else { return false }
         if let own = establishedHistory { return own.value != id.value }
-        let nonce = lineage.epochs.first { $0.number == id.epoch }?.nonce ?? 0
-        return nonce != 0 && nonce != id.value && min(last, committed) > Zxid(epoch: id.epoch)
+        let epoch = UInt32(truncatingIfNeeded: id.epoch)
+        return other.lineage.nonce(of: epoch) == 0
+            && ![0, id.value].contains(lineage.nonce(of: epoch))
+            && min(last, committed) > Zxid(epoch: id.epoch)
     }
 
     /// Whether both summaries have a history id, established or not, and the ids differ.
@@ -135,7 +137,7 @@ extension LogSummary {
     /// Whether the server described by `other` may follow a leader with this log: they share a
     /// history, and this log has everything that the other server knows to be committed.
     package func covers(_ other: LogSummary) -> Bool {
-        if rulesOut(other.establishedHistory) || other.rulesOut(establishedHistory) { return false }
+        if rulesOutID(of: other) || other.rulesOutID(of: self) { return false }
         // A server without transactions loses none, whatever epochs it has been in.
         if other.last <= .zero { return true }
         let committed = other.lastCommitted ?? other.committed
