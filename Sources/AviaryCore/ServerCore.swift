@@ -210,7 +210,9 @@ package struct ServerCore: ~Copyable, Sendable {
             readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline, buffers.deadline,
             tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
         if isLeading {
-            return min(due, expiryDeadline, reaper.deadline(applied: tree.lastProcessedZxid))
+            // A deadline that passed while the reaper waited for a commit would look like a pause.
+            let reaping = reaper.deadline(applied: tree.lastProcessedZxid)
+            return min(due, expiryDeadline, max(reaping, now.monotonicMilliseconds))
         }
         return makesLocalSessions ? min(due, expiryDeadline) : due
     }

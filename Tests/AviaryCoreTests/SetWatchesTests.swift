@@ -42,6 +42,13 @@ struct SetWatchesTests {
         #expect(harness.core.watches.count == Self.watchCount)
     }
 
+    @Test func `a client that waits long for its slices gets a ping reply`() {
+        let client = harness.client(timeout: 10_000)
+        client.send(frame(for: client))
+        harness.advance(milliseconds: 2000)
+        #expect(client.replies().map(\.xid).filter { $0 != -1 } == [SpecialXid.ping, -8])
+    }
+
     @Test func `a malformed end fails the request, and not the next one`() {
         let client = harness.client()
         client.send(frame(for: client, cuttingOff: 10))

@@ -65,6 +65,7 @@ struct SlicedWorkTests {
         harness.advance(milliseconds: 10)
         #expect(slice < 1000 && harness.core.outstandingCount == slice)
         harness.persist()
+        #expect(harness.core.deadline >= harness.now.monotonicMilliseconds)
         harness.advance(milliseconds: 1)
         #expect(harness.core.outstandingCount == 1000 - slice)
     }

@@ -26,7 +26,8 @@ package struct MemoryBudget: Hashable, Sendable {
         treeBytes = limitBytes > 0 && settings.refusesGrowthWhenFull ? rest : nil
     }
 
-    /// Above this many bytes of unsent replies and pending requests, large requests wait.
+    /// Above this many bytes of unsent replies, pending requests and their expected replies, pipelined
+    /// requests and large reads wait.
     var replyBytes: Int { bufferBytes / 4 }
 
     /// Requests that are read ahead from clients with unread replies.

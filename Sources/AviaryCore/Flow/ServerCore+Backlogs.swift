@@ -38,7 +38,11 @@ extension ServerCore {
         if isClosing { return nil }
         if report.isHeard {
             sessions.touch(connections[slot].session, at: now)
-            if connections[slot].isHeld { answerPingEarly(on: slot) }
+            if case .throttled(let since) = connections[slot].input, report.unsentBytes == 0 {
+                var reply = exchange(&connections[slot].outbox, with: ByteBuffer())
+                answerPingEarly(on: slot, waitingSince: since, reply: &reply)
+                connections[slot].outbox = reply
+            }
         }
         // No connection gets more than it leaves for the others.
         let free = max(0, buffers.budget.readAheadBytes - buffers.usage.readAhead)
@@ -49,16 +53,15 @@ extension ServerCore {
         return BacklogReport.ownInputBytes + free
     }
 
-    /// A held connection's pings are behind its requests, and its client would give up on a silent
-    /// server. Call only when the client has been heard: a reply tells it that its session is alive.
-    private mutating func answerPingEarly(on slot: UInt32) {
+    /// A client's pings are behind its waiting request, and it would give up on a silent server. Call
+    /// only when its session has just been renewed, since the reply tells it so.
+    mutating func answerPingEarly(on slot: UInt32, waitingSince: Int64, reply: inout ByteBuffer) {
         let interval = Int64(connections[slot].timeoutMilliseconds / Self.keepAlivesPerTimeout)
-        guard connections[slot].phase == .established, connections[slot].buffers.usage.unsent == 0,
-            now.monotonicMilliseconds - connections[slot].statistics.lastResponseAt >= interval
+        let silentSince = max(waitingSince, connections[slot].statistics.lastResponseAt)
+        guard connections[slot].phase == .established,
+            now.monotonicMilliseconds - silentSince >= interval
         else { return }
-        var reply = exchange(&connections[slot].outbox, with: ByteBuffer())
         writeReply(SpecialXid.ping, tree.lastProcessedZxid, to: &reply, slot)
-        connections[slot].outbox = reply
         list(slot)
     }
 

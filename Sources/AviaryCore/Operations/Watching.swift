@@ -72,7 +72,7 @@ extension ServerCore {
         reply: inout ByteBuffer
     ) {
         let body = source
-        var cursor = connections[slot].setWatchesCursor.take() ?? SetWatchesCursor(code)
+        var cursor = connections[slot].setWatchesCursor.take() ?? SetWatchesCursor(code, at: now)
         do throws(WireError) {
             while !cursor.isAtEnd { rearm(try cursor.nextSlice(of: body), on: slot, reply: &reply) }
         } catch {
@@ -95,12 +95,13 @@ extension ServerCore {
             connections[slot].waiting.isEmpty, let header = try? RequestHeader(from: &reader),
             let code = OpCode(rawValue: header.type), code.setsWatches
         else { return false }
-        var cursor = begun ?? SetWatchesCursor(code)
+        var cursor = begun ?? SetWatchesCursor(code, at: now)
         defer { connections[slot].setWatchesCursor = cursor }
         guard !cursor.isAtLastSlice(of: reader.remaining),
             let slice = try? cursor.nextSlice(of: reader)
         else { return false }
         rearm(slice, on: slot, reply: &reply)
+        answerPingEarly(on: slot, waitingSince: cursor.begunAt, reply: &reply)
         connections[slot].input = .pending
         return true
     }

@@ -6,6 +6,8 @@ struct SetWatchesCursor: Sendable {
     /// The size of the Java client's batches: a few milliseconds' work.
     static let sliceBytes = 128 << 10
 
+    /// In monotonic milliseconds.
+    let begunAt: Int64
     private let listCount: Int
     /// The offset of the next path or list, after the request's zxid.
     private var offset = 0
@@ -13,7 +15,9 @@ struct SetWatchesCursor: Sendable {
     /// The paths left in the current list; nil if its count has not been read.
     private var pathsLeft: Int?
 
-    init(_ code: OpCode) { listCount = code == .setWatches ? 3 : 5 }
+    init(_ code: OpCode, at now: Now) {
+        (begunAt, listCount) = (now.monotonicMilliseconds, code == .setWatches ? 3 : 5)
+    }
 
     var isAtEnd: Bool { list == listCount }
 

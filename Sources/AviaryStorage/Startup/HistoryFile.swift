@@ -6,8 +6,7 @@ package enum HistoryFile {
     package static let name = "history"
     private static let maximumByteCount = 128
 
-    /// Loads the history id; nil if the file is missing or corrupt. A missing id matches any
-    /// history.
+    /// Loads the history id; nil if the file is missing or corrupt.
     package static func load<Files: FileSystem & ~Copyable>(
         in files: borrowing Files
     ) throws(StorageError) -> HistoryID? {
