@@ -63,8 +63,10 @@ class LargeAndSlow(SecuredCase):
 
     def test_a_backlogged_follower_drops_a_client_before_its_session_expires(self):
         """Each direction has a backlog of 15 s, so the leader does not learn that the holder is alive."""
-        leader, follower, _ = self.deploy("syncLimit=60")
-        holder = follower.client(timeout_milliseconds=4000, limit=WAIT_SECONDS)
+        # TCP's retransmission backoff can silence this congested link for longer than the default leaderTimeout.
+        # The guarantee needs a session timeout of at least 6.4 s with this one.
+        leader, follower, _ = self.deploy("syncLimit=60", "leaderTimeout=4000")
+        holder = follower.client(timeout_milliseconds=7000, limit=WAIT_SECONDS)
         self.addCleanup(holder.abandon)
         self.assertEqual(rawclient.OK, holder.create("/lock", flags=rawclient.EPHEMERAL).error)
         rival, patient, uploader = self.client(leader), self.client(follower), self.client(follower)
