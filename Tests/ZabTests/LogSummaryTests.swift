@@ -86,6 +86,14 @@ struct LogSummaryTests {
         #expect(leader.covers(member))
     }
 
+    /// A release that ignores the file `history` has left it behind.
+    @Test func `a stale history id keeps nobody out whose lineage agrees`() {
+        let member = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 5))
+        var stale = member
+        stale.history = HistoryID(value: 99, epoch: 1)
+        #expect(stale.covers(member) && member.covers(stale))
+    }
+
     /// The directory of a standalone server, or of Apache's, tells only where its log ends.
     @Test
     func `a log that is all that is known does not go with an ensemble that began without it`() {
