@@ -40,4 +40,13 @@ package struct PeerLinkSettings: Hashable, Sendable {
     package var connectBackTime = TimeAmount.seconds(1)
     /// The send queue limit of a quorum connection, beyond which the connection is closed.
     package var maximumQueuedBytes = 256 << 20
+
+    /// The unsynced transactions above which a learner slows its leader down. The log copies them
+    /// while it writes, and more arrive meanwhile.
+    package var maximumUnsyncedBytes: Int { maximumQueuedBytes / 4 }
+
+    /// Lowers the queue limit to a budget, but keeps room for a write of every member.
+    package mutating func limitQueues(to bytes: Int) {
+        maximumQueuedBytes = min(maximumQueuedBytes, max(bytes, 16 * maximumPacketLength))
+    }
 }

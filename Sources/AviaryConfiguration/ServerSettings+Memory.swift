@@ -6,7 +6,7 @@ extension ServerSettings {
     /// stop the growth of the whole ensemble's tree.
     static let minimumMemoryLimitBytes = 32 << 20
 
-    /// `memoryLimit`, or else the current limit of the cgroup or the machine. Reads files.
+    /// `memoryLimit`, or else the current `MemoryLimit`. Reads files.
     package var effectiveMemoryLimit: Int {
         memoryLimitBytes > 0 ? memoryLimitBytes : MemoryLimit.own.bytes
     }

@@ -40,6 +40,8 @@ final class Host: Sendable {
         var orders: [[StepEffects.Disk]] = []
         /// When the first batch was queued, in monotonic milliseconds.
         var since: Int64 = 0
+        /// The size of the transactions in `orders`, and of those that the thread is writing.
+        var byteCounts = (queued: 0, taken: 0)
         var isThreadBusy = false
         var isStopped = false
     }
@@ -242,6 +244,7 @@ final class Host: Sendable {
     /// - Returns: the effects, and when the first was queued.
     func takeDiskOrders() -> ([[StepEffects.Disk]], since: Int64)? {
         diskQueue.withLock { queue in
+            queue.byteCounts = (queued: 0, taken: queue.byteCounts.queued)
             if queue.orders.isEmpty || queue.isStopped {
                 queue.isThreadBusy = false
                 return nil
@@ -251,6 +254,8 @@ final class Host: Sendable {
             return (orders, queue.since)
         }
     }
+
+    var unsyncedBytes: Int { diskQueue.withLock { $0.byteCounts.queued + $0.byteCounts.taken } }
 
     /// The log thread has synced everything up to this zxid. An event loop informs the core: it
     /// must wake for the replies anyway, and a second thread in the core would only contend for the
@@ -415,7 +420,10 @@ final class Host: Sendable {
             state.isDiskDue = false
         }
         let now = Clock.now.monotonicMilliseconds
+        var byteCount = 0
+        for case .append(let proposal) in orders { byteCount += proposal.bytes.readableBytes }
         let wasIdle = diskQueue.withLock { queue in
+            queue.byteCounts.queued += byteCount
             if queue.orders.isEmpty { queue.since = now }
             queue.orders.append(orders)
             let wasIdle = !queue.isThreadBusy

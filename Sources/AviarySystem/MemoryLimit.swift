@@ -1,5 +1,5 @@
 /// The memory that this process may use before the kernel kills or throttles it: the lowest limit of its cgroup and that
-/// group's ancestors, in cgroup v1 or v2, or else the machine's memory.
+/// group's ancestors, in cgroup v1 or v2, its `RLIMIT_DATA`, and the machine's memory.
 package struct MemoryLimit: Sendable {
     /// A process stays in its cgroup, but the limits may change while it runs.
     package static let own = MemoryLimit(
@@ -32,7 +32,7 @@ package struct MemoryLimit: Sendable {
         // Without a limit, version 2 reports "max", and version 1 reports a number larger than any
         // machine's memory.
         files.compactMap { (try? readTextFile($0)).flatMap { Int($0.prefix(while: \.isNumber)) } }
-            .reduce(Memory.machineBytes, min)
+            .reduce(min(Memory.machineBytes, OwnProcess.dataLimit), min)
     }
 
     /// The directories of a group and its ancestors in a mount, which may show only a part of the hierarchy.

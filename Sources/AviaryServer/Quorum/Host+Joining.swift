@@ -20,14 +20,15 @@ extension Host {
         let listed = Membership(
             of: membership.server, in: configuration.listedEnsemble ?? membership.committed)
         loop.execute {
+            var settings = configuration.linkSettings()
+            settings.limitQueues(to: configuration.core.effectiveBudget.bufferBytes)
             self.use(
                 PeerLinks(
                     own: configuration.core.server,
                     members: membership.peerAddresses(
                         observerMasterPort: configuration.links.observerMasterPort,
                         known: listed.peerAddresses()),
-                    configuration.linkSettings(), tls: tls, sasl: sasl, on: loop,
-                    logger: self.logger,
+                    settings, tls: tls, sasl: sasl, on: loop, logger: self.logger,
                     readLog: { range, cursor, answer in
                         let limit = self.state.withLock {
                             HistoryFiles.limit(for: $0.core.tree, snapshotSizeFactor: factor)
@@ -39,6 +40,7 @@ extension Host {
             self.links.value?.moveClientPorts = clients.move
             self.links.value?.security.host = self
             self.links.value?.learnerQueues = self.learnerQueues
+            self.links.value?.leader.unsyncedBytes = { self.unsyncedBytes }
         }
         try await openPorts(attempts: configuration.electionPortBindRetry)
     }

@@ -8,8 +8,9 @@ import NIOCore
 import Zab
 
 /// This server's connection to the quorum port of the server that it follows.
-final class LeaderLink: ChannelInboundHandler {
+final class LeaderLink: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
+    typealias OutboundIn = NIOAny
 
     let id: LinkID
     let server: ServerID
@@ -73,6 +74,16 @@ final class LeaderLink: ChannelInboundHandler {
     }
 
     // MARK: The channel
+
+    /// While the log is far behind, the link is read only at intervals. Both members then treat it
+    /// as a slow link, whereas without any reads they would take each other for silent.
+    func read(context: ChannelHandlerContext) {
+        guard links.unsyncedBytes() > settings.maximumUnsyncedBytes else { return context.read() }
+        let interval = TimeAmount.nanoseconds(settings.silenceLimit.nanoseconds / 6)
+        context.eventLoop.assumeIsolated().scheduleTask(in: min(interval, .milliseconds(250))) {
+            if !self.isOver { context.read() }
+        }
+    }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         if isOver { return }

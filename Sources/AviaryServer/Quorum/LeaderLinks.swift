@@ -16,6 +16,8 @@ final class LeaderLinks {
     let events: LinkEvents
     let logger: Logger
     var members: [ServerID: PeerAddress]
+    /// The size of the transactions that wait for this server's disk.
+    var unsyncedBytes: () -> Int = { 0 }
     private let settings: PeerLinkSettings
     private let security: MemberSecurity
     private let loop: any EventLoop

@@ -31,7 +31,7 @@ final class PeerLinks {
     private let events: LinkEvents
     private let election: ElectionLinks
     private let learners: LearnerLinks
-    private let leader: LeaderLinks
+    let leader: LeaderLinks
     let security: MemberSecurity
     private let electionPort: MemberListener
     private let quorumPort: MemberListener

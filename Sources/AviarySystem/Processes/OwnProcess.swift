@@ -13,9 +13,14 @@ package enum OwnProcess {
 
     private static let openFiles = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
 
-    package static var fileLimit: Int {
+    package static var fileLimit: Int { softLimit(of: openFiles) }
+
+    /// The limit on the heap and thread stacks, in bytes (`ulimit -d`).
+    static var dataLimit: Int { softLimit(of: __rlimit_resource_t(RLIMIT_DATA.rawValue)) }
+
+    private static func softLimit(of resource: __rlimit_resource_t) -> Int {
         var limit = rlimit()
-        return unsafe getrlimit(openFiles, &limit) == 0 ? Int(clamping: limit.rlim_cur) : .max
+        return unsafe getrlimit(resource, &limit) == 0 ? Int(clamping: limit.rlim_cur) : .max
     }
 
     /// Raises the soft limit on open files, because each client takes a descriptor and the limit is

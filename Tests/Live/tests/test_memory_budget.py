@@ -16,7 +16,7 @@ import tempfile
 import unittest
 
 import harness
-from harness import bulk, doctor, ensembles, operations
+from harness import bulk, doctor, ensembles, operations, process_faults
 from harness.bulk import BATCH, STAMP, stamped
 from harness.marks import FULL, only_aviary
 from harness.operations import SYSTEM_ERROR, create, delete, get, multi, set_data
@@ -227,6 +227,43 @@ class RefusalTurnedOff(BudgetCase):
         self.addCleanup(server.stop)
         creates = (create(f"/{number}", LARGE) for number in range(limit // len(LARGE) + 1))
         self.assertEqual({OK}, set(bulk.errors(self.client(server.start()), creates)))
+
+
+class DataLimit(BudgetCase):
+    def test_a_server_under_ulimit_d_refuses_growth_and_restarts(self):
+        # Thread stacks count against this limit, so it is higher than the others.
+        limit = 400 << 20
+        server = harness.Server([], f"prlimit --data={limit} {harness.server_template()}").start()
+        self.addCleanup(server.stop)
+        creates = (create(f"/{number}", LARGE) for number in range(limit // len(LARGE) + 1))
+        self.assertEqual({OK, SYSTEM_ERROR}, set(bulk.errors(self.client(server), creates)))
+        server.kill()
+        bulk.complete(self.client(server.start()), [delete("/0")])
+
+
+@unittest.skipUnless(process_faults.compiler(), "there is no C compiler")
+class StalledDisk(BudgetCase):
+    def test_a_follower_with_a_stalled_disk_fills_neither_its_own_memory_nor_its_leaders(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="aviary-faults-")))
+        disk = process_faults.Conditions(folder / "faults", process_faults.build(folder))
+        ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
+        self.addCleanup(ensemble.stop)
+        stalled, _, leader = ensemble.members
+        stalled.environment = disk.environment
+        for member in ensemble.members:
+            self.limit(member)
+        ensemble.start()
+        writer, value = self.client(leader), bytes(1_000_000)
+        bulk.complete(writer, [create("/node")])
+        disk.become(sync_milliseconds=process_faults.FROZEN)
+        for _ in range(LIMIT * 5 // 4 // (10 * len(value))):
+            bulk.complete(writer, [set_data("/node", value)] * 10)
+        disk.become()
+        bulk.complete(writer, [create("/last")])
+        nodes = bulk.monitored(leader, "znode_count")
+        harness.wait_until(lambda: f"Node count: {nodes}\n" in stalled.words("srvr"), WAIT_SECONDS, "it catches up")
+        for member in ensemble.members:
+            self.assert_within_limit(member)
 
 
 class SmallestFollower(BudgetCase):
