@@ -14,6 +14,11 @@ public struct Daemon: ParsableArguments, Sendable {
 
     public init() {}
 
+    /// Refuses `--role` for the demo, which runs all parts.
+    public func validate<Role>(role: Role?) throws {
+        if role != nil, server == nil { throw ValidationError("--role needs --server") }
+    }
+
     /// Runs until Ctrl-C.
     ///
     /// - Parameters:

@@ -5,7 +5,8 @@ import Shared
 public struct NobodyThere: Error {}
 
 extension MemberGroup {
-    /// Asks a member, and another if it is gone before it has answered.
+    /// Asks a member, and another if it fails or is gone before it has answered. If all fail, it starts
+    /// over, so the question must be safe to repeat.
     ///
     /// - Parameters:
     ///   - isPatient: whether to wait while nobody is there.
@@ -15,10 +16,8 @@ extension MemberGroup {
         _ question: String, isPatient: Bool = true,
         _ addresses: @Sendable ([Member]) -> [(Member, address: String)]
     ) async throws -> String {
-        for try await members in changes {
-            let candidates = addresses(members)
-            if candidates.isEmpty, !isPatient { throw NobodyThere() }
-            for (member, address) in candidates {
+        while true {
+            for (member, address) in try await candidates(isPatient: isPatient, addresses) {
                 let answer = try await first(
                     { try await Daemons.ask(address, question) },
                     {
@@ -27,6 +26,18 @@ extension MemberGroup {
                     })
                 if let answer { return answer }
             }
+            // A member that failed may work again without any change to the group.
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    private func candidates(
+        isPatient: Bool, _ addresses: ([Member]) -> [(Member, address: String)]
+    ) async throws -> [(Member, address: String)] {
+        for try await members in changes {
+            let candidates = addresses(members)
+            if !candidates.isEmpty { return candidates }
+            if !isPatient { throw NobodyThere() }
         }
         throw CancellationError()
     }

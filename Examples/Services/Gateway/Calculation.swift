@@ -19,6 +19,8 @@ struct Calculation: Codable {
         self.steps = steps
     }
 
+    var isFinished: Bool { done >= steps }
+
     mutating func step() {
         result += done * done
         done += 1
@@ -29,28 +31,48 @@ struct Calculation: Codable {
 
 extension GatewaySystem {
     func calculation(_ name: String) -> ConfigurationNode<Calculation> {
-        ConfigurationNode(zk, at: "/gateway/calculations" / name, codec: .json)
+        ConfigurationNode(zk, at: Self.calculations / name, codec: .json)
     }
 
+    /// Stores a calculation, for the leading gateway to schedule.
+    ///
     /// - Returns: the calculation's name.
-    func submit(_ calculation: Calculation) async throws -> String {
-        try await zk.ensurePath("/gateway/calculations")
-        return try await zk.create(
-            "/gateway/calculations/c-", try Codec.json.encode(calculation),
-            mode: .persistentSequential
+    func submit(_ calculation: Calculation, to service: String) async throws -> String {
+        try await zk.create(
+            Self.calculations / "\(service)-", try Codec.json.encode(calculation),
+            mode: .persistentSequential, parents: .persistent
         ).path.lastComponent
     }
 
+    /// Nil for a name that ``submit(_:to:)`` cannot have returned.
+    static func service(ofCalculation name: String) -> String? {
+        name.lastIndex(of: "-").map { String(name[..<$0]) }
+    }
+
+    /// Waits until the calculation is finished or removed.
+    func result(of name: String) async throws -> String {
+        let node = calculation(name)
+        // `updates` would skip an unreadable node, and wait forever.
+        _ = try await node.load()
+        for try await current in node.updates {
+            guard let current else { return "there is no calculation \(name)" }
+            if current.value.isFinished { return "\(current.value.result)" }
+        }
+        throw CancellationError()
+    }
+
     func remove(_ name: String) async throws(ClientError) {
-        try await zk.deleteGuaranteed("/gateway/calculations" / name)
+        try await zk.deleteGuaranteed(Self.calculations / name)
     }
 
     /// Goes on where a calculation stands. Each step is recorded before the next, on top of the one before:
     /// who was paused while another took over is refused, and stops.
     func resume(_ name: String) async throws -> String {
+        // This replica's server may lag behind the gateway's.
+        try await zk.sync()
         let node = calculation(name)
         guard var current = try await node.load() else { return "there is no calculation \(name)" }
-        while current.value.done < current.value.steps {
+        while !current.value.isFinished {
             current.value.step()
             current.stat = try await node.store(current.value, ifVersion: current.stat.version)
             try await Task.sleep(for: .milliseconds(50))

@@ -1,13 +1,17 @@
 import AviaryClient
 import AviaryRecipes
-import Daemons
 
 /// What the gateway and its services know of each other.
-///
-/// - `/gateway/services/<service>/<replica>`, ephemeral: who is up, with version and load
-/// - `/gateway/configuration/<service>`
-/// - `/gateway/calculations/<number>`: how far each is
 struct GatewaySystem: Sendable {
+    /// The gateways' election, with the address of each.
+    static let election: Path = "/gateway/leader"
+    /// `<service>/<replica>`, ephemeral: the replica's address, version and load.
+    static let services: Path = "/gateway/services"
+    /// `<service>`: its configuration.
+    static let configurations: Path = "/gateway/configuration"
+    /// `<service>-<number>`: the calculation's progress.
+    static let calculations: Path = "/gateway/calculations"
+
     let zk: ZooKeeper
 
     init(_ zk: ZooKeeper) {
@@ -15,21 +19,21 @@ struct GatewaySystem: Sendable {
     }
 
     func group(of service: String) -> MemberGroup {
-        MemberGroup(zk, at: "/gateway/services" / service, parents: .persistent)
+        MemberGroup(zk, at: Self.services / service, parents: .persistent)
     }
 
     // MARK: questions
 
     /// Is replica 2 of the solver up, and which version? One request; nil if it is down.
     func status(ofReplica number: String, of service: String) async throws -> ReplicaStatus? {
-        let path: Path = "/gateway/services" / service / number
+        let path = Self.services / service / number
         return try await ConfigurationNode(zk, at: path, codec: ReplicaStatus.codec).load()?.value
     }
 
     /// Is there any solver? One request.
     func isUp(_ service: String) async throws -> Bool {
         do throws(ClientError) {
-            return try await !zk.getChildren("/gateway/services" / service).isEmpty
+            return try await !zk.getChildren(Self.services / service).isEmpty
         } catch {
             guard error.refusal == .noNode else { throw error }
             return false
@@ -43,22 +47,7 @@ struct GatewaySystem: Sendable {
     // MARK: configuration
 
     func configuration(of service: String) -> ConfigurationNode<ServiceConfiguration> {
-        ConfigurationNode(zk, at: "/gateway/configuration" / service, codec: .json)
-    }
-
-    // MARK: scheduling
-
-    /// Has a calculation done by the replica that is the least busy, and by the next one if that dies.
-    ///
-    /// - Parameter isPatient: whether to wait while there is none.
-    /// - Throws: `NobodyThere`.
-    func finish(
-        _ calculation: String, by service: String, isPatient: Bool = true
-    ) async throws -> String {
-        try await group(of: service).ask(calculation, isPatient: isPatient) { members in
-            members.compactMap(Replica.init).sorted { $0.status.busy < $1.status.busy }
-                .map { ($0.member, $0.status.address) }
-        }
+        ConfigurationNode(zk, at: Self.configurations / service, codec: .json)
     }
 }
 

@@ -7,12 +7,21 @@ import Shared
 /// The public keys of users, who change their own and read everybody's.
 @main
 struct KeyStore: AsyncParsableCommand {
+    enum Role: String, CaseIterable, ExpressibleByArgument {
+        case owner, verifier
+    }
+
     @OptionGroup var daemon: Daemon
+    @Option(help: "With --server: an owner publishes keys, the default; a verifier only reads.")
+    var role: Role?
     @Option(help: "Whose keys to publish; the password is the same.") var user = "carol"
+
+    func validate() throws { try daemon.validate(role: role) }
 
     func run() async throws {
         let (user, isAlone) = (user, daemon.server == nil)
         try await daemon.run(2) { zk, number in
+            while role == .verifier { try await Task.sleep(for: .seconds(3600)) }
             let user = isAlone ? ["alice", "bob"][number - 1] : user
             let owner = try await KeyOwner(zk, user: user, password: user)
             for number in 1... {

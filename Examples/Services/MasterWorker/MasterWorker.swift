@@ -10,20 +10,25 @@ import Shared
 struct MasterWorker: AsyncParsableCommand {
     @OptionGroup var daemon: Daemon
     @OptionGroup var listen: ListenOption
+    @Option(help: "The only part that this process runs, with --server. By default it runs both.")
+    var role: Member.Role?
+
+    func validate() throws { try daemon.validate(role: role) }
 
     func run() async throws {
         try await daemon.run(3) { zk, number in
-            try await Member(zk).run(on: listen.address(ofMember: number))
+            try await Member(zk).run(as: role, on: listen.address(ofMember: number))
         } show: { zk in
-            var screen = Screen()
-            let line = LeaderLatch(zk, at: masterPath)
-            for try await progress in progress(zk).updates {
-                let members = try await line.participants().map(\.text)
-                let done = progress?.value ?? Progress()
-                screen.show(
-                    ["master: \(members.first ?? "none")"]
-                        + members.dropFirst().map { "        \($0)" }
-                        + ["\(done.primes) primes below \(done.blocks * Progress.blockLength)"])
+            try await TreeCache.withCache(zk, of: "/primes") { cache in
+                var screen = Screen()
+                for try await _ in cache.updates {
+                    let members = cache.candidates(at: masterPath)
+                    let done = try await progress(zk).load()?.value ?? Progress()
+                    screen.show(
+                        ["master: \(members.first ?? "none")"]
+                            + members.dropFirst().map { "        \($0)" }
+                            + ["\(done.primes) primes below \(done.blocks * Progress.blockLength)"])
+                }
             }
         }
     }
@@ -45,6 +50,10 @@ func progress(_ zk: ZooKeeper) -> ConfigurationNode<Progress> {
 }
 
 struct Member: Sendable {
+    enum Role: String, CaseIterable, ExpressibleByArgument {
+        case master, worker
+    }
+
     private let zk: ZooKeeper
     private let lead = Newest<Master?>(nil)
     private let leader = Newest<Contender?>(nil)
@@ -53,14 +62,26 @@ struct Member: Sendable {
         self.zk = zk
     }
 
-    func run(on address: NetworkAddress) async throws {
+    /// - Parameter role: nil for both.
+    func run(as role: Role?, on address: NetworkAddress) async throws {
+        switch role {
+        case .master: try await runMaster(on: address)
+        case .worker: try await runWorker()
+        case nil: try await first({ try await runMaster(on: address) }, runWorker)
+        }
+    }
+
+    private func runWorker() async throws {
+        try await first({ try await leader.follow(LeaderLatch(zk, at: masterPath).leaders) }, work)
+    }
+
+    /// Waits for the lead, and is the master while it has it.
+    private func runMaster(on address: NetworkAddress) async throws {
         try await withAnswers(on: address) { line in
             try await lead.value?.answer(line) ?? "another is the master"
         } _: { me in
             let latch = LeaderLatch(zk, at: masterPath, id: me)
-            try await first(
-                { while true { try await latch.run(master) } },
-                { try await leader.follow(latch.leaders) }, work)
+            while true { try await latch.run(master) }
         }
     }
 

@@ -14,12 +14,14 @@ struct MetadataServers: AsyncParsableCommand {
         try await daemon.run(3) { zk, number in
             try await MetadataServer.run(zk, on: listen.address(ofMember: number))
         } show: { zk in
-            var screen = Screen()
-            for try await leader in LeaderLatch(zk, at: MetadataServer.line).leaders {
-                let servers = try await LeaderLatch(zk, at: MetadataServer.line).participants()
-                screen.show(
-                    ["writes: \(leader?.text ?? "nobody")"]
-                        + servers.dropFirst().map { "reads:  \($0.text)" })
+            try await TreeCache.withCache(zk, of: MetadataServer.line) { cache in
+                var screen = Screen()
+                for try await _ in cache.updates {
+                    let servers = cache.candidates(at: MetadataServer.line)
+                    screen.show(
+                        ["writes: \(servers.first ?? "nobody")"]
+                            + servers.dropFirst().map { "reads:  \($0)" })
+                }
             }
         }
     }

@@ -3,6 +3,7 @@ import AviaryRecipes
 import AviaryTesting
 import Daemons
 import Programs
+import Shared
 import Testing
 
 @testable import Gateway
@@ -65,7 +66,7 @@ struct GatewayTests {
     ) async throws {
         try await withSystem { server, system in
             try await configure(system)
-            let name = try await system.submit(Calculation(steps: 30))
+            let name = try await system.submit(Calculation(steps: 30), to: "solver")
             let result = (0..<30).reduce(0) { $0 + $1 * $1 }
             let programs = [arguments(server, 1), arguments(server, 2)]
             let answer = Task { try await system.finish(name, by: "solver") }
@@ -113,6 +114,112 @@ struct GatewayTests {
                     }
                 }
             }
+        }
+    }
+
+    @Test func `a replica that has failed is asked again, although the group has not changed`()
+        async throws
+    {
+        try await withSystem { _, system in
+            let questions = Newest(0)
+            try await withAnswers { _ in
+                questions.withLock { $0 += 1 }
+                if questions.value == 1 { throw CancellationError() }
+                return "the second time"
+            } _: { address in
+                let status = ReplicaStatus(version: "1", address: address, busy: 0, writes: "text")
+                let data = try ReplicaStatus.codec.encode(status)
+                try await system.group(of: "solver").withMembership("1", data) { _ in
+                    let answer = try await system.finish("c-1", by: "solver")
+                    #expect(answer == "the second time")
+                }
+            }
+        }
+    }
+
+    @Test func `a calculation outlives its gateway and its replica, on an ensemble`() async throws {
+        try await TestingEnsemble.withEnsemble { ensemble in
+            let server = ["--server", ensemble.connectString]
+            let gateways = Array(repeating: server + ["--role", "gateway"], count: 2)
+            let replicas = ["1", "2"].map { server + ["--replica", $0] }
+            try await Program.withPrograms("Gateway", gateways + replicas) { programs in
+                try await ZooKeeper.withSession(ensemble.connectString) { zk in
+                    try await killDuringCalculation(GatewaySystem(zk), programs)
+                }
+            }
+        }
+    }
+
+    private func killDuringCalculation(_ system: GatewaySystem, _ programs: [Program]) async throws
+    {
+        let election = LeaderLatch(system.zk, at: GatewaySystem.election)
+        try await eventually("both gateways are up") {
+            try await election.participants().count == 2
+        }
+        let gateways = try await election.participants().map(\.text)
+        let name = try #require(try await ask(gateways[1], "submit solver 60"))
+        let node = system.calculation(name)
+        try await eventually("a replica works on it") { try await node.load()?.value.done ?? 0 > 0 }
+        let worker = try #require(try await node.load()?.value.workers.last)
+        for program in programs where program.pid == worker.pid || program.isMember(gateways[0]) {
+            program.kill()
+        }
+        let result = try await ask(gateways[1], "result \(name)")
+        #expect(result == "\((0..<60).reduce(0) { $0 + $1 * $1 })")
+        try await system.zk.sync()
+        #expect(try await node.load()?.value.workers.map(\.steps).reduce(0, +) == 60)
+    }
+
+    @Test func `a gateway answers each request, and refuses what it cannot do`() async throws {
+        try await withSystem { _, system in
+            let name = "fast-fft-0000000000"
+            let dialogue = [
+                ("list", "there are no calculations"),
+                ("submit fast-fft 3", "not done: the service fast-fft is not configured"),
+                ("configure fast-fft text plot", "not done: the service plot is not configured"),
+                ("configure fast-fft text\r", "done"),
+                ("submit fast-fft 0", "not done: a calculation has 1 to 1000000 steps"),
+                ("submit fast-fft 1000001", "not done: a calculation has 1 to 1000000 steps"),
+                ("remove ../leader", "not done: a word has up to 100 letters, digits, - and _"),
+                ("submit fast-fft 3", name),
+                ("list", name),
+                ("remove \(name)", "done"),
+                ("result \(name)", "there is no calculation \(name)"),
+            ]
+            for (request, answer) in dialogue {
+                #expect(try await system.answer(request) == answer)
+            }
+            #expect(GatewaySystem.service(ofCalculation: name) == "fast-fft")
+
+            var multi = Multi()
+            for number in 0..<GatewaySystem.maximumCalculations {
+                multi.create(GatewaySystem.calculations / "junk-\(number)", "no JSON")
+            }
+            try await system.zk.multi(multi)
+            #expect(try await system.answer("submit fast-fft 3").hasPrefix("not done: the limit"))
+            #expect(try await system.answer("result junk-1").contains("cannot be read"))
+        }
+    }
+
+    @Test func `a gateway keeps a configuration that exists, and skips an unreadable calculation`()
+        async throws
+    {
+        try await withSystem { _, system in
+            try await configure(system)
+            try await system.zk.create(
+                GatewaySystem.calculations / "solver-junk", "no JSON", parents: .persistent)
+            let name = try await system.submit(Calculation(steps: 3), to: "solver")
+            let result = try await first(
+                {
+                    try await system.runGateway()
+                    return "the gateway has ended"
+                },
+                {
+                    try await system.runReplica("1", of: "solver", version: "1")
+                    return "the replica has ended"
+                }, { try await system.result(of: name) })
+            #expect(result == "5")
+            #expect(try await system.configuration(of: "solver").load()?.value.reads == "mesh-1")
         }
     }
 

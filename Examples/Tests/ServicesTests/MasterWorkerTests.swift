@@ -31,6 +31,20 @@ struct MasterWorkerTests {
                 done.primes == (0..<done.blocks).reduce(0) { $0 + countPrimes(inBlock: $1) })
         }
     }
+
+    @Test func `a master and a worker run as separate processes`() async throws {
+        try await withServer { server, zk in
+            let roles = ["worker", "master"].map {
+                ["--server", server.connectString, "--role", $0]
+            }
+            try await Program.withPrograms("MasterWorker", roles) { programs in
+                try await untilFurther(zk)
+                let candidates = try await LeaderLatch(zk, at: masterPath).participants()
+                #expect(candidates.map { programs[1].isMember($0.text) } == [true])
+            }
+        }
+    }
+
     /// Each server is killed once, the one that leads too.
     @Test func `they go on while one server after the other is killed and comes back`() async throws
     {

@@ -56,6 +56,18 @@ struct MetadataServersTests {
         }
     }
 
+    @Test func `a server that joins later is shown`() async throws {
+        try await withServer { server, zk in
+            let arguments = ["--server", server.connectString]
+            try await Program.withProgram("MetadataServers", arguments, isRead: true) { first in
+                try await first.waitUntilWritten("(pid \(first.pid))")
+                try await Program.withProgram("MetadataServers", arguments) { second in
+                    try await first.waitUntilWritten("(pid \(second.pid))")
+                }
+            }
+        }
+    }
+
     @Test func `a leader that was paused while another took over writes nothing`() async throws {
         try await withServers { zk, line, programs in
             let old = try #require(try await line.participants().first)

@@ -115,6 +115,12 @@ class SeparateHosts(DeploymentCase):
         with socket.create_connection((self.observers[0].ip, int(port)), 60) as connection:
             connection.sendall(b"get report\n")
             self.assertEqual(b"there is none\n", connection.recv(100))
+        self.run_on(1, "Gateway", "--service", "mesh")
+        port = self.run_on(2, "Gateway", "--role", "gateway").wait_for(rf"leader at {self.observers[2].ip}:(\d+)")[1]
+        with socket.create_connection((self.observers[2].ip, int(port)), 60) as connection:
+            connection.sendall(b"submit mesh 4\n")
+            connection.sendall(b"result " + connection.recv(100))
+            self.assertEqual(b"14\n", connection.recv(100))
 
 
 def shell(*words):
@@ -135,6 +141,7 @@ class Secured(unittest.TestCase):
     PROGRAMS = (
         ("Broker", "/broker/nodes"),
         ("Fetcher", "/fetcher/servers"),
+        ("Gateway --role gateway", "/gateway/leader"),
         ("Gateway", "/gateway/services/solver"),
         ("Helix", "/helix-demo/LIVEINSTANCES"),
         ("Indexer", "/indexer/servers"),
@@ -171,12 +178,11 @@ class Secured(unittest.TestCase):
             [harness.BIN / "aviary", "init", self.folder, "--clients", "app,other"],
             check=True, capture_output=True)
         server = self.start_server()
-        for path in ("/gateway", "/gateway/configuration", "/gateway/configuration/solver", "/restarts"):
-            self.assertEqual(0, shell(*self.options("app"), "create", path, '{"reads":"text"}').returncode)
+        self.assertEqual(0, shell(*self.options("app"), "create", "/restarts").returncode)
         programs = {}
         for command, parent in self.PROGRAMS:
             name, *words = command.split()
-            programs[name] = Process(self, harness.EXAMPLES / name, *words, *self.options("app")), parent
+            programs[command] = Process(self, harness.EXAMPLES / name, *words, *self.options("app")), parent
             wait(lambda parent=parent: self.newest(parent), f"that {name} works")
             # Public keys are readable by design.
             if name != "KeyStore":
