@@ -64,7 +64,7 @@ let package = Package(
         library("OpenNetVMDatastore", path: "OpenNetVM/Datastore"),
         program(
             "OpenNetVM", with: ["OpenNetVMDatastore"],
-            besides: ["Datastore", "go", "join", "leave", "settings.sh"]),
+            besides: ["Datastore", "cleanup", "go", "join", "leave", "settings.sh"]),
         tests("OpenNetVMTests", of: ["OpenNetVM", "Programs"]),
 
         // What the programs of the next lines have in common: sessions, Ctrl-C, questions in lines.
