@@ -248,6 +248,7 @@ class OpenNetVMIds(OpenNetVMCase):
         self.succeed('leave', host=2, ONVM_ZK_IP='')
         self.assertEqual({1: 'leader', 2: 'observer'}, self.members())
 
+    @only_in_full
     def test_a_new_server_does_not_start_from_the_data_of_an_earlier_one(self):
         """The member list in that data has the new id at another address."""
         self.succeed('join', host=2)
@@ -258,6 +259,7 @@ class OpenNetVMIds(OpenNetVMCase):
         self.assertEqual({1: 'leader', 2: 'observer'}, self.members())
         self.assertEqual(1, len(list(self.directory.glob('2/version-2.*'))))
 
+    @only_in_full
     def test_ids_continue_beyond_one_byte(self):
         self.aviary('shell', 'create', '/last-server-id', '254')
         self.succeed('join', host=2)
@@ -274,6 +276,7 @@ class OpenNetVMIds(OpenNetVMCase):
         self.crash(2)
         self.refused('`leave 2`', 'join', host=2, ONVM_ZK_DATA_DIR=elsewhere)
 
+    @only_in_full
     def test_joins_at_once_on_one_host_add_one_server(self):
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             for run in [pool.submit(self.succeed, 'join', host=2) for _ in range(2)]:
