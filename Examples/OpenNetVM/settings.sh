@@ -71,6 +71,19 @@ await_end() {
 
 # This host's server
 
+# Prints the address with which it joined, or nothing. The server moves the lines that join wrote to zoo.cfg.bak.
+# usage: joined_host ID
+joined_host() { { cat "$data"/zoo.cfg{,.bak} 2> /dev/null || true; } | host_of "$1" | sed -n 1p; }
+
+# Fails if the ensemble and this host's files agree on the address, and only the variable differs.
+# usage: check_address ID LISTED-HOST
+check_address() {
+    [ -n "${ONVM_ZK_IP:-}" ] && [ -n "$2" ] && ! is_same_host "$2" "$ONVM_ZK_IP" &&
+        is_same_host "$2" "$(joined_host "$1")" || return 0
+    say "the server in $data has joined from $2, but ONVM_ZK_IP is $ONVM_ZK_IP; correct the variable"
+    fail "only if this host no longer has the address $2, run \`leave $1\`, \`leave\` and \`join\` here"
+}
+
 # Prints its pid if it runs. After a reboot, the pid in the file may belong to any process.
 server_pid() {
     local pid words

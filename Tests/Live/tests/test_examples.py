@@ -270,6 +270,8 @@ class OpenNetVMIds(OpenNetVMCase):
         self.refused('aviary: ', 'join', host=2, AVIARY_AUTH='digest:super:wrong')
         self.assertEqual((None, False), (self.server_of(2), (self.directory / '2' / 'myid').exists()))
         self.succeed('join', host=2)
+        self.refused('correct the variable', 'join', host=2, ONVM_ZK_IP='127.0.10.3')
+        self.refused('correct the variable', 'leave', host=2, ONVM_ZK_IP='127.0.10.3')
         elsewhere = str(self.directory / 'reinstalled')
         self.refused('another server listens', 'join', host=2, ONVM_ZK_DATA_DIR=elsewhere)
         self.assertEqual({1: 'leader', 2: 'observer'}, self.members())
@@ -352,6 +354,10 @@ class OpenNetVMGo(OpenNetVMCase):
         os.write(terminal, b'7\n')
         self.assertEqual(7, go.wait(60))
         self.assertEqual([], [pid for pid in pids if is_alive(pid)])
+
+    def test_the_children_of_a_crashed_manager_are_stopped(self):
+        run = self.run_script('go', 'sh', '-c', 'sleep 600 & echo $!; kill -9 $$', host=2, ONVM_DISTRIBUTED='1')
+        self.assertEqual((128 + signal.SIGKILL, False), (run.returncode, is_alive(int(run.stdout))))
 
     def test_the_server_runs_until_the_last_manager_of_its_host_ends(self):
         first, _ = self.go(self.WRAPPED)
