@@ -14,14 +14,20 @@ public func withAnswers<Result: Sendable>(
     _ body: @escaping @Sendable (String) async throws -> Result
 ) async throws -> Result {
     let (questions, arrivals) = AsyncStream.makeStream(of: (line: String, client: any Channel).self)
-    let server = try await ServerBootstrap(group: .singletonMultiThreadedEventLoopGroup)
+    let bootstrap = ServerBootstrap(group: .singletonMultiThreadedEventLoopGroup)
         .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
         .childChannelInitializer { client in
             client.readLines { line in
                 if case .terminated = arrivals.yield((line, client)) { client.close(promise: nil) }
             } atEnd: {
             }
-        }.bind(to: address.socketAddress).get()
+        }
+    let server: any Channel
+    do {
+        server = try await bootstrap.bind(to: address.socketAddress).get()
+    } catch let error as IOError {
+        throw CannotListen(address: address, code: error.errnoCode)
+    }
     defer { server.close(promise: nil) }
     let port = server.localAddress?.port ?? 0
     return try await withThrowingTaskGroup(of: Result?.self) { group in
@@ -70,6 +76,13 @@ public func ask(_ member: String, _ question: String) async throws -> String? {
     for await answer in answers { return answer }
     try Task.checkCancellation()
     return nil
+}
+
+private struct CannotListen: Error, CustomStringConvertible {
+    let address: NetworkAddress
+    let code: CInt
+
+    var description: String { "cannot listen on \(address): \(String(cString: strerror(code)))" }
 }
 
 extension Channel {

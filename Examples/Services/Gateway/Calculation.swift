@@ -55,7 +55,7 @@ extension GatewaySystem {
         // `updates` would skip an unreadable node, and wait forever.
         _ = try await node.load()
         for try await current in node.updates {
-            guard let current else { return "there is no calculation \(name)" }
+            guard let current else { return "not done: there is no calculation \(name)" }
             if current.value.isFinished { return "\(current.value.result)" }
         }
         throw CancellationError()

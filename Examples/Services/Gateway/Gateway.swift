@@ -11,6 +11,7 @@ struct Gateway: AsyncParsableCommand {
         case replica, gateway
     }
 
+    static let configuration = CommandConfiguration(commandName: "Gateway")
     static let services = ["mesh", "solver", "plot"]
 
     @OptionGroup var daemon: Daemon
@@ -34,7 +35,10 @@ struct Gateway: AsyncParsableCommand {
                 try await system.runReplica(replica, of: service, version: version, on: address)
             }
         } show: { zk in
-            try await Overview.show(zk, services: Self.services + [service])
+            let isReplica = daemon.server != nil && role != .gateway
+            let own = Overview.OwnReplica(
+                service: service, number: replica, host: listen.address.host)
+            try await Overview.show(zk, own: isReplica ? own : nil)
         }
     }
 

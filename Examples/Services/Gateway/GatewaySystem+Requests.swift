@@ -6,23 +6,25 @@ extension GatewaySystem {
     static let maximumSteps = 1_000_000
     /// Limits the nodes that clients leave behind. Simultaneous submissions can exceed it slightly.
     static let maximumCalculations = 1_000
+    /// Of a service or a format.
     static let maximumNameLength = 100
 
     private static let usage =
-        "submit SERVICE STEPS, result NAME, remove NAME, list, or configure SERVICE FORMAT [NEXT]"
+        "not done: send submit SERVICE STEPS, result NAME, remove NAME, list, "
+        + "or configure SERVICE FORMAT [NEXT]"
 
     /// Answers one line of a gateway's client.
     func answer(_ line: String) async throws -> String {
         let words = line.split(whereSeparator: \.isWhitespace).map(String.init)
         guard words.allSatisfy(Self.isName) else {
-            return "not done: a word has up to \(Self.maximumNameLength) letters, digits, - and _"
+            return "not done: a word consists of letters, digits, - and _"
         }
         do {
             // The client's previous request may have gone to another gateway.
             try await zk.sync()
             return try await answer(words)
         } catch let error as ClientError {
-            return "\(error.outcome == .unknown ? "unknown" : "not done"): \(error)"
+            return Self.answer(to: error, isUnknown: error.outcome == .unknown)
         } catch RecipeError.unreadable(let path, let reason) {
             return "not done: \(path) cannot be read: \(reason)"
         }
@@ -32,9 +34,7 @@ extension GatewaySystem {
         switch (words.first, words.count) {
         case ("submit", 3): return try await submit(steps: words[2], to: words[1])
         case ("result", 2): return try await result(of: words[1])
-        case ("remove", 2):
-            try await remove(words[1])
-            return "done"
+        case ("remove", 2): return try await confirm { try await remove(words[1]) }
         case ("list", 1):
             let names = try await calculationNames()
             return names.isEmpty ? "there are no calculations" : names.joined(separator: " ")
@@ -57,15 +57,31 @@ extension GatewaySystem {
     }
 
     private func configure(_ service: String, reads: String, next: String?) async throws -> String {
+        guard max(service.count, reads.count) <= Self.maximumNameLength else {
+            return "not done: a name has at most \(Self.maximumNameLength) characters"
+        }
         if let next, let refusal = try await refusal(unlessConfigured: next) { return refusal }
-        do {
+        return try await confirm {
             try await configuration(of: service).store(
                 ServiceConfiguration(reads: reads, next: next))
+        }
+    }
+
+    /// Runs a write that retries, so that an earlier attempt may have been applied when it fails.
+    private func confirm(_ write: () async throws -> Void) async throws -> String {
+        do {
+            try await write()
             return "done"
         } catch let error as ClientError where error.refusal == nil {
-            // `store` retries, and an earlier attempt may have been applied.
-            return "unknown: \(error)"
+            return Self.answer(to: error, isUnknown: true)
         }
+    }
+
+    private static func answer(to error: ClientError, isUnknown: Bool) -> String {
+        let isDisconnected = [.sessionExpired, .connectionLost].contains(error.code)
+        let reason =
+            isDisconnected ? "this gateway has lost its connection to the ensemble" : "\(error)"
+        return "\(isUnknown ? "unknown" : "not done"): \(reason)"
     }
 
     private func refusal(unlessConfigured service: String) async throws -> String? {
@@ -79,7 +95,6 @@ extension GatewaySystem {
     }
 
     private static func isName(_ word: String) -> Bool {
-        word.count <= maximumNameLength
-            && word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
+        word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
     }
 }

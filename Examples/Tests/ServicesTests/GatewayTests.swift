@@ -137,6 +137,17 @@ struct GatewayTests {
         }
     }
 
+    @Test func `a replica whose number is taken says that it waits`() async throws {
+        try await withSystem { server, system in
+            try await configure(system)
+            try await join(system, "solver", "1", busy: 0) {
+                try await Program.withProgram("Gateway", arguments(server, 1), isRead: true) {
+                    try await $0.waitUntilWritten("another process is replica 1 of solver")
+                }
+            }
+        }
+    }
+
     @Test func `a calculation outlives its gateway and its replica, on an ensemble`() async throws {
         try await TestingEnsemble.withEnsemble { ensemble in
             let server = ["--server", ensemble.connectString]
@@ -173,6 +184,7 @@ struct GatewayTests {
     @Test func `a gateway answers each request, and refuses what it cannot do`() async throws {
         try await withSystem { _, system in
             let name = "fast-fft-0000000000"
+            let longest = String(repeating: "y", count: GatewaySystem.maximumNameLength)
             let dialogue = [
                 ("list", "there are no calculations"),
                 ("submit fast-fft 3", "not done: the service fast-fft is not configured"),
@@ -180,15 +192,20 @@ struct GatewayTests {
                 ("configure fast-fft text\r", "done"),
                 ("submit fast-fft 0", "not done: a calculation has 1 to 1000000 steps"),
                 ("submit fast-fft 1000001", "not done: a calculation has 1 to 1000000 steps"),
-                ("remove ../leader", "not done: a word has up to 100 letters, digits, - and _"),
+                ("remove ../leader", "not done: a word consists of letters, digits, - and _"),
                 ("submit fast-fft 3", name),
                 ("list", name),
                 ("remove \(name)", "done"),
-                ("result \(name)", "there is no calculation \(name)"),
+                ("result \(name)", "not done: there is no calculation \(name)"),
+                ("configure x\(longest) text", "not done: a name has at most 100 characters"),
+                ("configure \(longest) text", "done"),
+                ("submit \(longest) 1", "\(longest)-0000000001"),
+                ("remove \(longest)-0000000001", "done"),
             ]
             for (request, answer) in dialogue {
                 #expect(try await system.answer(request) == answer)
             }
+            #expect(try await system.answer("submit").hasPrefix("not done: "))
             #expect(GatewaySystem.service(ofCalculation: name) == "fast-fft")
 
             var multi = Multi()
