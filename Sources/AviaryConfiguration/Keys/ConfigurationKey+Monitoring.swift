@@ -19,7 +19,7 @@ extension ConfigurationKey {
         ConfigurationKey(
             "admin.idleTimeout",
             .number(\.admin.idleMilliseconds, in: Setting.positive, of: "milliseconds"),
-            "How long a connection may take to send a whole request, or to read the response.")
+            "How long it may take to receive a request, to prepare its response, or to send that.")
         ConfigurationKey(
             "admin.portUnification", .boolean(\.admin.portUnification),
             "Whether it also accepts TLS, with the keys of `ssl.quorum.` or else `ssl.`.")

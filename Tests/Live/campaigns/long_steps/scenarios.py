@@ -144,7 +144,8 @@ def fetch(server, page):
 
 def words(stage, size):
     """A monitoring agent asks the leader everything."""
-    stage.start("admin.exposePaths=true")
+    # Listing ten million watches takes longer than the default.
+    stage.start("admin.exposePaths=true", f"admin.idleTimeout={WAIT_SECONDS * 1000}")
     leader, batches = stage.leader, size // BATCH
     ephemerals = BATCH * len(owners_of_ephemerals(stage, max(1, batches // 4)))
     watchers = [stage.client(leader) for _ in range(min(100, batches))]
