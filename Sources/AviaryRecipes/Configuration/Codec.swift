@@ -49,6 +49,9 @@ extension Codec where Value: Codable {
     public static var json: Codec {
         Codec(
             encode: { try JSON(encoding: $0).text },
-            decode: { try JSON(parsing: $0).decode() })
+            decode: { text in
+                var parser = JSONParser(text, isLenient: true)
+                return try parser.parseDocument().decode()
+            })
     }
 }

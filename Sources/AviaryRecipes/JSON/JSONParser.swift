@@ -1,13 +1,18 @@
 /// Reads one JSON text, by RFC 8259.
 struct JSONParser {
     private let text: [UInt8]
+    /// Whether to accept a byte-order mark and trailing commas, as `JSONDecoder` does.
+    private let isLenient: Bool
     private var offset = 0
     private var depth = 0
     /// The maximum nesting depth, which prevents a stack overflow.
     private static let deepest = 256
+    private static let byteOrderMark = "\u{feff}".utf8
 
-    init(_ text: [UInt8]) {
+    init(_ text: [UInt8], isLenient: Bool = false) {
         self.text = text
+        self.isLenient = isLenient
+        if isLenient, text.starts(with: Self.byteOrderMark) { offset = Self.byteOrderMark.count }
     }
 
     mutating func parseDocument() throws(JSONError) -> JSON {
@@ -73,7 +78,11 @@ struct JSONParser {
     ) throws(JSONError) -> [Element] {
         var elements: [Element] = []
         if take(end) { return elements }
-        repeat { elements.append(try parse(&self)) } while take(",")
+        elements.append(try parse(&self))
+        while take(",") {
+            if isLenient, take(end) { return elements }
+            elements.append(try parse(&self))
+        }
         guard take(end) else { throw error("\"\(end)\" or a comma is missing") }
         return elements
     }

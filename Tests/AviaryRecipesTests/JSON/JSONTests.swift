@@ -1,4 +1,5 @@
 import AviaryRecipes
+import Foundation
 import Testing
 
 struct JSONTests {
@@ -43,6 +44,12 @@ struct JSONTests {
     ])
     func `what is no JSON is refused`(text: String) {
         #expect(throws: JSONError.self) { try JSON(parsing: Array(text.utf8)) }
+    }
+
+    @Test(arguments: ["\u{feff}{\"a\":[1]}", "{\"a\":[1, ],\n}", "{\"a\":[1,,]}", "{\"a\":[,]}"])
+    func `the codec accepts what JSONDecoder accepts`(text: String) {
+        let expected = try? JSONDecoder().decode([String: [Int]].self, from: Data(text.utf8))
+        #expect((try? Codec<[String: [Int]]>.json.decode(Array(text.utf8))) == expected)
     }
 
     @Test func `bytes that are no text, and texts without end, are refused`() {
