@@ -46,9 +46,11 @@ public struct ClientConfiguration: Sendable {
     /// The maximum total size of unsent requests, in bytes.
     public var maximumQueuedBytes = 64 << 20
     /// The maximum request size in bytes. It should match the servers' `jute.maxbuffer`, because
-    /// they close the connection on a larger request.
+    /// they close the connection on a larger request. Otherwise the client refuses such a request
+    /// only after it has lost five connections.
     public var maximumRequestBytes = 0xfffff
-    /// The maximum reply size in bytes. A larger reply closes the connection.
+    /// The maximum reply size in bytes. A larger reply closes the connection, and its request is
+    /// not retried.
     public var maximumFrameBytes = 64 << 20
     /// How many events a watch buffers for a slow consumer before it replaces them all with one
     /// ``WatchEvent/Kind/resync``.
@@ -59,6 +61,8 @@ public struct ClientConfiguration: Sendable {
     package var transport: Transport?
     /// Whether awaited reads are retried after a transient error, as in the sessions of a service.
     package var retriesReads = false
+    /// What an earlier session has inferred about the servers' limit on requests.
+    package var requestLimit = RequestLimit()
 
     public init() {}
 }

@@ -176,6 +176,8 @@ public final class ZooKeeper: Sendable {
         driver.state.withLock { $0.session.settings.configuration }
     }
 
+    package var requestLimit: RequestLimit { driver.state.withLock { $0.session.requestLimit } }
+
     /// The highest zxid seen in a reply.
     public var lastZxid: Zxid { driver.state.withLock { $0.session.lastZxid } }
 

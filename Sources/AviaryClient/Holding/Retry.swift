@@ -48,7 +48,9 @@ package struct Retry {
 
     package func isTransient(_ error: ClientError) -> Bool {
         switch error.code {
-        case .connectionLost, .queueFull, .refused(.throttledOp), .refused(.sessionMoved): true
+        // A detail says how the request itself broke the connection, as it would again.
+        case .connectionLost: error.detail == nil
+        case .queueFull, .refused(.throttledOp), .refused(.sessionMoved): true
         // Before the first connection, a timeout means that the connect string is wrong.
         case .timedOut, .refused(.notReadOnly): scope != .request && zk.sessionID != .none
         case .refused, .refusedWithUnknownCode, .cancelled, .sessionExpired, .closed,

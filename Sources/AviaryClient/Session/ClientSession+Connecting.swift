@@ -54,7 +54,9 @@ extension ClientSession {
     }
 
     /// Abandons the connection and fails the requests sent on it.
-    mutating func lose(_ failure: ConnectionFailure, at now: NIODeadline) {
+    ///
+    /// - Parameter blame: why the oldest request caused the loss; nil if it did not.
+    mutating func lose(_ failure: ConnectionFailure, blame: String? = nil, at now: NIODeadline) {
         let wasConnected = phase == .connected
         effects.append(.disconnect(attempt: attempt))
         attempt += 1
@@ -71,8 +73,12 @@ extension ClientSession {
             if isKnownToQuorum { cutOffSince = now }
             urgent = nil
             enter(.suspended)
+            if failure != .silent {
+                let written = sent.lazy.filter { [takenThrough] in $0.sequence <= takenThrough }
+                requestLimit.connectionLost(longestUnanswered: written.map(\.byteCount).max() ?? 0)
+            }
             // Fail queued requests too, so that no later request overtakes a failed one.
-            failSent(.connectionLost)
+            failSent(.connectionLost, blame: blame)
             failQueued(.connectionLost)
         } else {
             failSent(.connectionLost)
@@ -122,8 +128,9 @@ extension ClientSession {
             enter(.connected)
         }
         hasBeenConnected = true
-        let pieces = watches.rearming(after: lastZxid, pieceBytes: settings.rearmingPieceBytes)
-        for piece in pieces {
+        let limit = requestLimit.excessiveBytes ?? settings.configuration.maximumRequestBytes
+        let pieceBytes = min(settings.rearmingPieceBytes, limit / 2)
+        for piece in watches.rearming(after: lastZxid, pieceBytes: pieceBytes) {
             send(.setWatches(piece.request), purpose: .rearming(piece.persistent), at: now)
         }
         queuedBytes = 0

@@ -19,10 +19,21 @@ extension ClientSession {
                 if attempt != self.attempt { return bytes.byteCount }
             }
         } catch {
-            lose(.unreadable, at: now)
+            lose(.unreadable, blame: replyComplaint(in: bytes, from: offset), at: now)
             return bytes.byteCount
         }
         return offset
+    }
+
+    /// Describes the frame at `offset` if it exceeds `maximumFrameBytes`.
+    private func replyComplaint(in bytes: RawSpan, from offset: Int) -> String? {
+        do throws(WireError) {
+            _ = try decoder.nextFrame(in: bytes, from: offset)
+            return nil
+        } catch {
+            guard case .lengthOutOfBounds(let length) = error, length > 0 else { return nil }
+            return "the reply has \(length) bytes; read less, or raise maximumFrameBytes"
+        }
     }
 
     private mutating func receive(
@@ -57,6 +68,7 @@ extension ClientSession {
             let sentAt = departure(of: request.sequence)
         else { throw .unknownType(header.xid) }
         sent.removeFirst()
+        requestLimit.answered(byteCount: request.byteCount)
         let hasAdvanced = header.zxid > lastZxid
         if hasAdvanced { lastZxid = header.zxid }
         if request.sequence >= urgent?.sequence ?? .max { urgent = nil }

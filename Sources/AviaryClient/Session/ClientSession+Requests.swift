@@ -39,6 +39,7 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var sequence: UInt64
     var xid: Int32
     var opCode: OpCode
+    var byteCount: Int
     var purpose: Purpose
     /// The driver's context for the reply; nil if the request was cancelled, has timed out or is
     /// internal.
@@ -189,8 +190,11 @@ extension ClientSession {
             return
         }
         xid = xid == .max ? 1 : xid + 1
-        guard write(request.operation, xid: xid, at: now) else {
-            let detail = settings.configuration.lengthComplaint
+        let (start, previouslySent) = (outbox.writerIndex, lastSent)
+        let byteCount = write(request.operation, xid: xid, at: now)
+        if let detail = complaint(aboutByteCount: byteCount, at: now) {
+            outbox.moveWriterIndex(to: start)
+            lastSent = previouslySent
             effects.append(.fail(request.ticket, .invalidArgument, .notDone, detail: detail))
             return
         }
@@ -200,23 +204,31 @@ extension ClientSession {
         sent.append(
             Sent(
                 sequence: request.sequence, xid: xid, opCode: request.operation.opCode,
-                purpose: Sent.Purpose(request.operation), ticket: request.ticket,
-                watch: request.watch,
-                deadline: request.deadline))
+                byteCount: byteCount, purpose: Sent.Purpose(request.operation),
+                ticket: request.ticket, watch: request.watch, deadline: request.deadline))
         if let watch = request.watch, watch.registration.kind == .data {
             restoreRecursiveWatch(at: watch.path, at: now)
         }
     }
 
+    /// The reason why a request of this length is not sent; nil if it is.
+    private mutating func complaint(aboutByteCount byteCount: Int, at now: NIODeadline) -> String? {
+        guard byteCount <= settings.configuration.maximumRequestBytes else {
+            return settings.configuration.lengthComplaint
+        }
+        return requestLimit.complaint(
+            aboutByteCount: byteCount, at: now, duration: negotiatedTimeout)
+    }
+
     /// Sends an internal request.
     mutating func send(_ operation: Operation, purpose: Sent.Purpose, at now: NIODeadline) {
         xid = xid == .max ? 1 : xid + 1
-        write(operation, xid: xid, at: now)
+        let byteCount = write(operation, xid: xid, at: now)
         sent.append(
             Sent(
                 // Reuse the last sequence number, which keeps `sent` sorted for binary search.
                 sequence: sent.last?.sequence ?? 0, xid: xid, opCode: operation.opCode,
-                purpose: purpose))
+                byteCount: byteCount, purpose: purpose))
     }
 
     mutating func sendCredential(
@@ -229,28 +241,27 @@ extension ClientSession {
                 deadline: request?.deadline))
     }
 
-    /// - Returns: false if the request is too large, in which case nothing is written.
+    /// - Returns: the request's length, as servers compare it with their `jute.maxbuffer`.
     @discardableResult
-    mutating func write(_ operation: Operation, xid: Int32, at now: NIODeadline) -> Bool {
+    mutating func write(_ operation: Operation, xid: Int32, at now: NIODeadline) -> Int {
         let start = outbox.beginFrame()
         outbox.writeMultipleIntegers(xid, operation.opCode.rawValue)
         operation.write(to: &outbox)
-        guard outbox.writerIndex - start - 4 <= settings.configuration.maximumRequestBytes else {
-            outbox.moveWriterIndex(to: start)
-            return false
-        }
         outbox.endFrame(start)
         lastSent = now
-        return true
+        return outbox.writerIndex - start - 4
     }
 
-    mutating func failSent(_ code: ClientError.Code) {
+    /// - Parameter blame: why the oldest request caused the failure; nil if it did not.
+    mutating func failSent(_ code: ClientError.Code, blame: String? = nil) {
+        var blame = blame
         while let request = sent.popFirst() {
+            let detail = blame.take()
             guard let ticket = request.ticket else { continue }
             let wasTaken = request.sequence <= takenThrough
             let outcome: ClientError.Outcome =
                 request.opCode.changesData && wasTaken ? .unknown : .notDone
-            effects.append(.fail(ticket, code, outcome, detail: nil))
+            effects.append(.fail(ticket, code, outcome, detail: detail))
         }
         while let request = sentCredentials.popFirst() {
             guard let ticket = request.ticket else { continue }

@@ -73,6 +73,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     var xid: Int32 = 0
     var queued: Deque<QueuedRequest<Ticket, Watcher>> = []
     var queuedBytes = 0
+    var requestLimit: RequestLimit
     var sent: Deque<SentRequest<Ticket, Watcher>> = []
     var sentCredentials: Deque<SentCredential<Ticket>> = []
     /// The credentials that are sent again on each connection.
@@ -97,6 +98,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
             settings.servers.hosts, configuration.backoff,
             shuffled: configuration.shufflesServers, using: &random)
         negotiatedTimeout = TimeAmount(configuration.sessionTimeout)
+        requestLimit = configuration.requestLimit
         lastHeard = now
         lastSent = now
         credentials = configuration.credentials.map {

@@ -43,11 +43,11 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
     }
 
     /// Stores a value unconditionally, and creates the node and its parents if necessary. Retries
-    /// after a lost reply, and throws `connectionLost` if the replies keep getting lost.
+    /// after a lost reply.
     @discardableResult
     public func store(_ value: Value) async throws -> Stat {
         let data = try codec.encode(value)
-        return try await zk.retryingWrite(conflicts: [.nodeExists]) { () throws(ClientError) in
+        return try await zk.retrying(conflicts: [.nodeExists]) { () throws(ClientError) in
             do throws(ClientError) {
                 return try await zk.setData(path, data)
             } catch {
@@ -64,13 +64,12 @@ public struct ConfigurationNode<Value: Sendable>: Sendable {
     @discardableResult
     public func store(_ value: Value, ifVersion version: Int32) async throws -> Stat {
         let data = try codec.encode(value)
-        var (retry, lost) = (Retry(zk), LostWrites())
+        var retry = Retry(zk)
         while true {
             let seen = zk.lastZxid
             do throws(ClientError) {
                 return try await zk.setData(path, data, version: version)
             } catch {
-                guard lost.allowsRetry(after: error) else { throw error }
                 if error.outcome == .unknown,
                     await !zk.isKnownNotApplied(
                         error, to: path, data, version: version, sentAfter: seen)

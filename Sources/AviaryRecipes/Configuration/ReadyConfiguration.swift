@@ -159,14 +159,15 @@ public struct ReadyConfiguration: Sendable {
         try await zk.multi(last)
     }
 
-    /// Packs the steps into transactions that fit the servers' default size limit.
+    /// Packs the steps into transactions that fill at most half of the client's size limit.
     private func parts(
         of steps: [Step], _ holding: Path?, begin: (inout Multi, _ isFirst: Bool) -> Void
     ) -> [Multi] {
         var parts: [Multi] = []
         var byteCount = 0
+        let maximumBytes = min(zk.configuration.maximumRequestBytes / 2, 500_000)
         for step in steps {
-            if parts.isEmpty || byteCount + step.byteCount > 500_000 {
+            if parts.isEmpty || byteCount + step.byteCount > maximumBytes {
                 var multi = Multi()
                 if let hold = Hold.ofTask.last(where: { $0.nodes[0].path == holding }) {
                     Grant(hold: hold).fence(&multi)

@@ -54,9 +54,7 @@ public struct Rendezvous<Info: Sendable>: Sendable {
         while try await copy.next() {
             if copy.node == nil { continue }
             do throws(ClientError) {
-                try await zk.retryingWrite { () throws(ClientError) in
-                    try await zk.setData(path, data)
-                }
+                try await zk.retrying { () throws(ClientError) in try await zk.setData(path, data) }
                 return
             } catch {
                 guard error.refusal == .noNode else { throw error }

@@ -103,12 +103,12 @@ public struct ObjectStore: Sendable {
     public func transaction<Result>(
         attempts: Int = 30, _ body: (ObjectTransaction) async throws -> Result
     ) async throws -> Result {
-        var (retry, lost) = (Retry(zk), LostWrites())
+        var retry = Retry(zk)
         for attempt in 0..<attempts {
             if attempt > 0 { await retry.backOff() }
             let transaction = ObjectTransaction(self)
             switch await outcome(of: { try await body(transaction) }) {
-            case .success(let result): if try await transaction.commit(&lost) { return result }
+            case .success(let result): if try await transaction.commit() { return result }
             // The body may have failed because it read an inconsistent state.
             case .failure(let error):
                 guard !(error is ClientError), await transaction.isOutdated() else { throw error }

@@ -149,7 +149,7 @@ public final class ObjectTransaction {
     }
 
     /// - Returns: false if the transaction must be retried.
-    func commit(_ lost: inout LostWrites) async throws -> Bool {
+    func commit() async throws -> Bool {
         var multi = Multi()
         for (path, entry) in entries.sorted(by: { $0.key < $1.key }) {
             let data = try entry.object.map { try JSON(encoding: $0).text }
@@ -166,26 +166,24 @@ public final class ObjectTransaction {
             }
         }
         if multi.isEmpty { return true }
-        if try await send(multi, &lost) { return true }
+        if try await send(multi) { return true }
         // The parent node of a new object's type may be missing. If so, create it and try again.
         let created = entries.values.filter { $0.version == nil && $0.object != nil }
         let types = Set(created.map { $0.type.typeName })
         let missing = try await store.zk.stats(of: types.map { store.root / $0 }).contains(nil)
         if !missing { return false }
         for type in types { try await store.zk.make(store.root / type, .persistent) }
-        return try await send(multi, &lost)
+        return try await send(multi)
     }
 
-    private func send(_ multi: Multi, _ lost: inout LostWrites) async throws -> Bool {
+    private func send(_ multi: Multi) async throws -> Bool {
         let seen = store.zk.lastZxid
         do throws(ClientError) {
             try await store.zk.multi(multi)
             return true
         } catch {
-            if error.outcome == .unknown {
-                guard lost.allowsRetry(after: error),
-                    try await isKnownNotApplied(error, sentAfter: seen)
-                else { throw RecipeError.outcomeUnknown(error) }
+            if error.outcome == .unknown, try await !isKnownNotApplied(error, sentAfter: seen) {
+                throw RecipeError.outcomeUnknown(error)
             }
             let isConflict = [.noNode, .nodeExists, .badVersion].contains(error.refusal)
             guard isConflict || Retry(store.zk).isTransient(error) else { throw error }

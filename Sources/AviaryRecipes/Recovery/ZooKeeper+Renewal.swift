@@ -52,6 +52,7 @@ extension ZooKeeper {
                     else { throw error }
                     logger?.notice(
                         "starting again with a new session", metadata: ["reason": "\(error)"])
+                    configuration.requestLimit = zk.requestLimit
                     recent = recent.suffix(rememberedSessions - 1) + [zk.sessionID]
                     return nil
                 }

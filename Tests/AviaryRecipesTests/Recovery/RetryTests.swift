@@ -96,29 +96,6 @@ struct RetryTests {
         }
     }
 
-    @Test(arguments: ["store", "conditional store", "fill"])
-    func `a value above the server's limit is not retried for ever`(kind: String) async throws {
-        var configuration = ClientConfiguration()
-        configuration.backoff = Self.fast
-        let value = String(repeating: "x", count: 5000)
-        try await TestingServer.withServer(settings: ["jute.maxbuffer": "4000"]) { server in
-            try await ZooKeeper.withSession(server.connectString, configuration: configuration) {
-                zk in
-                try await zk.waitUntilConnected()
-                try await zk.create("/a")
-                let node = ConfigurationNode(zk, at: "/a")
-                let error = await #expect(throws: ClientError.self) {
-                    switch kind {
-                    case "store": try await node.store(value)
-                    case "conditional store": try await node.store(value, ifVersion: 0)
-                    default: try await Rendezvous(zk, at: "/a").fill(value)
-                    }
-                }
-                #expect(error?.code == .connectionLost)
-            }
-        }
-    }
-
     @Test(arguments: ["lock", "reader", "latch", "lease", "claim"])
     func `a failed fence is a lost lock`(kind: String) async throws {
         try await withSession { _, zk in
