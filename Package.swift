@@ -223,6 +223,10 @@ let package = Package(
         .executableTarget(
             name: "RecipePeer", dependencies: ["AviaryRecipes", "AviaryClient"],
             path: "Tests/RecipePeer", swiftSettings: relaxed),
+        // The manual's service, for Scripts/service-faults.
+        .executableTarget(
+            name: "RecipeService", dependencies: ["AviaryRecipes", "AviaryClient"],
+            path: "Tests/RecipeService", swiftSettings: relaxed + [withoutOptimization]),
         // Recipes in a simulated world. Linked with what stands in for clocks and threads, so it is
         // nobody else's.
         .executableTarget(

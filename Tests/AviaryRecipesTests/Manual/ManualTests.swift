@@ -12,16 +12,22 @@ struct ManualTests {
         }
     }
 
-    @Test func `the simulation runs the examples as the pages have them`() throws {
+    @Test(arguments: [
+        ("RecipeSimulation/Models/Snippets.swift", 5), ("RecipeService/RecipeService.swift", 1),
+    ])
+    func `the fault tests run the examples as the pages have them`(file: String, count: Int) throws
+    {
         let root = (1...4).reduce(URL(filePath: #filePath)) { url, _ in
             url.deletingLastPathComponent()
         }
         func text(_ path: String) throws -> String {
             try String(contentsOf: root.appending(path: path), encoding: .utf8)
         }
-        let snippets = try text("Tests/RecipeSimulation/Models/Snippets.swift")
+        let snippets = try text("Tests/\(file)")
+            .replacing("gatePeriod", with: ".seconds(86_400)")
+            .replacing(/report\("\w+"\)/, with: "")
             .matches(of: /(?s)\/\/ page: (\w+\.md)\n(.*?)\/\/ end\n/)
-        #expect(snippets.count == 5)
+        #expect(snippets.count == count)
         for snippet in snippets {
             let page = try text("Sources/AviaryRecipes/AviaryRecipes.docc/\(snippet.1)")
             let isOnPage = page.filter { !$0.isWhitespace }.contains(

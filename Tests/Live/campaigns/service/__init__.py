@@ -1,0 +1,1 @@
+"""Three copies of the manual's service under faults: Scripts/service-faults."""
