@@ -47,6 +47,8 @@ class ServiceRun:
         self.routes: dict[str, str] = {}
         self.has_unreadable_nodes = False
         self.state = State()
+        # How long the current fault left the ensemble without a leader.
+        self.outage_seconds = 0.0
 
     def start(self) -> None:
         self.ensemble.start()
@@ -66,6 +68,7 @@ class ServiceRun:
         """Injects a fault while the copies work, and returns once they have recovered."""
         faults = {LEADER_KILL: self.kill_leader, BROKEN_LEAD: self.break_lead, EXPIRY: self.expire_session,
                   UNREADABLE_NODES: self.toggle_unreadable_nodes}
+        self.outage_seconds = 0.0
         self.recover(fault, faults[fault]())
 
     # Faults
@@ -74,7 +77,9 @@ class ServiceRun:
         leader = self.ensemble.wait_for_leader()
         self.give_work()
         leader.kill()
+        killed = time.monotonic()
         self.ensemble.wait_for_leader(other_than=leader)
+        self.outage_seconds = time.monotonic() - killed
         # Some copies have not reconnected yet, and miss the event.
         with self.operator() as client:
             self.change_route(client)
@@ -155,10 +160,16 @@ class ServiceRun:
             round_ = Round(fault, self.state, now, self.letters, routes, self.has_unreadable_nodes, victim)
             while found := checker.complaints(round_, now):
                 if now.ended or time.monotonic() > deadline:
-                    raise Violation('; '.join(found))
+                    raise Violation('; '.join(found) + self.slow_failover_note())
                 time.sleep(0.2)
                 now = self.observe(client)
         self.state = now
+
+    def slow_failover_note(self) -> str:
+        if self.outage_seconds < self.session_seconds / 3:
+            return ''
+        return (f' (inconclusive: the failover took {self.outage_seconds:.1f} s, and a lead survives only a third of '
+                'the session timeout; raise --session-seconds)')
 
     def observe(self, client: rawclient.RawClient) -> State:
         state = State()
