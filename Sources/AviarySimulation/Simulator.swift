@@ -32,6 +32,8 @@ package final class Simulator {
     var isPowerFailing = false
     /// Whether a member was given a restored disk, or another ensemble's.
     var hadOtherHistory = false
+    /// The history ids that members have stored. An interrupted founding leaves an unused one.
+    var historyIDs: Set<UInt64> = []
     var statistics = SimulationStatistics()
     private(set) var happenings = 0
 

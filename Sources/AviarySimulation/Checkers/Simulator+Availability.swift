@@ -11,6 +11,8 @@ struct AvailabilityChecker {
     /// The version of the latest configuration. A reconfiguration may begin and end between two
     /// probes.
     var version: Zxid?
+    /// How many cuts have begun. A link may also heal and be cut again between two probes.
+    var cuts = 0
     /// Whether there was no fault before that change.
     var hadOneFault = false
     /// The last transaction that a healthy majority was asked to commit, and when.
@@ -32,12 +34,14 @@ extension Simulator {
                 members.indices.map { network.isCut(from: one, to: $0, at: now) }
             }
         let version = members.compactMap { $0.membership?.committed.version }.max()
-        if faults != availability.faults || version != availability.version {
+        let hasNewCut = availability.cuts != statistics[.cuts]
+        if hasNewCut || faults != availability.faults || version != availability.version {
             availability.changedAt = now
             availability.hadOneFault = !availability.faults.contains(true)
         }
         availability.faults = faults
         availability.version = version
+        availability.cuts = statistics[.cuts]
         checkLag()
         // Under load alone, a commit may take as long as the links and steps do.
         guard now - availability.changedAt > Self.progressLimit, !knobs.hasOnlyLoad else {

@@ -112,7 +112,10 @@ extension Simulator {
 
     /// A quorum of voters that have served in the surviving history, and have lost nothing since.
     private var completeQuorum: [ServerID]? {
-        let group = checker.voters.filter(isCompleteVoter)
+        // Rule 8: beside another history, a voter without transactions counts as recovering.
+        let group = checker.voters.filter {
+            isCompleteVoter($0) && (historyIDs.count < 2 || checker.replicas[$0].log != .start)
+        }
         return isQuorumOfEachList(group) ? group.map { Knobs.id(of: $0) } : nil
     }
 

@@ -107,7 +107,9 @@ extension Simulator {
                 try EpochFiles.save(accepted: accepted, current: current, in: &files)
             }
             report(.epochsSaved, to: server)
-        case .saveSummary(let summary): try server.state.save(summary, in: &files)
+        case .saveSummary(let summary):
+            if let id = summary.history { historyIDs.insert(id.value) }
+            try server.state.save(summary, in: &files)
         case .saveMembership(let membership):
             try server.state.save(membership, in: &files)
             members[server.member].membership = membership

@@ -163,7 +163,9 @@ extension Simulator {
         body(&server.core, member.now(at: now), &server.effects)
         // A running member begins to recover only when it changes histories.
         if !wasRecovering, server.core.dataCondition.isRecovering {
-            if !mayHaveTwoHistories { fail(.recovery, "\(member.id) distrusts the only history") }
+            if !mayHaveTwoHistories, historyIDs.count < 2 {
+                fail(.recovery, "\(member.id) distrusts the only history")
+            }
             checker.mayLoseData(server.member)
         }
         let role = server.core.role
