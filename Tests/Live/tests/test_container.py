@@ -6,7 +6,9 @@ Tests/Packaging/run builds the image's layout, and starts it as root.
 import base64
 import contextlib
 import hashlib
+import json
 import pathlib
+import re
 import shutil
 import tempfile
 import unittest
@@ -138,6 +140,8 @@ class Image(unittest.TestCase):
                              set((data / "zoo.cfg").read_text().splitlines()))
         self.assertIn("ZOO_MISSPELLED is not supported", container.log.read_text())
         self.assertEqual(0, container.execute("healthcheck.sh").returncode)
+        check = re.search(r"(?m)^HEALTHCHECK CMD (.*)", (harness.ROOT / "Packaging/Containerfile").read_text())[1]
+        self.assertEqual(0, container.execute(*json.loads(check)).returncode)
         self.assertEqual(1, container.execute("zkServer.sh", "status").returncode)
         metrics = admin.Admin(9141)
         self.assertEqual([200, 503, 404, 404],
