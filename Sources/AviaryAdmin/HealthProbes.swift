@@ -9,6 +9,12 @@ import Zab
 struct HealthProbes: Sendable {
     let monitor: Monitor
     let heartbeat: Heartbeat
+    private let pod = PodReadiness.source.get()
+
+    init(monitor: Monitor, heartbeat: Heartbeat) {
+        self.monitor = monitor
+        self.heartbeat = heartbeat
+    }
 
     var live: AdminResponse {
         heartbeat.isAlive
@@ -18,7 +24,8 @@ struct HealthProbes: Sendable {
             )
     }
 
-    var ready: AdminResponse {
+    /// - Parameter forPod: whether to answer as a pod of the Helm chart, if this server is one.
+    func ready(forPod: Bool) -> AdminResponse {
         guard heartbeat.isAlive else { return live }
         let (mode, servesClients, zxid, reason, isEmpty) = monitor.read { core in
             (
@@ -30,6 +37,11 @@ struct HealthProbes: Sendable {
             ("role", .string(mode)), ("zxid", .string("\(zxid)")),
         ]
         if isEmpty { members.append(("empty", .bool(true))) }
+        let readiness = forPod ? pod?() : nil
+        if let readiness {
+            members.append(("agent", .encoded(readiness.agent)))
+            members.append(("membership", monitor.read { $0.ensemble }.map(Self.json) ?? .null))
+        }
         if !monitor.isLogWritable {
             members.append(
                 ("reason", .string("the log cannot be written: the disk is full or hung")))
@@ -38,7 +50,16 @@ struct HealthProbes: Sendable {
         } else {
             return .json(.object(members), status: .ok)
         }
-        return .json(.object(members), status: .serviceUnavailable)
+        let isReady = readiness?.unblocksRollout == true
+        return .json(.object(members), status: isReady ? .ok : .serviceUnavailable)
+    }
+
+    private static func json(_ ensemble: EnsembleConfiguration) -> JSON {
+        .object([
+            ("version", .number(ensemble.version.rawValue)),
+            ("members", .array(ensemble.members.map { .number($0.id.rawValue) })),
+            ("voters", .array(ensemble.voters.map { .number($0.rawValue) })),
+        ])
     }
 }
 

@@ -7,6 +7,8 @@ enum JSON: Sendable {
     case integer(Int64)
     case double(Double)
     case string(String)
+    /// Text that is JSON already.
+    case encoded(String)
     case array([JSON])
     /// Members keep their order.
     case object([(key: String, value: JSON)])
@@ -30,6 +32,7 @@ enum JSON: Sendable {
         case .integer(let value): writer.add(nil, value)
         case .double(let value): writer.add(literal: value.isFinite ? "\(value)" : "\"\(value)\"")
         case .string(let value): writer.add(nil, value)
+        case .encoded(let text): writer.add(literal: text)
         case .array(let values):
             writer.beginArray()
             for value in values { value.write(to: &writer) }

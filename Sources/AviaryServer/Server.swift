@@ -17,6 +17,7 @@ package struct Server: Sendable {
     let host: Host
     let words: FourLetterWords
     private let admin: (any AdminService)?
+    private let memberSASL: MemberSASL?
     private let auditLog: AuditLog?
     private let disk: DiskThreads
     private let logger: Logger
@@ -88,7 +89,8 @@ package struct Server: Sendable {
             auditLog?.write(server: "serverStart", result: "success")
             return Server(
                 clients: clients, socket: socket, group: group, host: host, words: words,
-                admin: admin, auditLog: auditLog, disk: disk, logger: logger)
+                admin: admin, memberSASL: memberSASL, auditLog: auditLog, disk: disk,
+                logger: logger)
         } catch {
             await end(host, disk, group, logger)
             throw error
@@ -167,6 +169,16 @@ package struct Server: Sendable {
 
     /// Call after the client port has been announced.
     package func announceAdminServer() { admin?.announce() }
+
+    /// Replaces the passwords between members. Links that are open stay open.
+    ///
+    /// - Parameter accepted: the password of each user that other members may log in as.
+    package func replaceMemberPasswords(user: String, accepted: [String: String]) {
+        guard let password = accepted[user] else { return }
+        memberSASL?.replacePasswords(
+            own: SASLUsers.Login(user: user, password: password),
+            accepted: Dictionary(accepted.map { (ByteString($0), ByteString($1)) }) { $1 })
+    }
 
     /// The output of `mntr` and `cons`: one line per value and per connection.
     package var report: String { words.report() }

@@ -27,8 +27,23 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# 1, or 3 to 9. Change it with helm upgrade; no pod restarts. An ensemble cannot shrink to 1.
+# 1, or 3 to 9. The voters follow it, and no pod restarts. Shrinking to 1 needs rollout.force.
 replicaCount: 3
+
+rollout:
+  # Accepts an outage: no upgrade is refused for the quorum's sake, and no pod waits before it stops. Set it for one
+  # upgrade only.
+  force: false
+  # Lets a pod that the ensemble needs delete broken pods with an outdated template, so that they are replaced first.
+  # Adds a Role for this release's pods, and gives them an API token.
+  replaceBrokenPods: false
+# How long a terminating pod keeps running if the ensemble needs it. 0 selects 3600, or 30 if there are sidecars: one
+# that ignores SIGTERM would delay every restart by this time.
+terminationGracePeriodSeconds: 0
+
+takeover:
+  # The number of servers of the chart that this one replaces. Needed only if Helm cannot look it up, and some are down.
+  replicaCount: 0
 
 # Whether pod 0 creates an empty tree when no pod has data. With false, the pods wait instead.
 bootstrap: true
@@ -53,7 +68,7 @@ config: {}
 logLevel: INFO
 
 auth:
-  # The digest user `super`, as which the hooks change the members. The default is a random password, which upgrades
+  # The digest user `super`, as which the pods change the members. The default is a random password, which upgrades
   # keep. Tools that use `helm template` would generate a new one each time, so give them a secret.
   superuser:
     password: ""
@@ -88,8 +103,8 @@ tls:
     existingSecret: ""
     # Whether clients need a certificate: need, want or none.
     auth: want
-    # The superuser's client certificate, and its subject, such as CN=admin. Backups need both. The hooks use TLS
-    # if the secret is set, and `auth` must then be need or want.
+    # The superuser's client certificate, and its subject, such as CN=admin. Backups need both. Pods and hooks use
+    # TLS if the secret is set, and `auth` must then be need or want.
     adminSecret: ""
     adminSubject: ""
     # For a secret with JKS or PKCS #12 stores: their keys, and a secret with keystore-password and truststore-password.
@@ -136,6 +151,8 @@ backup:
   # A claim that holds only this ensemble's backups.
   existingClaim: ""
   keep: 7
+  # Ends a job that is stuck. With metrics.serviceMonitor or prometheusRule, a missing backup raises an alert.
+  timeoutSeconds: 3600
   # The job loads the tree to verify it. The default is `resources`.
   resources: {}
   # Installs the release from this backup in the claim, such as backup-20261121T030000Z.
@@ -146,6 +163,8 @@ resources:
   requests:
     cpu: 100m
     memory: 256Mi
+# Has no effect; parent charts that were written for Bitnami's set it.
+resourcesPreset: ""
 
 # On OpenShift, set runAsUser, runAsGroup and fsGroup to null. As a subchart, pass the nulls with --values or --set:
 # they have no effect in the parent chart's values.yaml.
@@ -216,9 +235,11 @@ hooks:
       cpu: 50m
       memory: 64Mi
 
-# The ports are fixed: 2181, 3181 (TLS), 2888, 3888 and 9141 (metrics and health checks).
+# The ports cannot change; parent charts read them. 9141 serves metrics and health checks.
+containerPorts: {client: 2181, tls: 3181, follower: 2888, election: 3888, metrics: 9141}
 service:
   type: ClusterIP
+  ports: {client: 2181, tls: 3181, follower: 2888, election: 3888}
   annotations: {}
   # Serves port 2181 on the pod's loopback address only. Needs tls.client.adminSecret.
   disableBaseClientPort: false
@@ -244,11 +265,11 @@ metrics:
     enabled: false
     interval: ""
     additionalLabels: {}
-  # docs/alerts.yml. The rules cover every ensemble that a Prometheus scrapes, so enable them in one release.
+  # files/alerts.yml. The rules cover every ensemble that a Prometheus scrapes, so enable them in one release.
   prometheusRule:
     enabled: false
     additionalLabels: {}
-  # docs/grafana.json, in a ConfigMap for Grafana's sidecar.
+  # files/grafana.json, in a ConfigMap for Grafana's sidecar.
   dashboard:
     enabled: false
     labels:

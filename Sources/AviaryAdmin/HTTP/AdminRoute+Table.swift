@@ -17,7 +17,7 @@ extension AdminRoute {
         let probes = HealthProbes(monitor: monitor, heartbeat: heartbeat)
         return [
             Self(.GET, "/livez", .probe) { _ in probes.live },
-            Self(.GET, "/readyz", .probe) { _ in probes.ready },
+            Self(.GET, "/readyz", .probe) { probes.ready(forPod: $0.value("pod") != nil) },
         ]
     }
 

@@ -3,12 +3,17 @@ import AviaryCore
 import AviaryDigests
 import AviaryWire
 import NIOCore
+import Synchronization
 
 /// SASL authentication between members (`quorum.auth.*`).
-struct MemberSASL: Sendable {
-    /// The credentials for outgoing connections; nil if this server does not send a password.
-    private let login: SASLUsers.Login?
-    private let passwords: [ByteString: ByteString]
+final class MemberSASL: Sendable {
+    private struct Passwords {
+        /// The credentials for outgoing connections; nil if this server does not send a password.
+        let own: SASLUsers.Login?
+        let accepted: [ByteString: ByteString]
+    }
+
+    private let passwords: Mutex<Passwords>
     /// Whether callers have to authenticate.
     private let isRequired: Bool
     /// The Kerberos settings; nil unless a JAAS section uses Kerberos.
@@ -27,22 +32,30 @@ struct MemberSASL: Sendable {
         do throws(ConfigurationError) {
             let text = try SASLPolicy.read(file)
             let properties = configuration.security.javaProperties.exposed
-            passwords = try SASLUsers.parse(
+            let accepted = try SASLUsers.parse(
                 jaas: text, section: keys.serverSection, file: file, properties: properties,
                 isForMembers: true)
-            kerberos = try MemberKerberos.Settings(configuration)
-            login =
+            let kerberos = try MemberKerberos.Settings(configuration)
+            let own =
                 keys.learnerRequires && kerberos?.tickets == nil
                 ? try SASLUsers.login(
                     jaas: text, section: keys.learnerSection, file: file, properties: properties)
                 : nil
+            self.kerberos = kerberos
+            passwords = Mutex(Passwords(own: own, accepted: accepted))
             isRequired = keys.serverRequires
         } catch {
             throw LaunchError(message: error.description, exitCode: 2)
         }
     }
 
+    /// Replaces the passwords for new links. A server that sends no password still sends none.
+    func replacePasswords(own: SASLUsers.Login, accepted: [ByteString: ByteString]) {
+        passwords.withLock { $0 = Passwords(own: $0.own == nil ? nil : own, accepted: accepted) }
+    }
+
     func acceptance(isElection: Bool) -> AcceptedMember {
+        let passwords = passwords.withLock { $0.accepted }
         let exchange = DigestMD5(
             passwords: passwords, nonce: SASLPolicy.makeNonce(), realm: Self.realm,
             digestURI: Self.digestURI)
@@ -53,7 +66,7 @@ struct MemberSASL: Sendable {
     /// Begins the exchange for an outgoing connection. Returns nil if this server does not log in
     /// with a password.
     func call() -> CallingMember? {
-        login.map {
+        passwords.withLock { $0.own }.map {
             CallingMember(
                 DigestMD5Client(
                     user: $0.user, password: $0.password,

@@ -2,7 +2,6 @@ import ArgumentParser
 import AviaryCommandLine
 import AviarySystem
 import AviaryWire
-import FoundationEssentials
 import UnixSignals
 import Zab
 
@@ -79,13 +78,6 @@ struct ChartBootstrapCommand: AsyncParsableCommand {
 
     /// Whether a pod has data; nil if its server does not answer.
     private static func hasData(_ host: String) async -> Bool? {
-        struct Readiness: Decodable {
-            let zxid: String
-            let empty: Bool?
-        }
-        let response = await FourLetterQuestion(host: host, port: PodList.metricsPort).ask(
-            "GET /readyz HTTP/1.0\r\n\r\n")
-        let body = Data((response ?? "").utf8.drop { $0 != UInt8(ascii: "{") })
-        return (try? JSONDecoder().decode(Readiness.self, from: body)).map { $0.empty != true }
+        await PodStatus.ofServer(at: host).report.map { $0.empty != true }
     }
 }

@@ -20,23 +20,18 @@ struct ChartJobOptions: ParsableArguments {
 
     private static let retryInterval = Duration.seconds(1)
 
-    /// With `AVIARY_CA`, the pods are reached by TLS.
     func connection(to members: [EnsembleConfiguration.Member]) throws -> AuthenticatedServers {
-        let port = Environment["AVIARY_CA"] == nil ? PodList.clientPort : PodList.secureClientPort
-        var arguments = ["--server", members.map { "\($0.host):\(port)" }.joined(separator: ",")]
-        if let passwordFile, Files.exists(passwordFile) {
-            var variables = ContainerVariables(["PASSWORD_FILE": passwordFile])
-            arguments += [
-                "--auth", "digest:\(SuperPassword.user):\(try variables.text("PASSWORD") ?? "")",
-            ]
-        }
-        return try AuthenticatedServers.parse(arguments)
+        try SuperuserAccess(passwordFile: passwordFile).connection(to: members.map(\.host))
     }
 
     /// Pods start and restart while a hook runs, so every failure but a `ContainerError` may be
     /// transient.
-    func retrying(_ body: (_ remaining: Duration) async throws -> Void) async throws {
-        let deadline = ContinuousClock.now + timeout.duration
+    ///
+    /// - Parameter limit: shortens the timeout.
+    func retrying(
+        within limit: Duration? = nil, _ body: (_ remaining: Duration) async throws -> Void
+    ) async throws {
+        let deadline = ContinuousClock.now + min(limit ?? timeout.duration, timeout.duration)
         var reported = ""
         while true {
             do {
@@ -51,12 +46,20 @@ struct ChartJobOptions: ParsableArguments {
         }
     }
 
-    /// Brings the ensemble to the members that `target` derives from the current ones.
+    /// Brings the ensemble to the members that `target` derives from the current ones. If the pods
+    /// have agents, which would undo that, it only waits until `check` passes.
+    ///
+    /// - Parameter current: the pods that run now.
     func reconfigure(
-        _ pods: PodList, to target: (EnsembleConfiguration) throws -> [EnsembleConfiguration.Member]
+        _ current: PodList,
+        to target: (EnsembleConfiguration) throws -> [EnsembleConfiguration.Member],
+        withAgents check: (PodSurvey) throws -> Void
     ) async throws {
-        let client = try EnsembleClient(connection(to: pods.members))
         try await retrying { remaining in
+            let survey = await PodSurvey(current)
+            if survey.serving.isEmpty { throw EnsembleRefusal(reason: survey.outage) }
+            if survey.hasAgents { return try check(survey) }
+            let client = try EnsembleClient(connection(to: PodList(lines: lines).members))
             let run = try await EnsembleRun(.apply(target(client.read().members)), client)
             try run.announce(asJSON: false)
             try await run.carryOut(catchUpLimit: remaining, asJSON: false)

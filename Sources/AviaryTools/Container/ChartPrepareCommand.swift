@@ -8,11 +8,14 @@ import Zab
 struct ChartPrepareCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "prepare",
-        abstract: "Check an upgrade, and remove the members whose pods will go.",
+        abstract: "Refuse an upgrade that would harm the ensemble.",
         discussion: """
-            The hook before an upgrade or rollback; if it fails, no pod is touched. It validates \
-            AVIARY_CONFIG. It needs a quorum only to remove members, so that an upgrade can repair \
-            an ensemble that is down.
+            The hook before an upgrade; if it fails, no pod is touched. It validates AVIARY_CONFIG, and \
+            checks that the ensemble can spare the pods that will restart or go. Only shrinking needs \
+            a quorum, so that an upgrade can repair an ensemble that is down.
+
+            The chart describes the upgrade in AVIARY_TEMPLATE (the checksum of the pods' template, or \
+            OnDelete), AVIARY_FORCE and AVIARY_PREVIOUS_PODS.
             """)
 
     @Option(
@@ -23,20 +26,27 @@ struct ChartPrepareCommand: AsyncParsableCommand {
 
     @OptionGroup var job: ChartJobOptions
 
+    /// How long a pod that is restarting may take before the upgrade is refused.
+    private static let restartLimit = Duration.seconds(30)
+
+    private var isForced: Bool { Environment["AVIARY_FORCE"] == "true" }
+
     func run() async throws {
         do {
             let pods = try PodList(lines: job.lines)
             try checkSettings(pods)
-            guard Files.exists(PodList.file(in: ensemble)) else {
-                return try await checkTakeover(pods)
-            }
-            let before = try PodList(configMap: ensemble)
+            let isTakeover = !Files.exists(PodList.file(in: ensemble))
+            if isTakeover { try await checkTakeover(pods) }
+            let before = isTakeover ? pods : try PodList(configMap: ensemble)
             guard zip(before.members, pods.members).allSatisfy({ $0 == $1 }) else {
                 throw ContainerError(
                     "the ids and names of members cannot change; keep minServerId, clusterDomain and the name of the headless Service"
                 )
             }
-            if pods.members.count < before.members.count { try await shrink(to: pods) }
+            if !isForced { try await checkRollout(from: before, to: pods) }
+            if pods.members.count < before.members.count {
+                try await shrink(from: before, to: pods)
+            }
         } catch {
             throw ContainerError.exit(for: error)
         }
@@ -58,32 +68,44 @@ struct ChartPrepareCommand: AsyncParsableCommand {
         }
     }
 
-    /// Another chart's servers have a fixed list of members. New pods with another list could elect a second leader.
     private func checkTakeover(_ pods: PodList) async throws {
-        let hosts = pods.members.map(\.host)
-        let running = await (hosts + [pods.nextHost]).concurrentMap {
-            await FourLetterQuestion(host: $0, port: PodList.clientPort).ask("srvr") != nil
+        let statuses = await (pods.ids + [pods.nextID]).map(pods.host).concurrentMap {
+            await PodStatus(host: $0)
         }
-        if running.last == false, Set(running.dropLast()).count == 1 { return }
-        let found =
-            running.last == true
-            ? "\(pods.nextHost) runs too" : "only \(running.count { $0 }) of these pods answer"
-        throw ContainerError(
-            "replicaCount is \(hosts.count), but \(found). To take over from another chart, set replicaCount "
-                + "to its number of pods, and wait until all of them run; scale afterwards")
+        let stated = Environment["AVIARY_PREVIOUS_PODS"].flatMap { Int($0) }
+        try pods.checkTakeover(of: statuses.map(\.reach), statedCount: stated)
     }
 
-    private func shrink(to pods: PodList) async throws {
-        try await job.reconfigure(pods) { current in
-            let kept = current.members.filter { member in
-                pods.members.contains { $0.id == member.id }
+    private func checkRollout(from before: PodList, to pods: PodList) async throws {
+        guard let template = Environment["AVIARY_TEMPLATE"], template != "OnDelete",
+            try template != FileText.read("\(ensemble)/template"), pods.members.count > 1
+        else { return }
+        let links = try MemberLinks(ContainerVariables())
+        try await job.retrying(within: Self.restartLimit) { _ in
+            let survey = await PodSurvey(before)
+            for running in survey.serving.compactMap({ survey[$0].agent?.links }) {
+                if let steps = links.steps(from: running) { throw ContainerError(steps) }
             }
-            guard kept.count > 1 || current.voters.count == 1 else {
-                throw ContainerError(
-                    "an ensemble cannot shrink to one pod; keep replicaCount at 3 or more, or restore a backup into a new release"
-                )
-            }
+            try survey.checkRollout(of: pods.ids)
+        }
+    }
+
+    private func shrink(from before: PodList, to pods: PodList) async throws {
+        let toOne = ContainerError(
+            "an ensemble cannot shrink to one pod, whose volume would be the only copy; keep "
+                + "replicaCount at 3 or more, or set rollout.force=true")
+        try await job.reconfigure(before) { current in
+            let kept = current.members.filter { pods.ids.contains($0.id) }
+            guard kept.count > 1 || current.voters.count == 1 else { throw toOne }
             return kept
+        } withAgents: { survey in
+            let kept = survey.voters.filter(pods.ids.contains)
+            guard kept.count > 1 || survey.voters.count == 1 || isForced else { throw toOne }
+            let absent = kept.filter { !survey[$0].isServing }
+            guard 2 * absent.count < kept.count else {
+                throw EnsembleRefusal(
+                    reason: "the pods that stay have no quorum; repair \(pods.names(absent)) first")
+            }
         }
     }
 }

@@ -2,15 +2,22 @@ import ArgumentParser
 
 struct ChartScaleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "scale", abstract: "Wait for the pods, and make exactly these the voters.",
-        discussion: "The hook after an installation, upgrade or rollback. It is safe to repeat.")
+        commandName: "scale", abstract: "Wait until exactly these pods are the voters.",
+        discussion: """
+            The hook after an installation or upgrade. The pods change the voters themselves; for pods \
+            of an earlier chart, this command does. It is safe to repeat.
+            """)
 
     @OptionGroup var job: ChartJobOptions
 
     func run() async throws {
         do {
             let pods = try PodList(lines: job.lines)
-            try await job.reconfigure(pods) { _ in pods.members }
+            try await job.reconfigure(pods) { _ in
+                pods.members
+            } withAgents: { survey in
+                if let difference = survey.difference { throw EnsembleRefusal(reason: difference) }
+            }
         } catch {
             throw ContainerError.exit(for: error)
         }

@@ -122,7 +122,7 @@ struct ContainerSecurity {
         }
     }
 
-    private static func users(_ variables: inout ContainerVariables, _ prefix: String) throws -> [(
+    static func users(_ variables: inout ContainerVariables, _ prefix: String) throws -> [(
         name: String, password: String
     )] {
         let names = try variables.list("\(prefix)_USERS")

@@ -50,6 +50,18 @@ package struct ContainerSetup: ParsableArguments {
         }
     }
 
+    /// The agent of a pod; nil outside the Helm chart, and in its earlier versions.
+    ///
+    /// - Throws: an exit code, after printing the reason.
+    package func agent() throws -> PodAgent? {
+        guard let ensemble, let revision = Environment["AVIARY_POD_REVISION"] else { return nil }
+        do {
+            return try PodAgent(configMap: ensemble, revision: revision)
+        } catch {
+            throw ContainerError.exit(for: error)
+        }
+    }
+
     private func prepare(_ variables: ContainerVariables) throws -> [String] {
         var variables = variables
         let pods = try ensemble.map(PodList.init(configMap:))

@@ -3,13 +3,16 @@ import AviaryWire
 import Zab
 
 /// The pods of the Helm chart's StatefulSet, in the order of their ordinals.
-struct PodList {
+struct PodList: Sendable {
     let members: [EnsembleConfiguration.Member]
 
     /// The chart fixes its ports, because the members' lines are stored with the data.
     static let clientPort = 2181
     static let secureClientPort = 3181
     static let metricsPort = 9141
+
+    /// How long a kubelet may take to update a mounted ConfigMap or secret: 90 s by default.
+    static let volumeDelay = Duration.seconds(120)
 
     init(lines: [String]) throws {
         members = try lines.map(EnsembleConfiguration.Member.init(line:))
@@ -36,12 +39,22 @@ struct PodList {
         return member
     }
 
-    /// The name of the pod after the last, which exists only in a larger StatefulSet.
-    var nextHost: String {
-        let host = members[0].host
-        let pod = host.prefix { $0 != "." }
-        return "\(pod.dropLast())\(members.count)\(host.dropFirst(pod.count))"
-    }
+    var ids: [ServerID] { members.map(\.id) }
+
+    /// The id of the pod after the last, which exists only in a larger StatefulSet.
+    var nextID: ServerID { ServerID(members[0].id.rawValue + Int64(members.count)) }
+
+    /// The name of the StatefulSet.
+    var name: String { String(members[0].host.prefix { $0 != "." }.dropLast("-0".count)) }
+
+    func ordinal(of id: ServerID) -> Int { Int(id.rawValue &- members[0].id.rawValue) }
+
+    /// The name of a member's pod, which need not be in the list.
+    func pod(_ id: ServerID) -> String { "\(name)-\(ordinal(of: id))" }
+
+    func names(_ ids: [ServerID]) -> String { ids.map(pod).joined(separator: ", ") }
+
+    func host(of id: ServerID) -> String { pod(id) + members[0].host.drop { $0 != "." } }
 }
 
 extension EnsembleConfiguration.Member {

@@ -26,16 +26,19 @@ struct EnsemblePlan: Sendable {
     private(set) var successor: ServerID?
 
     private let view: EnsembleView
+    private let allowsSingleVoter: Bool
     /// The members after the steps so far.
     private var configuration: EnsembleConfiguration
     /// The servers that are in sync after the steps so far.
     private var inSync: Set<ServerID>
 
-    /// - Parameter leaderHandsOver: whether the leader may step down on request, as Aviary's does.
+    /// - Parameters:
+    ///   - leaderHandsOver: whether the leader may step down on request, as Aviary's does.
+    ///   - allowsSingleVoter: whether the ensemble may shrink to one voter.
     /// - Throws: `EnsembleRefusal` if no safe sequence of steps is found.
     init(
         _ change: EnsembleChange, _ view: EnsembleView, leaderHandsOver: Bool = false,
-        removed: RemovedMembers = RemovedMembers()
+        allowsSingleVoter: Bool = false, removed: RemovedMembers = RemovedMembers()
     ) throws {
         guard view.configuration.groups.isEmpty else {
             throw EnsembleRefusal(
@@ -46,6 +49,7 @@ struct EnsemblePlan: Sendable {
             throw EnsembleRefusal(reason: "\(split): \(EnsembleView.splitAdvice)")
         }
         self.view = view
+        self.allowsSingleVoter = allowsSingleVoter
         configuration = view.configuration
         inSync = Set(view.members(.inSync))
         completion = change.completion(in: view, removed)
@@ -210,7 +214,7 @@ struct EnsemblePlan: Sendable {
         }
         try requireQuorum(of: configuration.voters)
         try requireQuorum(of: voters)
-        guard voters.count > 1 || configuration.voters.count == 1 else {
+        guard voters.count > 1 || configuration.voters.count == 1 || allowsSingleVoter else {
             throw EnsembleRefusal(
                 reason: "server \(first) would be the only voter, and its disk the only copy that "
                     + "counts; add another voter first")

@@ -23,9 +23,10 @@ struct EnsembleRun: Sendable {
     static let silenceLimit = startLimit * 2
 
     /// Plans a change, or the rest of it if it was interrupted, and checks all that can be checked.
-    init(_ change: EnsembleChange, _ client: EnsembleClient, triesHandOver: Bool = true)
-        async throws
-    {
+    init(
+        _ change: EnsembleChange, _ client: EnsembleClient, triesHandOver: Bool = true,
+        allowsSingleVoter: Bool = false
+    ) async throws {
         self.client = client
         let (current, earlier, removed) = try await client.read()
         var survey = await EnsembleSurvey(client.probe, members: current)
@@ -52,13 +53,15 @@ struct EnsembleRun: Sendable {
             let isResumed = earlier.command == change.command
             plan = try EnsemblePlan(
                 isResumed ? .apply(goal.members) : change, view, leaderHandsOver: handsOver,
-                removed: removed)
+                allowsSingleVoter: allowsSingleVoter, removed: removed)
             if isResumed { done = progress }
             let effect = isResumed ? "resumes" : plan.completion == nil ? "abandons" : "leaves"
             notes =
                 plan.completionNotes + ["this \(effect) the interrupted change: \(earlier.command)"]
         } else {
-            plan = try EnsemblePlan(change, view, leaderHandsOver: handsOver, removed: removed)
+            plan = try EnsemblePlan(
+                change, view, leaderHandsOver: handsOver, allowsSingleVoter: allowsSingleVoter,
+                removed: removed)
             notes =
                 plan.completion == nil && plan.steps.isEmpty
                 ? ["the members are already as listed"] : plan.completionNotes

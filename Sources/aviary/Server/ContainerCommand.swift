@@ -19,6 +19,9 @@ struct ContainerStartCommand: AsyncParsableCommand {
             Reads the ZOO_ variables of the official ZooKeeper image and of Bitnami's. An existing \
             zoo.cfg or myid is kept. A variable about security that cannot be applied ends the \
             program with status 2.
+
+            In a pod of the Helm chart it also keeps the voters equal to the list of pods, and after \
+            SIGTERM it keeps running while the ensemble needs it. SIGINT stops it without that wait.
             """)
 
     @OptionGroup var setup: ContainerSetup
@@ -29,6 +32,6 @@ struct ContainerStartCommand: AsyncParsableCommand {
     func run() async throws {
         // If an option is given twice, the last value wins.
         let arguments = try setup.prepare() + serverOptions
-        try await ServerCommand.parse(arguments).run()
+        try await ServerCommand.parse(arguments).run(agent: setup.agent())
     }
 }

@@ -2,6 +2,7 @@ import AviaryAdmin
 import AviaryConfiguration
 import AviaryServer
 import AviarySystem
+import AviaryTools
 import Logging
 import Synchronization
 import UnixSignals
@@ -10,9 +11,11 @@ import UnixSignals
 enum Launcher {
     /// Returns after SIGTERM or SIGINT, when everything is closed.
     ///
-    /// - Parameter started: called with a line to print when clients can connect.
+    /// - Parameters:
+    ///   - agent: in a pod of the Helm chart, decides when SIGTERM takes effect.
+    ///   - started: called with a line to print when clients can connect.
     static func run(
-        _ configuration: ServerConfiguration, logger: Logger,
+        _ configuration: ServerConfiguration, agent: PodAgent?, logger: Logger,
         started: @escaping @Sendable (String) -> Void
     ) async throws(LaunchError) {
         let running = RunningServer()
@@ -21,7 +24,8 @@ enum Launcher {
         let listener = Task { await running.answer(signals, logger) }
         defer { listener.cancel() }
         try await ServerService(
-            configuration: configuration, logger: logger, running: running, started: started
+            configuration: configuration, agent: agent, logger: logger, running: running,
+            started: started
         ).run(until: UnixSignalsSequence(trapping: .sigterm, .sigint))
     }
 }
@@ -31,6 +35,13 @@ private final class RunningServer: Sendable {
     private let server = Mutex<Server?>(nil)
 
     func set(_ server: Server?) { self.server.withLock { $0 = server } }
+
+    /// - Returns: false if the server has not started yet.
+    func replaceMemberPasswords(user: String, accepted: [String: String]) -> Bool {
+        guard let server = server.withLock({ $0 }) else { return false }
+        server.replaceMemberPasswords(user: user, accepted: accepted)
+        return true
+    }
 
     /// Runbooks send SIGQUIT to inspect a server: a JVM prints a thread dump and keeps running. A
     /// closed terminal and programs that rotate logs send SIGHUP.
@@ -49,6 +60,7 @@ private final class RunningServer: Sendable {
 
 private struct ServerService {
     let configuration: ServerConfiguration
+    let agent: PodAgent?
     let logger: Logger
     let running: RunningServer
     let started: @Sendable (String) -> Void
@@ -56,21 +68,22 @@ private struct ServerService {
     func run(until signals: UnixSignalsSequence) async throws(LaunchError) {
         // A signal finishes the stream.
         let (failures, failed) = AsyncStream.makeStream(of: LaunchError.self)
-        let start = Task { () -> Result<Server, LaunchError> in
-            do throws(LaunchError) {
-                return .success(
-                    try await Server.start(configuration, admin: AdminServer.self, logger: logger) {
-                        failed.yield($0)
-                    })
-            } catch {
-                return .failure(error)
+        let start = PodReadiness.source.withValue(agent.map(Self.readiness)) {
+            Task { () -> Result<Server, LaunchError> in
+                do throws(LaunchError) {
+                    return .success(
+                        try await Server.start(
+                            configuration, admin: AdminServer.self, logger: logger
+                        ) { failed.yield($0) })
+                } catch {
+                    return .failure(error)
+                }
             }
         }
         let listener = Task {
-            for await _ in signals {
-                start.cancel()
-                failed.finish()
-            }
+            await untilStopped(by: signals)
+            start.cancel()
+            failed.finish()
         }
         defer { listener.cancel() }
         let result = await start.value
@@ -93,6 +106,32 @@ private struct ServerService {
         logger.info("stopping")
         notify("STOPPING=1")
         await server.stop()
+    }
+
+    private static func readiness(of agent: PodAgent) -> @Sendable () -> PodReadiness {
+        { PodReadiness(agent: agent.json, unblocksRollout: agent.unblocksRollout) }
+    }
+
+    /// Returns at the first signal, except that an agent may delay SIGTERM.
+    private func untilStopped(by signals: UnixSignalsSequence) async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask {
+                for await signal in signals {
+                    guard let agent, signal == .sigterm else { return }
+                    agent.requestStop()
+                }
+            }
+            if let agent {
+                group.addTask {
+                    await agent.run(
+                        log: { logger.notice("\($0)") },
+                        replacePasswords: { running.replaceMemberPasswords(user: $0, accepted: $1) }
+                    )
+                }
+            }
+            await group.next()
+            group.cancelAll()
+        }
     }
 
     private func notify(_ state: String) {

@@ -2,6 +2,7 @@ public import ArgumentParser
 import AviaryConfiguration
 import AviaryServer
 import AviarySystem
+import AviaryTools
 public import Logging
 
 struct ServerCommand: AsyncParsableCommand {
@@ -35,7 +36,9 @@ struct ServerCommand: AsyncParsableCommand {
     @Flag(help: "Print the keys that have an effect in a zoo.cfg, with examples, and exit.")
     var keys = false
 
-    func run() async throws {
+    func run() async throws { try await run(agent: nil) }
+
+    func run(agent: PodAgent?) async throws {
         if keys {
             for line in ZooCfg.keys { writeToStandardOutput(line + "\n") }
             return
@@ -56,7 +59,7 @@ struct ServerCommand: AsyncParsableCommand {
             throw end(because: error.description, exitCode: 2)
         }
         do throws(LaunchError) {
-            try await Launcher.run(configuration, logger: logger) {
+            try await Launcher.run(configuration, agent: agent, logger: logger) {
                 writeToStandardOutput($0 + "\n")
             }
         } catch {

@@ -185,3 +185,20 @@ tests:
               finding: slow-disk
               summary: 'fsync takes 25 ms on average on zk1: every write waits for that.'
               description: Give the log a disk of its own (dataLogDir), not shared and not over a network.
+
+  - name: three pods of the Helm chart with one voter, beside an ensemble with an observer
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zookeeper/apps/zk", instance="zk-0"}', values: '1x30'}
+      - {series: 'up{job="zookeeper/apps/zk", instance="zk-1"}', values: '1x30'}
+      - {series: 'up{job="zookeeper/apps/zk", instance="zk-2"}', values: '1x30'}
+      - {series: 'quorum_size{job="zookeeper/apps/zk", instance="zk-0"}', values: '1x20 3x10'}
+      - {series: 'up{job="zookeeper", instance="zk1"}', values: '1x30'}
+      - {series: 'up{job="zookeeper", instance="zk2"}', values: '1x30'}
+      - {series: 'quorum_size{job="zookeeper", instance="zk1"}', values: '1x30'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="ZooKeeperVotersDiffer", alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (job) (ALERTS{alertname="ZooKeeperVotersDiffer", alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{job="zookeeper/apps/zk"}', value: 1}]
+      - {expr: 'ALERTS{alertname="ZooKeeperVotersDiffer"}', eval_time: 25m, exp_samples: []}

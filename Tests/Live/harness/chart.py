@@ -1,159 +1,53 @@
-"""A base class for tests of the Helm chart, with a client that writes throughout and a watch on all pods."""
+"""A base class for tests of the Helm chart, on a real control plane."""
 
+import base64
 import contextlib
 import itertools
 import json
 import pathlib
-import re
-import socket
+import shutil
 import ssl
 import subprocess
 import tempfile
-import threading
+import time
 import unittest
 from collections.abc import Callable
 from typing import cast
 
 import harness
-from harness import control_plane, rawclient
+from harness import certificates, control_plane
 from harness.control_plane import CHART, ControlPlane, Object
 from harness.kubelet import Kubelet, Pod
+from harness.quorum_audit import QuorumAudit
+from harness.workload import WAIT_SECONDS, Workload, wait
 
-WAIT_SECONDS = 120
-SESSION_MILLISECONDS = 40_000
-# A server's own nodes: /, /zookeeper and two below it; `srvr` counts the root twice.
-EMPTY_TREE_NODES = 5
+APACHE_CHART = harness.FIXTURES / "kubernetes/apache-chart"
 NAMESPACES = (f"test-{number}" for number in itertools.count(1))
 
 
-def wait(condition: Callable[[], object], what: str) -> None:
-    harness.wait_until(condition, WAIT_SECONDS, what)
-
-
-class Workload:
-    """One session that creates nodes through any ready pod, and a check of every server, until `stop`."""
-
-    def __init__(self, kubelet: Kubelet, name: str, tls: ssl.SSLContext | None = None) -> None:
-        self.kubelet, self.name, self.tls = kubelet, name, tls
-        self.acknowledged: list[str] = []
-        self.sessions: list[tuple[int, bytes]] = []
-        self.violations: list[str] = []
-        self.samples = 0
-        self.last_zxid = 0
-        self.stopping = threading.Event()
-        self.threads = [kubelet.background(self.write)]
-        self.progress()
-        self.threads.append(kubelet.background(self.watch))
-
-    def servers(self) -> list[Pod]:
-        return [pod for pod in self.kubelet.running() if re.fullmatch(rf"{self.name}-\d+", pod.name)]
-
-    def endpoint(self, pod: Pod) -> tuple[str, int]:
-        return pod.address, 3181 if self.tls else 2181
-
-    def write(self) -> None:
-        numbers = itertools.count()
-        for turn in itertools.count():
-            if self.stopping.wait(0.05):
-                return
-            if ready := [pod for pod in self.servers() if pod.is_ready]:
-                with contextlib.suppress(OSError):
-                    self.write_through(ready[turn % len(ready)], numbers)
-
-    def write_through(self, pod: Pod, numbers: "itertools.count[int]") -> None:
-        session = self.sessions[-1] if self.sessions and self.last_zxid else None
-        try:
-            client = rawclient.RawClient(self.endpoint(pod), SESSION_MILLISECONDS, session, self.last_zxid, 5.0,
-                                         tls=self.tls)
-        except rawclient.Refused:
-            self.last_zxid = 0
-            return
-        with contextlib.closing(client.socket):
-            if session is None:
-                self.sessions.append(client.session)
-                self.last_zxid = client.create("/app").zxid
-            for number in itertools.islice(numbers, 20):
-                reply = client.create(f"/app/{number}")
-                if reply.error == rawclient.OK:
-                    self.acknowledged.append(str(number))
-                    self.last_zxid = reply.zxid
-                self.stopping.wait(0.05)
-
-    def status(self, pod: Pod) -> dict[str, str]:
-        """The fields of `srvr`; none without a quorum."""
-        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
-            connection = stack.enter_context(socket.create_connection(self.endpoint(pod), 1))
-            if self.tls:
-                connection = stack.enter_context(self.tls.wrap_socket(connection))
-            connection.sendall(b"srvr")
-            return dict(re.findall(r"^([\w ]+): (.*)$", connection.makefile().read(), re.MULTILINE))
-        return {}
-
-    def leader(self) -> Pod:
-        return next(pod for pod in self.servers() if self.status(pod).get("Mode") == "leader")
-
-    def watch(self) -> None:
-        while not self.stopping.wait(0.2):
-            leaders = []
-            for pod in self.servers():
-                status = self.status(pod)
-                self.samples += "Mode" in status
-                if int(status.get("Node count", EMPTY_TREE_NODES + 1)) <= EMPTY_TREE_NODES:
-                    self.violations.append(f"{pod.name} serves an empty tree")
-                if status.get("Mode") in ("leader", "standalone"):
-                    leaders.append(pod)
-            # The pods were asked one after the other, so the first must still lead.
-            if len(leaders) > 1 and self.status(leaders[0]).get("Mode") in ("leader", "standalone"):
-                self.violations.append(f"{[pod.name for pod in leaders]} lead at once")
-
-    def progress(self) -> None:
-        goal = len(self.acknowledged) + 5
-        wait(lambda: len(self.acknowledged) >= goal, "that writes succeed")
-
-    def client(self, pod: Pod) -> rawclient.RawClient:
-        return rawclient.RawClient(self.endpoint(pod), tls=self.tls, limit=30)
-
-    def read(self, pod: Pod, code: int, path: str) -> rawclient.Reader:
-        """Tries again while the pod rejoins after an election."""
-        def attempt() -> rawclient.Reader | None:
-            with contextlib.suppress(OSError):
-                client = self.client(pod)
-                client.call(rawclient.SYNC, rawclient.text("/"))
-                reply: rawclient.Reply = client.call(code, rawclient.watch_record(path))
-                client.close_session()
-                if reply.error:
-                    raise AssertionError(f"{pod.name} answers {reply.error} for {path}")
-                return reply.body
-            return None
-
-        body: rawclient.Reader = harness.wait_until(attempt, WAIT_SECONDS, f"that {pod.name} answers")
-        return body
-
-    def nodes(self, pod: Pod) -> set[str]:
-        body = self.read(pod, rawclient.GET_CHILDREN2, "/app")
-        return {body.text() for _ in range(body.unpack(">i"))}
-
-    def voters(self, pod: Pod) -> list[int]:
-        text = self.read(pod, rawclient.GET_DATA, "/zookeeper/config").text()
-        return sorted(map(int, re.findall(r"server\.(\d+)=\S+:participant", text)))
-
-    def stop(self) -> None:
-        self.stopping.set()
-        for thread in self.threads:
-            thread.join()
+def slowly(condition: Callable[[], object]) -> Callable[[], object]:
+    """For a condition that is expensive to check."""
+    def check() -> object:
+        if not (result := condition()):
+            time.sleep(0.5)
+        return result
+    return check
 
 
 class ChartCase(unittest.TestCase):
     """Has a namespace that admits only pods of the `restricted` level. The release is `zk`."""
 
     cluster: ControlPlane
+    controllers = control_plane.BASIC_CONTROLLERS
     name = "zk-zookeeper"
+    # How clients connect, after `encrypt`.
+    tls: ssl.SSLContext | None = None
 
     @classmethod
     def setUpClass(cls) -> None:
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
-        cls.cluster = stack.enter_context(control_plane.control_plane())
+        cls.cluster = stack.enter_context(control_plane.control_plane(cls.controllers))
 
     def setUp(self) -> None:
         self.namespace = next(NAMESPACES)
@@ -186,21 +80,85 @@ class ChartCase(unittest.TestCase):
         self.succeed("helm", "upgrade", "--install", release, chart, "--values=-", "--timeout=200s", *options,
                      text=json.dumps(self.values))
 
+    def try_upgrade(self, *options: str, **values: object) -> subprocess.CompletedProcess[str]:
+        """An upgrade that may fail. Later ones do not have its values."""
+        return self.attempt("helm", "upgrade", "zk", CHART, "--values=-", *options,
+                            text=json.dumps(self.values | values))
+
+    def render(self, *options: str, **values: object) -> str:
+        self.values |= values
+        return self.succeed("helm", "template", "zk", CHART, "--values=-", *options, text=json.dumps(self.values))
+
+    def apply(self, **values: object) -> None:
+        """Installs or upgrades with neither hooks nor `lookup`."""
+        self.succeed("kubectl", "apply", "--server-side", "--force-conflicts", "--filename=-",
+                     text=self.render("--no-hooks", **values))
+
+    def run_hook(self, command: str, outcome: str, **values: object) -> str:
+        """Runs a hook as Argo CD does, without `lookup`. Returns its log once the job is `complete` or `failed`."""
+        job = f"{self.name}-{command}"
+        documents = self.render("--skip-tests", **values).split("\n---\n")
+        self.succeed("kubectl", "delete", "job", job, "--ignore-not-found")
+        self.succeed("kubectl", "create", "--filename=-",
+                     text=next(each for each in documents if f'name: "{job}"' in each))
+        self.succeed("kubectl", "wait", f"--for=condition={outcome}", f"job/{job}", "--timeout=150s")
+        return self.kubelet.latest(job).log.read_text()
+
+    def secret(self, name: str, files: dict[str, bytes]) -> None:
+        data = {key: base64.b64encode(content).decode() for key, content in files.items()}
+        manifest = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "data": data}
+        self.succeed("kubectl", "apply", "--server-side", "--filename=-", text=json.dumps(manifest))
+
+    def fix_superuser(self) -> None:
+        """Without this, each `render` has another password."""
+        self.secret("super", {"superuser-password": b"secret"})
+        self.values["auth"] = {"superuser": {"existingSecret": "super"}}
+
+    def tls_secret(self, folder: certificates.Folder, name: str, ca: str, extensions: str) -> None:
+        folder.issue(name, ca, certificates.LEAF + extensions)
+        files = {"tls.crt": f"{name}.crt", "tls.key": f"{name}.key", "ca.crt": f"{ca}.crt"}
+        self.secret(name, {key: (folder / file).read_bytes() for key, file in files.items()})
+
+    def encrypt(self) -> tuple[certificates.Folder, str]:
+        """Adds the values for TLS on all ports. Returns the certificates, and the servers' extensions."""
+        folder = certificates.Folder()
+        self.addCleanup(shutil.rmtree, folder.path)
+        domain = f"{self.namespace}.svc.cluster.local"
+        hosts = f"subjectAltName=DNS:*.zk-zookeeper-headless.{domain},DNS:*.copy-zookeeper-headless.{domain}\n"
+        for ca, secret in (("clients-ca", "server"), ("members-ca", "member")):
+            self.tls_secret(folder, secret, folder.issue(ca, ext=certificates.CA), hosts)
+        self.tls_secret(folder, "admin", "clients-ca", "")
+        client = {"enabled": True, "auth": "need", "existingSecret": "server", "adminSecret": "admin",
+                  "adminSubject": "CN=admin"}
+        self.values |= {"tls": {"client": client, "quorum": {"enabled": True, "existingSecret": "member"}},
+                        "service": {"disableBaseClientPort": True}}
+        self.tls = folder.context(folder.issue("app", "clients-ca"))
+        return folder, hosts
+
+    def stateful_set(self) -> Object:
+        return self.cluster.call("GET", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/{self.name}")
+
     def refusal(self, **values: object) -> str:
         """The log of the hook that refuses an upgrade, which must leave the StatefulSet as it was."""
-        path = f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/{self.name}"
-        before = self.cluster.call("GET", path)["spec"]
-        done = self.attempt("helm", "upgrade", "zk", CHART, "--values=-", text=json.dumps(self.values | values))
-        self.assertIn("pre-upgrade hooks failed", done.stderr)
-        self.assertEqual(before, self.cluster.call("GET", path)["spec"])
+        before = self.stateful_set()["spec"]
+        self.assertIn("pre-upgrade hooks failed", self.try_upgrade(**values).stderr)
+        self.assertEqual(before, self.stateful_set()["spec"])
         return self.kubelet.latest(f"{self.name}-prepare").log.read_text()
 
     def pod(self, ordinal: int) -> Pod:
         return self.kubelet.latest(f"{self.name}-{ordinal}")
 
-    def start_workload(self, tls: ssl.SSLContext | None = None) -> None:
-        self.workload = Workload(self.kubelet, self.name, tls)
+    def install_apache(self, count: int) -> None:
+        self.succeed("helm", "install", "zk", APACHE_CHART, "--wait", f"--set=replicaCount={count}")
+        self.start_workload()
+
+    def start_workload(self) -> None:
+        self.workload = Workload(self.kubelet, self.name, self.tls)
         self.addCleanup(self.workload.stop)
+
+    def start_audit(self) -> None:
+        """From now on, a pod that stops while the quorum needs it is a violation."""
+        self.audit = QuorumAudit(self.workload)
 
     def crash(self, *ordinals: int) -> None:
         """The pods' nodes fail, until `resume`."""
@@ -219,8 +177,36 @@ class ChartCase(unittest.TestCase):
         self.kubelet.call("DELETE", f"persistentvolumeclaims/data-{self.name}-{ordinal}")
         self.kubelet.call("DELETE", f"pods/{self.name}-{ordinal}")
 
+    def break_containers(self, is_broken: Callable[[Object], bool], *ordinals: int) -> None:
+        """Such containers no longer start, and these pods' servers die."""
+        self.kubelet.cannot_run = is_broken
+        for container in [self.pod(ordinal).container for ordinal in ordinals]:
+            assert container
+            container.kill()
+
     def wait_for_log(self, ordinal: int, text: str) -> None:
         wait(lambda: text in self.pod(ordinal).log.read_text(), f'"{text}" in the log of pod {ordinal}')
+
+    def is_rolled_out(self) -> bool:
+        """Whether exactly the StatefulSet's pods exist, and all have its template and serve."""
+        current = self.stateful_set()
+        pods = self.workload.servers()
+        revision = current["status"].get("updateRevision")
+        return bool(
+            current["status"].get("observedGeneration") == current["metadata"]["generation"]
+            and len(pods) == current["spec"]["replicas"]
+            and all(pod.manifest["metadata"]["labels"]["controller-revision-hash"] == revision
+                    and pod.is_ready and not pod.deleted.is_set() and "Mode" in self.workload.status(pod)
+                    for pod in pods))
+
+    def assert_converges(self, count: int, seconds: float = 2 * WAIT_SECONDS) -> None:
+        """For changes that no hook waits for."""
+        def has_converged() -> bool:
+            return self.is_rolled_out() and all(
+                self.workload.voters(pod) == list(range(1, count + 1)) for pod in self.workload.servers())
+
+        harness.wait_until(slowly(has_converged), seconds, f"that {count} pods have the template, and vote")
+        self.assert_healthy(count)
 
     def assert_healthy(self, count: int, first_id: int = 1) -> None:
         """Exactly this many pods are ready voters, each has every acknowledged write, and no container has failed."""

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import harness
-from harness.private_network import private_network
+from harness.private_network import ADDRESS, private_network
 
 Object = dict[str, Any]
 PROGRAMS = harness.dependencies.KUBERNETES / "bin"  # type: ignore[attr-defined]
@@ -25,6 +25,9 @@ PORT = 6443
 START_SECONDS = 180
 COMMAND_SECONDS = 280
 IDLE_SECONDS = 30
+BASIC_CONTROLLERS = "statefulset,job,serviceaccount"
+# For evictions, uninstalling, and pods that call the API server.
+MORE_CONTROLLERS = f"{BASIC_CONTROLLERS},disruption,garbagecollector,root-ca-cert-publisher"
 
 needs_kubernetes = unittest.skipUnless(PROGRAMS.exists(), "Helm and Kubernetes are not installed (needs micromamba)")
 
@@ -43,20 +46,21 @@ class ControlPlane:
         self.processes: list[subprocess.Popen[bytes]] = []
         self.connections = threading.local()
 
-    def start(self) -> None:
+    def start(self, controllers: str) -> None:
         folder, key = self.folder, self.folder / "accounts.key"
         subprocess.run(["openssl", "genrsa", "-out", key], check=True, capture_output=True)
         (folder / "tokens").write_text(f"{self.token},admin,1,system:masters\n")
         (folder / "kubeconfig").write_text(json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "test",
             "clusters": [{"name": "test", "cluster": {
-                "server": f"https://127.0.0.1:{PORT}", "certificate-authority": str(folder / "apiserver.crt")}}],
+                "server": f"https://{ADDRESS}:{PORT}", "certificate-authority": str(folder / "apiserver.crt")}}],
             "users": [{"name": "test", "user": {"token": self.token}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}))
         self.spawn("etcd", f"--data-dir={folder}/etcd")
         self.spawn(
-            "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--bind-address=127.0.0.1",
-            "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={PORT}",
+            "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--authorization-mode=RBAC",
+            f"--bind-address={ADDRESS}", f"--advertise-address={ADDRESS}", f"--secure-port={PORT}",
+            "--endpoint-reconciler-type=none",
             f"--cert-dir={folder}", f"--token-auth-file={folder}/tokens", "--service-cluster-ip-range=192.0.2.0/24",
             f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}",
             f"--service-account-issuer=https://127.0.0.1:{PORT}", "--enable-priority-and-fairness=false",
@@ -64,7 +68,7 @@ class ControlPlane:
             "--disable-admission-plugins=StorageObjectInUseProtection")
         harness.wait_until(self.is_ready, START_SECONDS, "that the API server is ready")
         self.spawn("kube-controller-manager", f"--kubeconfig={folder}/kubeconfig", "--leader-elect=false",
-                   "--secure-port=0", "--controllers=statefulset,job,serviceaccount")
+                   "--secure-port=0", f"--root-ca-file={folder}/apiserver.crt", f"--controllers={controllers}")
 
     def spawn(self, program: str, *options: str) -> None:
         with open(self.folder / f"{program}.log", "wb") as log:
@@ -86,14 +90,31 @@ class ControlPlane:
             process.kill()
             process.wait()
 
+    def connect(self, timeout: float | None) -> http.client.HTTPSConnection:
+        context = ssl.create_default_context(cafile=self.folder / "apiserver.crt")
+        return http.client.HTTPSConnection(ADDRESS, PORT, timeout=timeout, context=context)
+
+    def watch(self, path: str) -> Iterator[dict[str, Object]]:
+        """The objects by uid, after each change, until the control plane stops."""
+        objects: dict[str, Object] = {}
+        with contextlib.closing(self.connect(None)) as connection:
+            connection.request("GET", f"{path}?watch=1&resourceVersion=0&timeoutSeconds=86400",
+                               headers={"Authorization": f"Bearer {self.token}"})
+            for line in connection.getresponse():
+                event = json.loads(line)
+                uid = event["object"]["metadata"]["uid"]
+                objects[uid] = event["object"]
+                if event["type"] == "DELETED":
+                    del objects[uid]
+                yield dict(objects)
+
     def request(self, method: str, path: str, body: Object | None = None) -> tuple[int, bytes]:
         # Each thread keeps a connection, which the server closes when it has been idle for long.
         used, self.connections.used = getattr(self.connections, "used", None), time.monotonic()
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         try:
             if used is None or self.connections.used - used > IDLE_SECONDS:
-                context = ssl.create_default_context(cafile=self.folder / "apiserver.crt")
-                self.connections.own = http.client.HTTPSConnection("127.0.0.1", PORT, timeout=60, context=context)
+                self.connections.own = self.connect(60)
             self.connections.own.request(method, path, body and json.dumps(body),
                                          {"Authorization": f"Bearer {self.token}", "Content-Type": kind})
             response = self.connections.own.getresponse()
@@ -114,12 +135,12 @@ class ControlPlane:
 
 
 @contextlib.contextmanager
-def control_plane() -> Iterator[ControlPlane]:
+def control_plane(controllers: str) -> Iterator[ControlPlane]:
     with private_network(), tempfile.TemporaryDirectory(prefix="aviary-kubernetes-") as folder:
         pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         cluster = ControlPlane(pathlib.Path(folder))
         try:
-            cluster.start()
+            cluster.start(controllers)
             yield cluster
         finally:
             cluster.stop()

@@ -1,11 +1,13 @@
 """A stand-in for the kubelet, the scheduler, cluster DNS and a storage driver, for one namespace.
 
 Each pod gets a new address and a network namespace, and runs its rendered command, variables, volumes and probes.
-Probes run more often than the pod asks for. Resource limits, seccomp and network policies are not applied.
+Probes run more often than the pod asks for. A terminating pod keeps its name in DNS, and its volumes are no longer
+updated. Resource limits, seccomp and network policies are not applied.
 """
 
 import base64
 import contextlib
+import functools
 import http.client
 import itertools
 import os
@@ -19,16 +21,18 @@ from collections.abc import Callable
 
 import harness
 from harness.containers import Container, Images, Mounts
-from harness.control_plane import ControlPlane, Object
+from harness.control_plane import PORT, ControlPlane, Object
 from harness.deployment import ip
 from harness.private_network import ADDRESS
 
 TICK_SECONDS = 0.25
 VOLUME_REFRESH_SECONDS = 2.0
 RESTART_DELAY_SECONDS = 1.0
+# How soon the end of a job or an init container is noticed.
+EXIT_SECONDS = 0.05
 # What OpenShift does for a pod that names no user.
 ARBITRARY_USER = 1000680000
-HOST_NUMBERS = itertools.cycle(range(10, 250))
+ADDRESSES = itertools.cycle(f"198.51.100.{number}" for number in range(10, 250))
 
 
 class Stopped(Exception):
@@ -43,8 +47,21 @@ class Kubelet:
         self.pods: dict[str, Pod] = {}
         # Names of pods that stay pending, as if their nodes were down.
         self.held: set[str] = set()
+        # Whether a container never starts, as with an image that cannot be pulled.
+        self.cannot_run: Callable[[Object], bool] = lambda _: False
+        # The time until a pod's next update of its secrets and ConfigMaps.
+        self.volume_delay: Callable[[], float] = lambda: VOLUME_REFRESH_SECONDS
+        # Called when a deleted pod's container has exited, unless the pod has crashed.
+        self.on_termination: Callable[[Pod], None] = lambda _: None
+        self.tick_seconds = TICK_SECONDS
         self.errors: list[str] = []
         self.stopping = threading.Event()
+        # The API server's pods and Services, by uid.
+        self.listed: dict[str, dict[str, Object]] = {"pods": {}, "services": {}}
+        self.changed = threading.Event()
+        self.hosts: list[str] = []
+        for kind in self.listed:
+            self.background(functools.partial(self.follow, kind))
         self.thread = self.background(self.run)
 
     def background(self, work: Callable[[], None]) -> threading.Thread:
@@ -67,11 +84,21 @@ class Kubelet:
     def latest(self, prefix: str) -> "Pod":
         return [pod for pod in list(self.pods.values()) if pod.name.startswith(prefix)][-1]
 
+    def follow(self, kind: str) -> None:
+        for objects in self.cluster.watch(f"/api/v1/namespaces/{self.namespace}/{kind}"):
+            self.listed[kind] = objects
+            self.changed.set()
+        raise AssertionError(f"the watch on {kind} has ended")
+
     def run(self) -> None:
-        while not self.stopping.wait(TICK_SECONDS):
-            listed = {each["metadata"]["uid"]: each for each in self.call("GET", "pods")["items"]}
+        while not self.stopping.is_set():
+            self.changed.wait(self.tick_seconds)
+            self.changed.clear()
+            listed = self.listed["pods"]
             for uid, pod in self.pods.items():
                 if uid not in listed or "deletionTimestamp" in listed[uid]["metadata"]:
+                    grace = listed[uid]["metadata"]["deletionGracePeriodSeconds"] if uid in listed else 0
+                    pod.grace_seconds = min(pod.grace_seconds, grace)
                     pod.deleted.set()
             for uid, manifest in listed.items():
                 name = manifest["metadata"]["name"]
@@ -80,17 +107,21 @@ class Kubelet:
             self.publish_names()
 
     def publish_names(self) -> None:
-        headless = {each["metadata"]["name"]: each["spec"] for each in self.call("GET", "services")["items"]
-                    if each["spec"]["clusterIP"] == "None"}
         lines = []
-        for pod in self.running():
-            subdomain = pod.spec.get("subdomain")
-            service = headless.get(subdomain)
-            is_published = service and service["selector"].items() <= pod.manifest["metadata"]["labels"].items() and (
-                pod.is_ready or service.get("publishNotReadyAddresses"))
-            if is_published:
-                lines.append(f"{pod.address} {pod.name}.{subdomain}.{self.namespace}.svc.cluster.local")
-        self.images.set_hosts(lines)
+        for service in self.listed["services"].values():
+            name, spec = service["metadata"]["name"], service["spec"]
+            for pod in self.running():
+                if not (spec["selector"].items() <= pod.manifest["metadata"].get("labels", {}).items()
+                        and (pod.is_ready or spec.get("publishNotReadyAddresses"))):
+                    continue
+                if spec["clusterIP"] != "None":
+                    # Nothing routes a Service's own address, so its name stands for its pods.
+                    lines.append(f"{pod.address} {name}")
+                elif pod.spec.get("subdomain") == name:
+                    lines.append(f"{pod.address} {pod.name}.{name}.{self.namespace}.svc.cluster.local")
+        if lines != self.hosts:
+            self.hosts = lines
+            self.images.set_hosts(lines)
 
     def claim(self, name: str) -> pathlib.Path | None:
         """The volume of a claim; a new claim of the same name gets an empty one."""
@@ -123,7 +154,8 @@ class Pod:
         self.folder.mkdir()
         self.log = self.folder / "log"
         self.log.touch()
-        self.address = f"198.51.100.{next(HOST_NUMBERS)}"
+        taken = {pod.address for pod in kubelet.running()}
+        self.address = next(each for each in ADDRESSES if each not in taken)
         self.deleted = threading.Event()
         self.grace_seconds = self.spec["terminationGracePeriodSeconds"]
         self.is_connected = self.is_ready = False
@@ -131,7 +163,7 @@ class Pod:
         self.container: Container | None = None
         self.volumes: dict[str, pathlib.Path] = {}
         self.projected: dict[str, dict[str, bytes]] = {}
-        self.refreshed = 0.0
+        self.next_refresh = 0.0
         self.thread = kubelet.background(self.run)
 
     def crash(self) -> None:
@@ -169,6 +201,7 @@ class Pod:
         ip("link set lo up", "link set eth0 up", f"address add {self.address}/32 dev eth0",
            f"route add default via {ADDRESS} dev eth0 onlink", prefix=["nsenter", "--net", f"--target={pid}"])
         self.is_connected = True
+        self.kubelet.changed.set()
 
     def report(self, phase: str) -> None:
         condition = {"type": "Ready", "status": str(self.is_ready),
@@ -180,7 +213,7 @@ class Pod:
 
     def mount_volumes(self) -> bool:
         """Also brings secrets and ConfigMaps up to date. False while something is missing."""
-        self.refreshed = time.monotonic()
+        self.next_refresh = time.monotonic() + self.kubelet.volume_delay()
         for volume in self.spec.get("volumes", []):
             name = volume["name"]
             path: pathlib.Path | None = self.volumes.get(name, self.folder / name)
@@ -190,6 +223,8 @@ class Pod:
                 return False
             if name not in self.volumes:
                 self.share(path, is_for_all="emptyDir" in volume)
+            if name not in self.volumes and "projected" in volume and not self.project_account(path):
+                return False
             if ("secret" in volume or "configMap" in volume) and not self.project(volume, path):
                 return False
             self.volumes[name] = path
@@ -223,6 +258,18 @@ class Pod:
             (path / "..new").rename(path / "..data")
         return True
 
+    def project_account(self, path: pathlib.Path) -> bool:
+        """The token of the pod's service account, with the CA and the namespace."""
+        request = {"spec": {"boundObjectRef": {"kind": "Pod", "name": self.name, "uid": self.uid}}}
+        token = self.kubelet.call("POST", f"serviceaccounts/{self.spec['serviceAccountName']}/token", request)
+        authority = self.kubelet.call("GET", "configmaps/kube-root-ca.crt")
+        if not (token and authority):
+            return False
+        files = authority["data"] | {"token": token["status"]["token"], "namespace": self.kubelet.namespace}
+        for name, text in files.items():
+            (path / name).write_text(text)
+        return True
+
     # Containers
 
     def complete(self, spec: Object) -> bool:
@@ -243,23 +290,32 @@ class Pod:
                 self.share(source, is_for_all=True)
             is_read_only = mount.get("readOnly") or mount["name"] in self.projected
             (read_only if is_read_only else writable)[mount["mountPath"]] = source
-        environment = {each["name"]: each.get("value", "").replace("$$", "$") for each in spec.get("env", [])}
+        environment = {"KUBERNETES_SERVICE_HOST": ADDRESS, "KUBERNETES_SERVICE_PORT": str(PORT)} | {
+            each["name"]: self.value(each) for each in spec.get("env", [])}
         security = spec["securityContext"]
         return Container(
             spec["command"] + spec.get("args", []), self.name, self.log, read_only, writable, environment,
             security.get("runAsUser", ARBITRARY_USER), security.get("runAsGroup", 0),
             self.spec["securityContext"].get("fsGroup"), self.keeper.pid)
 
+    def value(self, variable: Object) -> str:
+        if "valueFrom" not in variable:
+            return str(variable.get("value", "")).replace("$$", "$")
+        label = variable["valueFrom"]["fieldRef"]["fieldPath"].removeprefix("metadata.labels['").removesuffix("']")
+        return str(self.manifest["metadata"]["labels"][label])
+
     def supervise(self, spec: Object) -> int:
+        while self.kubelet.cannot_run(spec):
+            self.pause(2 * TICK_SECONDS)
         container = self.create(spec)
         container.start(self.folder / f"root-{spec['name']}")
         self.container = container
         self.report("Running" if spec in self.spec["containers"] else "Pending")
         failures, last_alive, last_checked = 0, time.monotonic(), 0.0
         while (status := container.process.poll()) is None:
-            self.pause(TICK_SECONDS)
+            self.pause(self.kubelet.tick_seconds if "readinessProbe" in spec else EXIT_SECONDS)
             now = time.monotonic()
-            if now - self.refreshed > VOLUME_REFRESH_SECONDS:
+            if now > self.next_refresh:
                 self.mount_volumes()
             if probe := spec.get("readinessProbe"):
                 failures = 0 if self.passes(container, probe) else failures + 1
@@ -287,12 +343,14 @@ class Pod:
         return False
 
     def terminate(self) -> None:
-        if self.container is None:
+        if self.container is None or self.container.process.poll() is not None:
             return
         began = time.monotonic()
         # A container that is still being set up has no handler yet, so the signal is repeated.
         while self.container.process.poll() is None and time.monotonic() - began < self.grace_seconds:
             self.container.signal(signal.SIGTERM)
             with contextlib.suppress(subprocess.TimeoutExpired):
-                self.container.process.wait(2)
+                self.container.process.wait(TICK_SECONDS)
         self.container.kill()
+        if self.grace_seconds:
+            self.kubelet.on_termination(self)

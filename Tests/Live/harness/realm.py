@@ -29,8 +29,8 @@ needs_kazoo_kerberos = unittest.skipUnless(
 class Realm:
     """While it runs, this process and its children use it, through their environment."""
 
-    def __init__(self, name: str = 'AVIARY.TEST') -> None:
-        self.name = name
+    def __init__(self, name: str = 'AVIARY.TEST', address: str = '127.0.0.1') -> None:
+        self.name, self.address = name, address
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix='aviary-realm-'))
         self.configuration = self.directory / 'krb5.conf'
         self.port = harness.free_port()
@@ -47,7 +47,7 @@ class Realm:
         harness.wait_until(self.is_listening, what='that the KDC listens')
 
     def configuration_text(self) -> str:
-        address = f'127.0.0.1:{self.port}'
+        address = f'{self.address}:{self.port}'
         realms = [f'{realm} = {{\nkdc = {address}\ndatabase_name = {self.directory}/{realm}.db\n'
                   f'key_stash_file = {self.directory}/{realm}.stash\n}}' for realm in (self.name, TRUSTED)]
         return '\n'.join([
@@ -59,7 +59,7 @@ class Realm:
 
     def is_listening(self) -> bool:
         with socket.socket() as probe:
-            return probe.connect_ex(('127.0.0.1', self.port)) == 0
+            return probe.connect_ex((self.address, self.port)) == 0
 
     def stop(self) -> None:
         self.kdc.kill()

@@ -3,12 +3,14 @@
 import json
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
+import textwrap
 import unittest
 
 import harness
-from harness import control_plane, marks
+from harness import control_plane, marks, parent_charts
 from harness.control_plane import CHART
 
 ON = {"enabled": True}
@@ -20,9 +22,9 @@ ENFORCED = {"enforce.auth.enabled": True, "enforce.auth.schemes": "sasl, x509"}
 @marks.only_aviary
 @control_plane.needs_kubernetes
 class Rendering(unittest.TestCase):
-    def render(self, values, *options, command="template"):
+    def render(self, values, *options, command="template", chart=CHART):
         with tempfile.TemporaryDirectory() as home:
-            return control_plane.run("helm", command, "zk", CHART, "--values=-", *options, home=pathlib.Path(home),
+            return control_plane.run("helm", command, "zk", chart, "--values=-", *options, home=pathlib.Path(home),
                                      text=json.dumps(values))
 
     def test_bad_values_are_refused_by_name(self):
@@ -48,6 +50,8 @@ class Rendering(unittest.TestCase):
             ({"config": ENFORCED | {"enforce.auth.schemes": "sasl"}, "tls": {"client": ADMIN}}, "lock out the hooks"),
             ({"tls": {"quorum": TLS | {"auth": "none"}}}, "does not authenticate members"),
             ({"tls": {"client": ADMIN | {"auth": "none"}}}, "want or need"),
+            ({"containerPorts": {"client": 2182}}, "containerPorts/client"),
+            ({"rollout": {"replaceBrokenPods": True}, "serviceAccount": {"create": False}}, "service account default"),
             ({"dataLogDir": "/bitnami/zookeeper"}, "dataLogDir cannot be"),
             ({"backup": ON | {"existingClaim": "b", "schedule": "daily"}, "tls": {"client": ADMIN}}, "backup.schedule"),
         ]
@@ -90,6 +94,28 @@ class Rendering(unittest.TestCase):
                      "mountPath: /secrets/kerberos", "/krb5/krb5.conf"):
             self.assertIn(line, text)
         self.assertEqual({"registry.example/aviary@sha256:" + "0" * 64}, set(re.findall(r'image: "(.*)"', text)))
+
+    def test_no_hook_can_lock_a_rollback(self):
+        self.assertNotRegex(self.render({}).stdout, "helm.sh/hook:.*rollback")
+
+    def test_parents_of_bitnamis_chart_render_but_mistakes_are_refused(self):
+        with tempfile.TemporaryDirectory() as folder:
+            for name in parent_charts.NAMES:
+                parent = parent_charts.build(name, pathlib.Path(folder))
+                done = self.render({"zookeeper": {"metrics": {"prometheusRule": ON, "dashboard": ON}}}, chart=parent)
+                self.assertRegex(done.stdout, r'--server, "zk-zookeeper[^"]*:2181"', done.stderr)
+            self.assertIn("'replicas' not allowed", self.render({"zookeeper": {"replicas": 5}}, chart=parent).stderr)
+
+    @unittest.skipUnless(shutil.which("promtool"), "prometheus is not installed (Debian package prometheus)")
+    def test_a_stuck_or_missing_backup_raises_an_alert(self):
+        text = self.render({"backup": ON | {"existingClaim": "b", "timeoutSeconds": 600}, "tls": {"client": ADMIN},
+                            "metrics": {"prometheusRule": ON}}, "--show-only=templates/backup.yaml").stdout
+        self.assertIn("activeDeadlineSeconds: 600", text)
+        with tempfile.TemporaryDirectory() as folder:
+            pathlib.Path(folder, "rules.yml").write_text(textwrap.dedent(text.rpartition("\nspec:\n")[2]))
+            tests = shutil.copy(harness.FIXTURES / "kubernetes/backup-alert-test.yml", folder)
+            done = subprocess.run(["promtool", "test", "rules", tests], capture_output=True, text=True, check=False)
+        self.assertEqual(0, done.returncode, done.stdout + done.stderr)
 
     def test_the_default_image_has_the_version_of_the_program(self):
         version = subprocess.check_output([harness.BIN / "aviary", "--version"], text=True).split()[1]

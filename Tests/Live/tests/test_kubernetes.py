@@ -1,6 +1,5 @@
 """The Helm chart against a real API server, its controllers and Helm, under a client that writes throughout."""
 
-import base64
 import json
 import shutil
 import ssl
@@ -10,17 +9,10 @@ from harness import certificates, control_plane, marks, rawclient
 from harness.chart import ChartCase, wait
 from harness.control_plane import CHART
 
-APACHE_CHART = harness.FIXTURES / "kubernetes/apache-chart"
-
 
 @marks.only_aviary
 @control_plane.needs_kubernetes
 class Chart(ChartCase):
-    def secret(self, name, files):
-        data = {key: base64.b64encode(content).decode() for key, content in files.items()}
-        manifest = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "data": data}
-        self.succeed("kubectl", "apply", "--server-side", "--filename=-", text=json.dumps(manifest))
-
     def wait_until_unready(self):
         wait(lambda: not any(pod.is_ready for pod in self.workload.servers()), "that no pod is ready")
 
@@ -62,7 +54,7 @@ class Chart(ChartCase):
         self.upgrade("--wait", replicaCount=5)
         for revision, count in ((1, 3), (2, 5)):
             self.succeed("helm", "rollback", "zk", revision, "--wait")
-            self.assert_healthy(count)
+            self.assert_converges(count)
         self.assertIn("cannot change", self.refusal(minServerId=2))
         self.assertIn("syncLimit=soon", self.refusal(config={"syncLimit": "soon"}))
 
@@ -71,9 +63,7 @@ class Chart(ChartCase):
         self.upgrade(replicaCount=1)
         self.start_workload()
         self.kubelet.held = {f"{self.name}-2"}
-        values = self.values | {"replicaCount": 3, "hooks": {"timeoutSeconds": 1}}
-        self.assertIn("post-upgrade hooks failed",
-                      self.attempt("helm", "upgrade", "zk", CHART, "--values=-", text=json.dumps(values)).stderr)
+        self.assertIn("post-upgrade hooks failed", self.try_upgrade(replicaCount=3, hooks={"timeoutSeconds": 1}).stderr)
         self.succeed("helm", "rollback", "zk", 1)
         self.assert_healthy(1)
 
@@ -84,9 +74,8 @@ class Chart(ChartCase):
         self.crash(0, 1, 2)
         self.wait_until_unready()
         self.assertIn("giving up", self.refusal(replicaCount=3, hooks={"timeoutSeconds": 1}))
-        values = self.values | {"maxClientCnxns": 70, "hooks": {"timeoutSeconds": 1}}
         self.assertIn("post-upgrade hooks failed",
-                      self.attempt("helm", "upgrade", "zk", CHART, "--values=-", text=json.dumps(values)).stderr)
+                      self.try_upgrade(maxClientCnxns=70, hooks={"timeoutSeconds": 1}).stderr)
         self.resume(0, 1, 2)
         self.upgrade("--wait", maxClientCnxns=70)
         self.assert_healthy(5)
@@ -95,9 +84,7 @@ class Chart(ChartCase):
 
     def test_pod_0_without_its_volume_waits_for_the_others(self):
         # With neither hooks nor `lookup`, and with no user, as on OpenShift.
-        values = self.values | {"containerSecurityContext": {"runAsUser": None, "runAsGroup": None}}
-        manifests = self.succeed("helm", "template", "zk", CHART, "--no-hooks", "--values=-", text=json.dumps(values))
-        self.succeed("kubectl", "apply", "--server-side", "--filename=-", text=manifests)
+        self.apply(containerSecurityContext={"runAsUser": None, "runAsGroup": None})
         self.start_workload()
         self.assert_healthy(3)
         self.crash(0, 1, 2)
@@ -119,7 +106,8 @@ class Chart(ChartCase):
             self.lose_volume(ordinal)
         self.resume(0, 1)
         self.wait_for_log(0, f"may have data: {self.name}-2.")
-        self.assertEqual([False, False], [pod.is_ready for pod in self.workload.servers()])
+        self.assertFalse(self.pod(0).is_ready)
+        self.assertEqual([{}, {}], [self.workload.status(pod) for pod in self.workload.servers()])
         self.resume(2)
         wait(lambda: [pod.is_ready for pod in self.workload.servers()] == [True] * 3, "that all pods are ready")
         for pod in self.workload.servers():
@@ -170,10 +158,6 @@ class Chart(ChartCase):
             self.assertIn("aviary", self.workload.status(pod)["Zookeeper version"])
         self.assertEqual(sessions, len(self.workload.sessions))
 
-    def install_apache(self, count):
-        self.succeed("helm", "install", "zk", APACHE_CHART, "--wait", f"--set=replicaCount={count}")
-        self.start_workload()
-
     @marks.needs_apache_39
     def test_takeover_of_three_apache_pods_keeps_the_session(self):
         self.install_apache(3)
@@ -203,30 +187,14 @@ class Chart(ChartCase):
 
     # Security, backups, subcharts
 
-    def tls_secret(self, folder, name, ca, extensions):
-        folder.issue(name, ca, certificates.LEAF + extensions)
-        files = {"tls.crt": f"{name}.crt", "tls.key": f"{name}.key", "ca.crt": f"{ca}.crt"}
-        self.secret(name, {key: (folder / file).read_bytes() for key, file in files.items()})
-
     @marks.only_in_full
     @marks.needs_openssl
     def test_tls_with_renewal_backup_and_restore(self):
-        folder = certificates.Folder()
-        self.addCleanup(shutil.rmtree, folder.path)
-        domain = f"{self.namespace}.svc.cluster.local"
-        hosts = f"subjectAltName=DNS:*.zk-zookeeper-headless.{domain},DNS:*.copy-zookeeper-headless.{domain}\n"
-        for ca, secret in (("clients-ca", "server"), ("members-ca", "member")):
-            self.tls_secret(folder, secret, folder.issue(ca, ext=certificates.CA), hosts)
-        self.tls_secret(folder, "admin", "clients-ca", "")
+        folder, hosts = self.encrypt()
         self.kubelet.call("POST", "persistentvolumeclaims", {"metadata": {"name": "backups"}, "spec": {
             "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
-        client = {"enabled": True, "auth": "need", "existingSecret": "server", "adminSecret": "admin",
-                  "adminSubject": "CN=admin"}
-        self.upgrade(tls={"client": client, "quorum": {"enabled": True, "existingSecret": "member"}},
-                     service={"disableBaseClientPort": True},
-                     backup={"enabled": True, "existingClaim": "backups", "keep": 2})
-        context = folder.context(folder.issue("app", "clients-ca"))
-        self.start_workload(context)
+        self.upgrade(backup={"enabled": True, "existingClaim": "backups", "keep": 2})
+        self.start_workload()
         for count in (5, 3):
             self.upgrade(replicaCount=count)
             self.assert_healthy(count)

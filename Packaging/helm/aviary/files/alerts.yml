@@ -1,1 +1,261 @@
-../../../../docs/alerts.yml
+# Alert rules of Prometheus for ensembles of Aviary and of Apache ZooKeeper 3.9. Rules that begin with
+# Aviary use metrics that only Aviary has; in an ensemble of Apache's servers they stay silent.
+#
+# Give each ensemble a scrape job of its own whose name begins with zookeeper:
+#
+#   scrape_configs:
+#     - job_name: zookeeper
+#       static_configs:
+#         - targets: [zk1:7000, zk2:7000, zk3:7000]
+#
+# `finding` is the name under which `aviary doctor` reports the same problem, often with more details:
+#
+#   aviary doctor zk1:2181 --only slow-disk
+
+groups:
+  - name: zookeeper
+    rules:
+
+      # Members
+
+      - alert: ZooKeeperEnsembleDown
+        expr: max by (job) (up{job=~"zookeeper.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          finding: gone
+          summary: "No member of {{ $labels.job }} can be reached."
+          description: >-
+            Start a majority of the voters. If they run, check the network between them and Prometheus.
+
+      - alert: ZooKeeperMemberGone
+        expr: up{job=~"zookeeper.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          finding: gone
+          summary: "{{ $labels.instance }} cannot be reached."
+          description: >-
+            Start its server, or correct the address. If it accepts connections but does not answer, check that
+            machine for swapping, a hung disk or a stopped process.
+
+      - alert: ZooKeeperNoLeader
+        # A member that has left because of its disk raises AviaryLogNotWritable instead.
+        expr: up{job=~"zookeeper.*"} == 1 unless on (job, instance) znode_count unless on (job, instance) aviary_log_writable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          finding: no-leader
+          summary: "{{ $labels.instance }} runs, but has no quorum, and is not serving clients."
+          description: >-
+            A majority of the voters must run and reach each other on the election port. Check their logs, myid files
+            and host names. An Aviary member that has lost data does not count: /readyz names the servers that it is
+            waiting for. See "An ensemble that waits" in operate.md before you delete any file.
+
+      - alert: ZooKeeperTwoLeaders
+        expr: count by (job) (leader_uptime) > 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          finding: two-trees
+          summary: "{{ $value }} members of {{ $labels.job }} lead: clients see different trees."
+          description: >-
+            Stop the wrong one and save its tree. Give it the right server.N lines, and run `aviary data set-aside`
+            on it before you start it again.
+
+      - alert: ZooKeeperNoSpare
+        # A removed member keeps following until it is stopped, and has no vote.
+        expr: synced_followers - synced_non_voting_followers <= floor(quorum_size / 2) and quorum_size > 2
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          finding: no-spare
+          summary: "Only {{ $value }} voting followers are in sync with {{ $labels.instance }}: the next failure loses quorum."
+          description: >-
+            Bring the missing members back before any other work.
+
+      - alert: ZooKeeperVotersDiffer
+        # The Helm chart names its jobs zookeeper/NAMESPACE/NAME, and each of its pods should vote.
+        expr: max by (job) (quorum_size) != count by (job) (up{job=~"zookeeper/.+/.+"})
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} voters, but another number of pods: it may survive no failure."
+          description: >-
+            Scale with the value replicaCount, not with kubectl scale, and start the pods that are pending. The log of
+            the lowest pod that serves says why the voters do not change.
+
+      - alert: ZooKeeperElections
+        # Restarts explain elections; ZooKeeperRestartLoop covers too many of those.
+        expr: increase(looking_count[1h]) >= 3 unless on (job) changes(process_start_time_seconds[70m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          finding: elections
+          summary: "{{ $labels.instance }} has entered {{ $value | printf \"%.0f\" }} leader elections within an hour."
+          description: >-
+            Check the last leaders for slow fsyncs, pauses and packet loss. Raise leaderTimeout (Apache: syncLimit) only
+            after that.
+
+      - alert: ZooKeeperRestartLoop
+        # Moving an ensemble to TLS takes three restarts.
+        expr: changes(process_start_time_seconds{job=~"zookeeper.*"}[1h]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times within an hour."
+          description: >-
+            See its log, and the kernel's log for the OOM killer.
+
+      - alert: ZooKeeperTreesDiffer
+        expr: increase(digest_mismatches_count[10m]) > 0
+        # Apache's servers also count a few while they start.
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          finding: trees-differ
+          summary: "{{ $labels.instance }} finds that its tree differs from its leader's."
+          description: >-
+            While all other members serve, stop it, set its data aside, and start it empty: it copies the leader's.
+
+      # Disks
+
+      - alert: ZooKeeperSlowDisk
+        expr: rate(fsynctime_sum[5m]) / rate(fsynctime_count[5m]) > 20
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          finding: slow-disk
+          summary: "fsync takes {{ $value | humanize }} ms on average on {{ $labels.instance }}: every write waits for that."
+          description: >-
+            Give the log a disk of its own (dataLogDir), not shared and not over a network.
+
+      - alert: AviaryLogNotWritable
+        expr: aviary_log_writable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          finding: stalled-writes
+          summary: "{{ $labels.instance }} cannot write its log: writes wait, and a member soon leaves the quorum."
+          description: >-
+            The disk is full, or fails; the server's log says which. Delete replaced.* and torn.* in version-2, and
+            directories that aviary data set-aside has renamed. The server goes on by itself.
+
+      - alert: AviaryDataDirNotWritable
+        expr: aviary_data_dir_writable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          finding: stalled-writes
+          summary: "{{ $labels.instance }} cannot write to its dataDir, and will drop out at the next election."
+          description: >-
+            The disk hangs or fails. Repair it, or replace the member, before any other work.
+
+      - alert: AviaryMemoryFilling
+        expr: process_resident_memory_bytes / aviary_memory_limit_bytes >= 0.6
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          finding: memory
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit."
+          description: >-
+            A snapshot or a sync with the leader can double the use. Raise the limit to twice the use, on all
+            members, or delete nodes.
+
+      - alert: AviaryTreeFilling
+        expr: max by (job) (aviary_memory_tree_bytes / (aviary_memory_tree_limit_bytes > 0)) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          finding: tree-full
+          summary: "The tree of {{ $labels.job }} takes {{ $value | humanizePercentage }} of the memory that it may use."
+          description: >-
+            At 100%, writes that add to it are refused. Delete nodes, or raise the lowest memory limit; aviary doctor
+            names the member that has it.
+
+      - alert: AviaryTreeFull
+        expr: increase(aviary_memory_refused_writes_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          finding: tree-full
+          summary: "{{ $labels.instance }} refuses writes because the tree is full."
+          description: >-
+            Delete nodes, or raise the lowest memory limit; aviary doctor names the member that has it.
+
+      - alert: AviaryDiskFilling
+        expr: aviary_disk_free_bytes / aviary_disk_size_bytes < 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          finding: disk-space
+          summary: "{{ $value | humanizePercentage }} of the disk with {{ $labels.dir }} is left on {{ $labels.instance }}."
+          description: >-
+            If old logs are not deleted, set autopurge.purgeInterval=1, and restart. Otherwise use a larger disk, or
+            one that nothing else writes to.
+
+      # Clients
+
+      - alert: ZooKeeperOverload
+        expr: outstanding_requests > 10 and avg_latency > 100
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          finding: overload
+          summary: "{{ $labels.instance }} cannot keep up: {{ $value }} requests wait."
+          description: >-
+            Check its fsync times, then find the busiest clients with the command cons.
+
+      - alert: ZooKeeperConnectionsRefused
+        expr: increase(connection_rejected[5m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          finding: connection-limit
+          summary: "{{ $labels.instance }} refuses connections: a client has as many as it may have."
+          description: >-
+            Check clients for leaked sessions first. Behind a proxy all clients are one address: raise maxClientCnxns.
+
+      - alert: ZooKeeperLargeAnswers
+        expr: max_client_response_size > 0.8 * 1048575
+        labels: {severity: warning}
+        annotations:
+          finding: large-answers
+          summary: "The largest answer of {{ $labels.instance }} had {{ $value }} bytes. Java clients refuse more than 1048575."
+          description: >-
+            If it was a list of children, spread them over several nodes; if it was a multiRead or a large value, read
+            less at once. Until then, set the same higher jute.maxbuffer on clients and servers.
+
+      - alert: ZooKeeperDescriptors
+        expr: open_file_descriptor_count / max_file_descriptor_count > 0.85
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          finding: descriptors
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
+          description: >-
+            Raise LimitNOFILE in its unit, or ulimit -n; check clients for leaked connections.
+
+      - alert: AviaryCertificateEnds
+        expr: aviary_tls_certificate_days_left < 30
+        labels: {severity: warning}
+        annotations:
+          finding: certificates
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value }} days."
+          description: >-
+            Put a new one in its place. Aviary needs no restart.
+
+      - alert: AviaryCertificateReloadFailed
+        expr: aviary_tls_reload_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused its changed certificates, and uses the old ones."
+          description: >-
+            The server's log says why. Fix the files before a restart, which would load them.
+
+      - alert: AviaryAuditLinesDropped
+        expr: increase(aviary_audit_lines_dropped[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops audit lines."
+          description: >-
+            Check the directory and the disk of audit.file.

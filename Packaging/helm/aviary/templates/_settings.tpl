@@ -33,6 +33,12 @@
     {{- end }}
 {{- end -}}
 
+{{- define "aviary.memberUsers" -}}
+- {name: ZOO_ENABLE_QUORUM_AUTH, value: "yes"}
+- {name: ZOO_QUORUM_LEARNER_USER, value: {{ quote .Values.auth.quorum.learnerUser }}}
+- {name: ZOO_QUORUM_SERVER_USERS, value: {{ quote .Values.auth.quorum.serverUsers }}}
+{{- end -}}
+
 {{/* The secrets that servers mount, by the name of their directory in /secrets. */}}
 {{- define "aviary.secretVolumes" -}}
 superuser: {{ include "aviary.superuserSecret" . }}

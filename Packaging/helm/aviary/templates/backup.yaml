@@ -1,4 +1,5 @@
 {{- if .Values.backup.enabled }}
+{{- $timeout := .Values.backup.timeoutSeconds | default 3600 }}
 apiVersion: batch/v1
 kind: CronJob
 {{- $name := printf "%s-backup" (include "aviary.fullname" . | trunc 45 | trimSuffix "-") }}
@@ -9,6 +10,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      # A job that is stuck would block all later ones.
+      activeDeadlineSeconds: {{ int $timeout }}
       template:
         metadata:
           labels: {{- include "aviary.jobLabels" (dict "root" . "component" "backup") | nindent 12 }}
@@ -35,4 +38,28 @@ spec:
               secret: {secretName: {{ quote .Values.tls.client.adminSecret }}}
             - name: backup
               persistentVolumeClaim: {claimName: {{ quote .Values.backup.existingClaim }}}
+{{- if or .Values.metrics.prometheusRule.enabled .Values.metrics.serviceMonitor.enabled }}
+{{- $job := printf "{namespace=%q, cronjob=%q}" (include "aviary.namespace" .) $name }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata: {{- include "aviary.metadata" (dict "root" . "name" $name "component" "backup" "labels" .Values.metrics.prometheusRule.additionalLabels) | nindent 2 }}
+spec:
+  groups:
+    - name: {{ quote $name }}
+      rules:
+        - alert: AviaryBackupMissing
+          # Silent only while the next backup is scheduled, and the last one that started has succeeded.
+          expr: >-
+            absent(kube_cronjob_next_schedule_time{{ $job }} > time()
+            unless (kube_cronjob_status_last_schedule_time{{ $job }}
+            unless kube_cronjob_status_last_schedule_time{{ $job }} <= kube_cronjob_status_last_successful_time{{ $job }}))
+          for: {{ add $timeout 300 }}s
+          labels: {severity: warning, namespace: {{ include "aviary.namespace" . | quote }}, cronjob: {{ quote $name }}}
+          annotations:
+            summary: The last backup of {{ include "aviary.fullname" . }} has failed, is stuck, or has not started.
+            description: >-
+              See `kubectl describe cronjob {{ $name }}`, and the log of its last job. This alert also fires if the
+              CronJob is suspended, or if Prometheus does not scrape kube-state-metrics.
+{{- end }}
 {{- end }}

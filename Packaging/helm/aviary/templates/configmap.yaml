@@ -10,8 +10,10 @@ data:
   {{- if .Values.tls.client.enabled }}
   secureConnectString: {{ $service }}:3181
   {{- end }}
-  # For pods that start without data, and for the hook that compares an upgrade with the release before it.
+  # For the pods, and for the hook that compares an upgrade with the release before it.
   members: | {{- include "aviary.members" . | trim | nindent 4 }}
+  template: {{ include "aviary.templateChecksum" . | quote }}
+  force: {{ (.Values.rollout).force | default false | quote }}
   bootstrap: {{ and .Values.bootstrap (not .Values.backup.restore) | quote }}
   {{- with .Values.backup.restore }}
   restoredFrom: {{ quote . }}

@@ -1,5 +1,5 @@
-{{- /* Members are removed before their pods go, and added after their pods have come. */ -}}
-{{- range $command, $events := dict "prepare" "pre-upgrade,pre-rollback" "scale" "post-install,post-upgrade,post-rollback" }}
+{{- /* The hooks only check and wait. None runs in a rollback: its failure would leave the release in pending-rollback. */ -}}
+{{- range $command, $events := dict "prepare" "pre-upgrade" "scale" "post-install,post-upgrade" }}
 {{- $annotations := dict "helm.sh/hook" $events "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed" }}
 ---
 apiVersion: batch/v1

@@ -1,4 +1,3 @@
-{{- /* files/ has links to docs/alerts.yml and docs/grafana.json, which `helm package` resolves. */ -}}
 {{- $metrics := .Values.metrics }}
 {{- if $metrics.enabled }}
 apiVersion: v1

@@ -68,3 +68,21 @@
 {{- if and .Values.metrics.serviceMonitor.enabled (not .Values.metrics.enabled) -}}
   {{- fail "metrics.serviceMonitor.enabled needs metrics.enabled" -}}
 {{- end -}}
+{{- if and (.Values.rollout).replaceBrokenPods (eq (include "aviary.serviceAccount" .) "default") -}}
+  {{- fail "rollout.replaceBrokenPods would let every pod of the service account default delete servers; set serviceAccount.create or serviceAccount.name" -}}
+{{- end -}}
+{{- $name := include "aviary.fullname" . -}}
+{{- $namespace := include "aviary.namespace" . -}}
+{{- if and .Release.IsUpgrade (not (.Values.rollout).force) (not (lookup "apps/v1" "StatefulSet" $namespace $name)) -}}
+  {{- range $place := list $namespace .Release.Namespace | uniq -}}
+    {{- range (lookup "apps/v1" "StatefulSet" $place "").items -}}
+      {{- $labels := .spec.selector.matchLabels | default dict -}}
+      {{- /* A parent chart may have several ensembles, each under its own alias. */ -}}
+      {{- $chart := regexReplaceAll "-[0-9]+\\..*$" (dig "labels" "helm.sh/chart" "" .metadata) "" -}}
+      {{- $isOwn := or $.Chart.IsRoot (eq $chart $.Chart.Name) (eq (get $labels "app.kubernetes.io/name") (include "aviary.name" $)) -}}
+      {{- if and $isOwn (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "app.kubernetes.io/component") "zookeeper") -}}
+        {{- fail (printf "this upgrade would replace the ensemble %s/%s by an empty one, %s/%s; keep nameOverride, fullnameOverride and namespaceOverride, or restore a backup into a new release. To abandon the data, set rollout.force=true" $place .metadata.name $namespace $name) -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}

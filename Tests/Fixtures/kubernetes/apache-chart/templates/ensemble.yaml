@@ -26,6 +26,7 @@ metadata: {name: {{ $name }}}
 spec:
   replicas: {{ .Values.replicaCount }}
   podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {}}
   serviceName: {{ $name }}-headless
   selector: {matchLabels: {{ $labels }}}
   template:

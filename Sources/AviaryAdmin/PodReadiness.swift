@@ -1,0 +1,15 @@
+/// What the agent of a Helm chart's pod adds to `/readyz?pod`.
+package struct PodReadiness: Sendable {
+    /// The agent's state as JSON, which other pods and the chart's hooks read.
+    let agent: String
+    /// Whether the pod counts as ready although it does not serve.
+    let unblocksRollout: Bool
+
+    /// Bound while a pod's server starts.
+    package static let source = TaskLocal<(@Sendable () -> PodReadiness)?>(wrappedValue: nil)
+
+    package init(agent: String, unblocksRollout: Bool) {
+        self.agent = agent
+        self.unblocksRollout = unblocksRollout
+    }
+}

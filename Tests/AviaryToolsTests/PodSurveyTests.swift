@@ -1,0 +1,165 @@
+import AviaryWire
+import Testing
+import Zab
+
+@testable import AviaryTools
+
+struct PodSurveyTests {
+    private static func list(_ count: Int) throws -> PodList {
+        try PodList(lines: (0..<count).map { "\($0 + 1)=zk-\($0).zk.test:2888:3888;2181" })
+    }
+
+    /// - Parameters:
+    ///   - pods: a letter for each pod, whose ids begin at 1. `s` serves, `t` serves and terminates,
+    ///     `c` also has the claim, `l` runs without a leader, `x` is silent, and `-` has no name.
+    ///   - lists: the length of each pod's list, if it is not the number of pods.
+    private static func survey(
+        _ pods: String, voters: Int? = nil, lists: [Int]? = nil,
+        _ change: (Int, inout PodAgent.State) -> Void = { _, _ in }
+    ) throws -> PodSurvey {
+        let ids = Array(1...Int64(voters ?? pods.count))
+        let statuses = pods.enumerated().map { ordinal, letter in
+            var agent = PodAgent.State(revision: "new", podCount: lists?[ordinal] ?? pods.count)
+            (agent.isStopping, agent.hasClaim) = ("tc".contains(letter), letter == "c")
+            change(ordinal, &agent)
+            let report = PodStatus.Report(
+                role: letter == "l" ? "looking" : "follower",
+                membership: .init(version: 1, members: ids, voters: ids), agent: agent)
+            let status =
+                "x-".contains(letter)
+                ? PodStatus(reach: letter == "x" ? .silent : .unnamed)
+                : PodStatus(reach: .answers, report: report)
+            return (id(ordinal), status)
+        }
+        return PodSurvey(
+            pods: try list(lists?[0] ?? pods.count),
+            statuses: Dictionary(uniqueKeysWithValues: statuses))
+    }
+
+    private static func id(_ ordinal: Int) -> ServerID { ServerID(Int64(ordinal + 1)) }
+
+    @Test(
+        arguments: [
+            ("t", 0, nil), ("sst", 2, nil), ("xst", 2, .needed(absent: [id(0)])),
+            ("-st", 2, .needed(absent: [id(0)])), ("lst", 2, .needed(absent: [id(0)])),
+            ("xtt", 2, .needed(absent: [id(0)])), ("-tt", 2, .nobodyStays),
+            ("--t", 2, .nobodyStays),
+            ("ttt", 0, nil), ("ttt", 2, .turn(of: id(0))), ("stc", 1, .turn(of: id(2))),
+            ("ssl", 2, nil), ("xll", 2, .election), ("xxl", 2, nil), ("sssst", 4, nil),
+            ("sssxt", 4, .lastSpare), ("xstss", 2, nil),
+            ("xxsst", 4, .needed(absent: [id(0), id(1)])),
+        ] as [(String, Int, StopObstacle?)])
+    func `a pod stops only if the ensemble can spare it`(
+        pods: String, own: Int, expected: StopObstacle?
+    ) throws {
+        #expect(try Self.survey(pods).obstacle(toStopping: Self.id(own)) == expected)
+    }
+
+    @Test func `an unlisted pod keeps the last spare vote until it is removed`() throws {
+        let lists = [3, 3, 3, 5, 5]
+        #expect(
+            try Self.survey("sss-t", lists: lists).obstacle(toStopping: Self.id(4)) == .unlisted)
+        let removed = try Self.survey("sss-t", voters: 3, lists: lists)
+        #expect(removed.obstacle(toStopping: Self.id(4)) == nil)
+    }
+
+    @Test func `a pod waits until the others have the same password`() throws {
+        let survey = try Self.survey("sst") { $1.passwords = $0 == 0 ? .replaced : .old }
+        #expect(survey.obstacle(toStopping: Self.id(2)) == .passwords)
+    }
+
+    @Test func `force reaches a terminating pod through another`() throws {
+        let survey = try Self.survey("xst") { $1.isForced = $0 == 1 }
+        #expect(survey.obstacle(toStopping: Self.id(2)) == nil)
+    }
+
+    @Test func `no stop without a limit takes the quorum of five voters`() throws {
+        let states = (0..<5).reduce([""]) { all, _ in all.flatMap { a in "stlx".map { a + [$0] } } }
+        for pods in states {
+            let survey = try Self.survey(pods)
+            for own in survey.ids where survey[own].isStopping && survey.servingVoters.count == 3 {
+                #expect(survey.obstacle(toStopping: own) != nil, "\(pods)")
+            }
+        }
+    }
+
+    @Test(
+        arguments: [
+            ("xxl", 2, true), ("xll", 1, true), ("lxx", 0, false), ("ssl", 2, false),
+            ("xsl", 2, false), ("lll", 2, false),
+        ])
+    func `a rollout passes a pod only if no quorum is left`(pods: String, own: Int, passes: Bool)
+        throws
+    {
+        #expect(try Self.survey(pods).rolloutMayPass(Self.id(own)) == passes)
+    }
+
+    @Test func `an outage after a finished rollout makes no pod ready`() throws {
+        #expect(try !Self.survey("xxl") { $1.isInRollout = false }.rolloutMayPass(Self.id(2)))
+    }
+
+    @Test(
+        arguments: [
+            ("sss", 3, true), ("ssx", 3, true), ("sxs", 3, false), ("xss", 3, false),
+            ("xxl", 3, true), ("xssss", 5, true), ("xxsss", 5, false), ("sssxx", 5, true),
+            ("xssss", 3, false), ("s", 3, true), ("xs", 2, true),
+        ])
+    func `an upgrade is refused if it would reach a pod that is needed`(
+        pods: String, count: Int, isAllowed: Bool
+    ) throws {
+        let (survey, listed) = (try Self.survey(pods), try Self.list(count).ids)
+        #expect(((try? survey.checkRollout(of: listed)) != nil) == isAllowed)
+    }
+
+    @Test(
+        arguments: [
+            ("sssss", 3, [5, 5, 3, 5, 5], true), ("sssss", 3, [5, 3, 3, 5, 5], false),
+            ("ssssx", 3, [5, 5, 5, 5, 5], false), ("sss--", 5, [3, 3, 3, 5, 5], true),
+            ("sss--", 5, [3, 3, 5, 5, 5], false), ("stt", 3, [1, 3, 3], true),
+            ("ssstttt", 7, [3, 7, 7, 7, 7, 7, 7], false), ("sss", 3, [3, 3, 3], false),
+            ("ssstc", 5, [3, 3, 3, 5, 5], false),
+        ])
+    func `the voters change only when a quorum has the list`(
+        pods: String, voters: Int, lists: [Int], changes: Bool
+    ) throws {
+        let survey = try Self.survey(pods, voters: voters, lists: lists)
+        #expect(survey.ids.filter(survey.shouldReconcile) == (changes ? [Self.id(0)] : []))
+    }
+
+    @Test(
+        arguments: [
+            ("----", nil, true), ("sss-", nil, true), ("xxx-", nil, false), ("sxs-", nil, false),
+            ("sssx", nil, false), ("xxx-", 3, true), ("xxxx", 5, false), ("ssss", 3, false),
+            ("----", 0, false),
+        ] as [(String, Int?, Bool)])
+    func `a takeover needs to know the size`(pods: String, stated: Int?, isAllowed: Bool) throws {
+        let (survey, list) = (try Self.survey(pods), try Self.list(3))
+        let reaches = survey.ids.map { survey[$0].reach }
+        #expect(((try? list.checkTakeover(of: reaches, statedCount: stated)) != nil) == isAllowed)
+    }
+
+    @Test func `TLS between members needs its three rounds`() throws {
+        let rounds = try [
+            "", "portUnification=true", "portUnification=true\nsslQuorum=true", "sslQuorum=true",
+        ].map { try MemberLinks(ContainerVariables(["AVIARY_CONFIG": $0])) }
+        for (before, after) in zip(rounds, rounds.dropFirst()) {
+            #expect(after.steps(from: before) == nil)
+            #expect(before.steps(from: after) == nil)
+        }
+        #expect(rounds[2].steps(from: rounds[0]) != nil)
+        #expect(rounds[1].steps(from: rounds[3]) != nil)
+    }
+
+    @Test func `a secret for other users is left to the next pod`() {
+        func passwords(own: String, all: String) -> [String: String]? {
+            MemberPasswords(
+                ContainerVariables([
+                    "ZOO_QUORUM_LEARNER_USER": "a", "ZOO_QUORUM_LEARNER_PASSWORD": own,
+                    "ZOO_QUORUM_SERVER_USERS": "a,b", "ZOO_QUORUM_SERVER_PASSWORDS": all,
+                ]))?.accepted
+        }
+        #expect(passwords(own: "x", all: "x,y") == ["a": "x", "b": "y"])
+        #expect(passwords(own: "y", all: "x,y") == nil)
+        #expect(passwords(own: "x", all: "x") == nil)
+    }
+}

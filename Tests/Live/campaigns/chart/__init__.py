@@ -1,0 +1,1 @@
+"""The Helm chart under random changes and faults, behind Scripts/chart-faults."""

@@ -1,0 +1,165 @@
+"""Changes of the Helm chart's voters and of their passwords, with and without hooks, under a client that writes."""
+
+import json
+
+import harness
+from harness import chart_variants as variants
+from harness import parent_charts, rawclient
+from harness.chart import wait
+from harness.control_plane import CHART
+
+RELEASED_CHART = harness.FIXTURES / "releases/65efb45/chart/chart.tgz"
+
+
+def login(user, users):
+    """The value `auth.quorum`. Each user's password is derived from its name."""
+    return {"enabled": True, "learnerUser": user, "learnerPassword": f"{user}-secret", "serverUsers": ",".join(users),
+            "serverPasswords": ",".join(f"{each}-secret" for each in users)}
+
+
+class Voters:
+    def test_voters_follow_kubectl_apply(self):
+        self.apply(replicaCount=1)
+        self.start_workload()
+        self.start_audit()
+        for count in (self.count, self.count + 2, 3):
+            self.apply(replicaCount=count)
+            self.assert_converges(count)
+        self.crash(0)
+        self.workload.progress()
+
+    def test_growth_with_wait_and_shrinking_during_a_rollout(self):
+        self.install()
+        self.upgrade("--wait", replicaCount=self.count + 2)
+        self.assert_healthy(self.count + 2)
+        self.upgrade(replicaCount=3, maxClientCnxns=70)
+        self.assert_converges(3)
+
+    def test_hooks_in_the_order_of_argo_cd(self):
+        for count in (1, self.count + 2, 3):
+            self.run_hook("prepare", "complete", replicaCount=count)
+            self.apply()
+            self.succeed("kubectl", "rollout", "status", f"statefulset/{self.name}", "--timeout=200s")
+            self.run_hook("scale", "complete")
+            if count == 1:
+                self.start_workload()
+                self.start_audit()
+            self.assert_healthy(count)
+
+    def test_a_rollback_to_one_pod_with_other_settings(self):
+        self.upgrade("--wait", replicaCount=1)
+        self.start_workload()
+        self.upgrade("--wait", replicaCount=self.count, maxClientCnxns=70)
+        self.start_audit()
+        self.succeed("helm", "rollback", "zk")
+        self.assert_converges(1)
+        self.upgrade("--wait")
+        self.assert_converges(self.count)
+
+    def test_a_release_of_the_earlier_chart_upgrades_in_place(self):
+        self.upgrade("--wait", chart=RELEASED_CHART)
+        self.start_workload()
+        claims = [claim["metadata"]["uid"] for claim in self.kubelet.call("GET", "persistentvolumeclaims")["items"]]
+        self.succeed("helm", "upgrade", "zk", CHART, "--reuse-values", "--wait")
+        self.assert_converges(self.count)
+        self.assertEqual(claims, [claim["metadata"]["uid"]
+                                  for claim in self.kubelet.call("GET", "persistentvolumeclaims")["items"]])
+        self.assertEqual(1, len(self.workload.sessions))
+        self.upgrade(replicaCount=self.count + 2)
+        self.assert_healthy(self.count + 2)
+        self.succeed("helm", "rollback", "zk", 1, "--wait")
+        self.assert_converges(self.count)
+
+
+class Passwords:
+    def authenticate(self, quorum, **config):
+        return {"auth": self.values["auth"] | {"quorum": quorum},
+                "config": {f"quorum.auth.{key}": value for key, value in config.items()}}
+
+    def test_a_new_password_in_the_secret_needs_one_rollout(self):
+        def store(password):
+            self.secret("members", {"quorum-learner-password": password, "quorum-server-password": password})
+
+        store(b"old")
+        self.install(**self.authenticate(
+            {"enabled": True, "existingSecret": "members", "learnerUser": "member", "serverUsers": "member"}))
+        store(b"new")
+        self.succeed("kubectl", "rollout", "restart", f"statefulset/{self.name}")
+        self.assert_converges(self.count)
+        self.assertIn('"new"', self.pod(0).container.execute("cat", "/conf/zoo_jaas.conf").stdout)
+
+    def test_authentication_is_turned_on_in_the_steps_of_the_refusal(self):
+        self.install()
+        first = login("first", ["first"])
+        self.assertIn("Authentication between members takes three upgrades", self.refusal(**self.authenticate(first)))
+        for config in ({"learnerRequireSasl": False, "serverRequireSasl": False}, {"serverRequireSasl": False}, {}):
+            self.upgrade("--wait", **self.authenticate(first, **config))
+            self.assert_converges(self.count)
+        self.assertIn("in reverse order", self.refusal(**self.authenticate({"enabled": False})))
+
+
+class ThreePods(Voters, Passwords, variants.Plain):
+    def test_another_user_in_the_steps_of_the_refusal(self):
+        self.install(**self.authenticate(login("first", ["first"])))
+        self.assertIn("Another user between members", self.refusal(**self.authenticate(login("second", ["second"]))))
+        for user, users in (("first", ["first", "second"]), ("second", ["first", "second"]), ("second", ["second"])):
+            self.upgrade("--wait", **self.authenticate(login(user, users)))
+            self.assert_converges(3)
+
+    def test_shrinking_to_one_pod_can_be_forced(self):
+        self.install()
+        self.upgrade(replicaCount=1, rollout={"force": True})
+        self.assert_converges(1)
+
+    def test_the_earlier_chart_shrinks_while_it_is_replaced(self):
+        self.upgrade("--wait", chart=RELEASED_CHART, replicaCount=5)
+        self.start_workload()
+        self.upgrade("--wait", replicaCount=3)
+        self.assert_converges(3)
+
+    def test_pods_wait_for_a_list_that_is_late(self):
+        self.install(replicaCount=7)
+        self.kubelet.volume_delay = lambda: 20
+        self.apply(replicaCount=3)
+        self.assert_converges(3)
+
+    def test_a_reinstallation_finds_its_volumes(self):
+        self.upgrade(replicaCount=5)
+        self.start_workload()
+        self.succeed("helm", "uninstall", "zk")
+        wait(lambda: not self.kubelet.running(), "that all pods have gone")
+        for count in (3, 5):
+            self.upgrade(replicaCount=count)
+            self.assert_healthy(count)
+
+    def test_parents_written_for_bitnamis_chart_connect(self):
+        for name in parent_charts.NAMES:
+            parent = parent_charts.build(name, self.folder)
+            values = {"zookeeper": {key: self.values[key] for key in ("preAllocSize", "minReadySeconds")}}
+            self.succeed("helm", "install", name, parent, "--wait", "--values=-", text=json.dumps(values))
+            self.succeed("helm", "test", name)
+            first = self.kubelet.latest(f"{name}-zookeeper-0")
+            reply = rawclient.RawClient((first.address, 2181)).call(
+                rawclient.GET_DATA, rawclient.watch_record(f"/{name}"))
+            self.assertEqual(rawclient.OK, reply.error)
+        self.assertIn("by an empty one", self.attempt(
+            "helm", "upgrade", "solr", parent, "--set=zookeeper.nameOverride=other").stderr)
+        # A second ensemble in a parent is no rename.
+        self.succeed("helm", "upgrade", "solr", parent_charts.build("solr", self.folder, ("zookeeper", "second")),
+                     "--dry-run=server")
+
+
+class FivePods(Voters, Passwords, variants.Five):
+    pass
+
+
+class TLS(Voters, Passwords, variants.Encrypted):
+    pass
+
+
+class Kerberos(Voters, variants.Kerberized):
+    pass
+
+
+if __name__ == "__main__":
+    harness.main()

@@ -1,0 +1,172 @@
+"""Rollouts of the Helm chart while the ensemble is degraded or down, under a client that writes throughout."""
+
+import harness
+from harness import chart_variants as variants
+from harness import marks
+from harness.chart import APACHE_CHART, wait
+
+SMALL = {"limits": {"memory": "256Mi"}}
+LARGE = {"limits": {"memory": "1Gi"}}
+
+
+def is_small(container):
+    """Stands for a server whose tree has outgrown its memory limit."""
+    return container["resources"].get("limits") == SMALL["limits"]
+
+
+class Rollouts:
+    @property
+    def minority(self):
+        """The lowest pods that the ensemble can do without, which the controller reaches last."""
+        return range(self.count // 2)
+
+    def delete(self, *ordinals):
+        self.succeed("kubectl", "delete", "pod", *(f"{self.name}-{ordinal}" for ordinal in ordinals))
+
+    def assert_keeps_serving(self, pod):
+        wait(lambda: "has no quorum without this pod" in pod.log.read_text(), f"that {pod.name} waits")
+        self.workload.progress()
+        self.assertIn("Mode", self.workload.status(pod))
+
+    def test_an_upgrade_repairs_an_ensemble_that_is_down(self):
+        self.install(resources=SMALL)
+        self.break_containers(is_small, *range(self.count))
+        self.upgrade("--wait", resources=LARGE)
+        self.assert_converges(self.count)
+
+    def test_an_upgrade_without_a_spare_is_refused_and_its_advice_works(self):
+        self.install(resources=SMALL)
+        self.break_containers(is_small, *self.minority)
+        reason = self.refusal(resources=LARGE, hooks={"timeoutSeconds": 1})
+        self.assertIn(f"restarts {self.name}-{self.count - 1}, which the quorum needs", reason)
+        self.assertIn("updateStrategy.type=OnDelete", reason)
+        self.upgrade(bootstrap=False)
+        self.upgrade(resources=LARGE, updateStrategy={"type": "OnDelete"})
+        self.delete(*self.minority)
+        self.upgrade("--wait", updateStrategy={"type": "RollingUpdate"})
+        self.assert_converges(self.count)
+
+    def test_a_pod_waits_if_another_fails_during_the_rollout(self):
+        self.install()
+        last, following = self.pod(self.count - 1), self.pod(self.count - 2)
+        self.kubelet.held.add(last.name)
+        self.upgrade(maxClientCnxns=70)
+        last.thread.join()
+        self.crash(*self.minority)
+        self.resume(self.count - 1)
+        self.assert_keeps_serving(following)
+        self.resume(*self.minority)
+        self.assert_converges(self.count)
+
+    def test_broken_pods_are_replaced_first_if_the_chart_may(self):
+        self.install(resources=SMALL, rollout={"replaceBrokenPods": True})
+        self.break_containers(is_small, *self.minority)
+        last = self.pod(self.count - 1)
+        self.upgrade(resources=LARGE)
+        self.assert_converges(self.count)
+        self.assertIn(f"deleted {self.name}-0", last.log.read_text())
+
+
+class ThreePods(Rollouts, variants.Plain):
+    def test_without_hooks_a_pod_waits_until_the_broken_one_is_deleted(self):
+        self.install(resources=SMALL)
+        self.break_containers(is_small, 0)
+        self.apply(resources=LARGE)
+        self.assert_keeps_serving(self.pod(2))
+        self.delete(0)
+        self.assert_converges(3)
+
+    def test_a_forced_upgrade_accepts_the_outage(self):
+        self.upgrade("--wait", resources=SMALL)
+        self.start_workload()
+        self.break_containers(is_small, 0)
+        self.upgrade("--wait", resources=LARGE, rollout={"force": True})
+        self.assert_converges(3)
+
+    def test_a_broken_template_stops_at_one_pod_and_can_be_corrected(self):
+        self.install()
+        others = [self.pod(0).uid, self.pod(1).uid]
+        self.kubelet.cannot_run = is_small
+        last = self.pod(2)
+        self.upgrade(resources=SMALL)
+        last.thread.join()
+        self.workload.progress()
+        self.assertEqual(others, [self.pod(0).uid, self.pod(1).uid])
+        self.upgrade("--wait", resources=LARGE)
+        self.assert_converges(3)
+
+    def test_a_changed_name_is_refused(self):
+        self.install()
+        for values in ({"fullnameOverride": "coordination"}, {"nameOverride": "other"},
+                       {"namespaceOverride": "default"}):
+            self.assertIn("by an empty one", self.try_upgrade(**values).stderr)
+        self.assert_healthy(3)
+
+    def test_evictions_and_scaling_to_nothing(self):
+        self.upgrade("--wait")
+        self.start_workload()
+
+        def evict(name):
+            return self.cluster.request("POST", f"/api/v1/namespaces/{self.namespace}/pods/{name}/eviction", {
+                "apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}})[0]
+
+        self.kubelet.held.add(f"{self.name}-1")
+        wait(lambda: evict(f"{self.name}-1") == 201, "that an eviction is allowed")
+        self.assertEqual(429, evict(f"{self.name}-2"))
+        self.resume(1)
+        self.assert_converges(3)
+        self.succeed("kubectl", "scale", f"statefulset/{self.name}", "--replicas=0")
+        wait(lambda: not self.workload.servers(), "that all pods have gone")
+        self.succeed("kubectl", "scale", f"statefulset/{self.name}", "--replicas=3")
+        self.assert_converges(3)
+
+
+class FivePods(Rollouts, variants.Five):
+    pass
+
+
+class TLS(Rollouts, variants.Encrypted):
+    pass
+
+
+class Kerberos(Rollouts, variants.Kerberized):
+    pass
+
+
+@marks.needs_apache_39
+class Takeover(variants.Plain):
+    def withdraw_image(self, *ordinals):
+        self.break_containers(lambda container: container["image"] == "apache", *ordinals)
+
+    def take_over_when_down(self, count):
+        self.install_apache(count)
+        self.withdraw_image(*range(count))
+        self.upgrade("--wait", replicaCount=count)
+        self.assert_converges(count)
+
+    def test_three_pods_whose_image_was_withdrawn(self):
+        self.take_over_when_down(3)
+
+    def test_five_pods_whose_image_was_withdrawn(self):
+        self.take_over_when_down(5)
+
+    def test_one_pod_whose_image_was_withdrawn(self):
+        self.install_apache(3)
+        self.withdraw_image(0)
+        self.assertIn("updateStrategy.type=OnDelete", self.refusal(hooks={"timeoutSeconds": 1}))
+        self.upgrade(updateStrategy={"type": "OnDelete"})
+        self.succeed("kubectl", "delete", "pod", f"{self.name}-0")
+        self.upgrade("--wait", updateStrategy={"type": "RollingUpdate"})
+        self.assert_converges(3)
+
+    def test_the_size_of_an_ensemble_that_is_down_must_be_known(self):
+        self.withdraw_image()
+        self.succeed("helm", "install", "zk", APACHE_CHART, "--set=replicaCount=5")
+        wait(lambda: len(self.kubelet.running()) == 5, "that the pods exist")
+        self.assertIn("set replicaCount to its number of pods, 5", self.refusal(replicaCount=3))
+        self.assertIn("takeover.replicaCount", self.run_hook("prepare", "failed", replicaCount=5))
+        self.run_hook("prepare", "complete", takeover={"replicaCount": 5})
+
+
+if __name__ == "__main__":
+    harness.main()
