@@ -82,12 +82,16 @@ class Chart(ChartCase):
 
     # Losses
 
-    def test_pod_0_without_its_volume_waits_for_the_others(self):
+    def test_a_needed_pod_stays_and_pod_0_without_its_volume_waits(self):
         # With neither hooks nor `lookup`, and with no user, as on OpenShift.
         self.apply(containerSecurityContext={"runAsUser": None, "runAsGroup": None})
         self.start_workload()
         self.assert_healthy(3)
-        self.crash(0, 1, 2)
+        self.crash(0)
+        self.kubelet.call("DELETE", f"pods/{self.name}-2")
+        self.wait_for_log(2, "has no quorum without this pod")
+        self.workload.progress()
+        self.crash(1, 2)
         self.lose_volume(0)
         self.resume(0)
         self.wait_for_log(0, "waiting for pods that may have data")

@@ -7,6 +7,7 @@ from harness import chart_variants as variants
 from harness import parent_charts, rawclient
 from harness.chart import wait
 from harness.control_plane import CHART
+from harness.quorum_audit import report
 
 RELEASED_CHART = harness.FIXTURES / "releases/65efb45/chart/chart.tgz"
 
@@ -122,6 +123,21 @@ class ThreePods(Voters, Passwords, variants.Plain):
         self.kubelet.volume_delay = lambda: 20
         self.apply(replicaCount=3)
         self.assert_converges(3)
+
+    def test_the_only_voter_restarts_after_the_new_pods_vote(self):
+        self.kubelet.volume_delay = lambda: 600
+        self.install(replicaCount=1, persistence={"enabled": False})
+        self.upgrade(replicaCount=3, maxClientCnxns=70)
+        self.assert_converges(3)
+
+    def test_an_upgrade_that_the_api_server_rejects_removes_no_voter(self):
+        self.install(replicaCount=5)
+        self.assertIn("Forbidden", self.try_upgrade(replicaCount=3, persistence={"size": "16Gi"}).stderr)
+        wait(lambda: all(report(pod)["agent"]["podCount"] == 3 for pod in self.workload.servers()),
+             "that all pods have the new list")
+        self.assertIn("the StatefulSet still has", self.run_hook(
+            "scale", "failed", replicaCount=3, hooks={"timeoutSeconds": 5}))
+        self.assert_healthy(5)
 
     def test_a_reinstallation_finds_its_volumes(self):
         self.upgrade(replicaCount=5)

@@ -76,6 +76,16 @@ class ThreePods(Rollouts, variants.Plain):
         self.delete(0)
         self.assert_converges(3)
 
+    def test_two_terminating_pods_wait_for_one_that_was_lost(self):
+        self.install()
+        self.crash(0)
+        waiting = [self.pod(1), self.pod(2)]
+        self.apply(replicaCount=1)
+        for pod in waiting:
+            self.assert_keeps_serving(pod)
+        self.resume(0)
+        self.assert_converges(1)
+
     def test_a_forced_upgrade_accepts_the_outage(self):
         self.upgrade("--wait", resources=SMALL)
         self.start_workload()
