@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from harness.control_plane import Object
 from harness.kubelet import Pod
-from harness.workload import Workload
+from harness.workload import WAIT_SECONDS, Workload
 
 METRICS_PORT = 9141
 
@@ -20,7 +20,7 @@ def is_running(pod: Pod) -> bool:
 
 def report(pod: Pod) -> Object:
     """The pod's `/readyz?pod`; empty if it does not answer."""
-    connection = http.client.HTTPConnection(pod.address, METRICS_PORT, 10)
+    connection = http.client.HTTPConnection(pod.address, METRICS_PORT, WAIT_SECONDS)
     with contextlib.closing(connection), contextlib.suppress(OSError, ValueError, http.client.HTTPException):
         connection.request("GET", "/readyz?pod")
         return dict(json.loads(connection.getresponse().read()))

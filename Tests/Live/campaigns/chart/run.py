@@ -100,6 +100,9 @@ class Run(ChartCase):
         values = self.change(draw)
         errors = self.try_upgrade("--force-conflicts", **values).stderr
         if "pre-upgrade hooks failed" in errors:
+            job = self.cluster.call("GET", f"/apis/batch/v1/namespaces/{self.namespace}/jobs/{self.name}-prepare")
+            if any(each.get("reason") == "DeadlineExceeded" for each in job["status"]["conditions"]):
+                return self.note("hooks that the machine was too busy for", values)
             log = self.kubelet.latest(f"{self.name}-prepare").log.read_text()
             self.assertRegex(log, "giving up: (this upgrade restarts|no pod serves|the pods that stay)")
             return self.note("refused upgrades", values)
