@@ -170,6 +170,10 @@ package struct Server: Sendable {
     /// Call after the client port has been announced.
     package func announceAdminServer() { admin?.announce() }
 
+    /// Admits this server's Kerberos service at these hosts, before they are members. An ensemble of
+    /// one voter can grow in no other way: its second voter must be connected before it is added.
+    package func expectMembers(at hosts: [String]) { memberSASL?.expect(hosts: hosts) }
+
     /// Replaces the passwords between members. Links that are open stay open.
     ///
     /// - Parameter accepted: the password of each user that other members may log in as.

@@ -42,9 +42,9 @@ struct PodSurveyTests {
         arguments: [
             ("t", 0, nil), ("sst", 2, nil), ("xst", 2, .needed(absent: [id(0)])),
             ("-st", 2, .needed(absent: [id(0)])), ("lst", 2, .needed(absent: [id(0)])),
-            ("xtt", 2, .needed(absent: [id(0)])), ("-tt", 2, .nobodyStays),
+            ("xtt", 2, .needed(absent: [id(0)])), ("-tt", 2, .needed(absent: [id(0)])),
             ("--t", 2, .nobodyStays),
-            ("ttt", 0, nil), ("ttt", 2, .turn(of: id(0))), ("stc", 1, .turn(of: id(2))),
+            ("ttt", 0, .allTerminate), ("ttt", 2, .turn(of: id(0))), ("stc", 1, .turn(of: id(2))),
             ("ssl", 2, nil), ("xll", 2, .election), ("xxl", 2, nil), ("sssst", 4, nil),
             ("sssxt", 4, .lastSpare), ("xstss", 2, nil),
             ("xxsst", 4, .needed(absent: [id(0), id(1)])),
@@ -53,6 +53,18 @@ struct PodSurveyTests {
         pods: String, own: Int, expected: StopObstacle?
     ) throws {
         #expect(try Self.survey(pods).obstacle(toStopping: Self.id(own)) == expected)
+    }
+
+    @Test func `pods that terminate together do not wait for those that went first`() throws {
+        let obstacle = try Self.survey("-tt").obstacle(
+            toStopping: Self.id(2), departed: [Self.id(0)])
+        #expect(obstacle == .nobodyStays)
+    }
+
+    @Test func `the only voter waits for the new pods' votes`() throws {
+        let survey = try Self.survey("tss", voters: 1)
+        #expect(survey.obstacle(toStopping: Self.id(0)) == .onlyVoter)
+        #expect(survey.ids.filter(survey.shouldReconcile) == [Self.id(1)])
     }
 
     @Test func `an unlisted pod keeps the last spare vote until it is removed`() throws {
@@ -117,7 +129,7 @@ struct PodSurveyTests {
             ("ssssx", 3, [5, 5, 5, 5, 5], false), ("sss--", 5, [3, 3, 3, 5, 5], true),
             ("sss--", 5, [3, 3, 5, 5, 5], false), ("stt", 3, [1, 3, 3], true),
             ("ssstttt", 7, [3, 7, 7, 7, 7, 7, 7], false), ("sss", 3, [3, 3, 3], false),
-            ("ssstc", 5, [3, 3, 3, 5, 5], false),
+            ("ssstc", 5, [3, 3, 3, 5, 5], false), ("sssss", 5, [3, 3, 3, 3, 3], false),
         ])
     func `the voters change only when a quorum has the list`(
         pods: String, voters: Int, lists: [Int], changes: Bool

@@ -44,6 +44,8 @@ final class MemberKerberos {
         didSet { maintain() }
     }
     private let own: ServerID
+    /// Whether a host without a server line is about to get one.
+    private let isExpected: (String) -> Bool
     private let loop: any EventLoop
     private let logger: Logger
     private var timer: Scheduled<Void>?
@@ -59,8 +61,9 @@ final class MemberKerberos {
 
     init(
         _ settings: Settings, own: ServerID, members: [ServerID: PeerAddress],
-        on loop: any EventLoop, logger: Logger
+        isExpected: @escaping (String) -> Bool, on loop: any EventLoop, logger: Logger
     ) {
+        self.isExpected = isExpected
         self.settings = settings
         self.own = own
         self.members = members
@@ -175,7 +178,8 @@ final class MemberKerberos {
             let name = canonicalNames[listed] ?? listed
             return host == name || host == name.lowercased()
         }
-        guard isListed || isSameService && settings.keys.allowsUnlistedHosts else {
+        guard isListed || isSameService && (settings.keys.allowsUnlistedHosts || isExpected(host))
+        else {
             return "is for a host that is in no server.N line"
                 + (isSameService ? "; if it is a new member, add it as an observer first" : "")
         }

@@ -14,6 +14,8 @@ final class MemberSASL: Sendable {
     }
 
     private let passwords: Mutex<Passwords>
+    /// The hosts of servers that are about to be added, which Kerberos admits like those of members.
+    private let expectedHosts = Mutex<[String]>([])
     /// Whether callers have to authenticate.
     private let isRequired: Bool
     /// The Kerberos settings; nil unless a JAAS section uses Kerberos.
@@ -53,6 +55,10 @@ final class MemberSASL: Sendable {
     func replacePasswords(own: SASLUsers.Login, accepted: [ByteString: ByteString]) {
         passwords.withLock { $0 = Passwords(own: $0.own == nil ? nil : own, accepted: accepted) }
     }
+
+    func expect(hosts: [String]) { expectedHosts.withLock { $0 = hosts } }
+
+    func expects(_ host: String) -> Bool { expectedHosts.withLock { $0.contains(host) } }
 
     func acceptance(isElection: Bool) -> AcceptedMember {
         let passwords = passwords.withLock { $0.accepted }

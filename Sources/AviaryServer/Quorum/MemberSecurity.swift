@@ -63,7 +63,9 @@ final class MemberSecurity {
         self.logger = logger
         addresses = AddressBook(on: loop, logger: logger)
         kerberos = sasl?.kerberos.map {
-            MemberKerberos($0, own: own, members: members, on: loop, logger: logger)
+            MemberKerberos(
+                $0, own: own, members: members, isExpected: { sasl?.expects($0) == true }, on: loop,
+                logger: logger)
         }
         trackAddresses()
     }

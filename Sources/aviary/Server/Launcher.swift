@@ -30,13 +30,14 @@ enum Launcher {
     }
 }
 
-/// Gives signal handlers access to the server once it has started.
-private final class RunningServer: Sendable {
+/// Gives signal handlers and a pod's agent access to the server once it has started.
+private final class RunningServer: PodServer {
     private let server = Mutex<Server?>(nil)
 
     func set(_ server: Server?) { self.server.withLock { $0 = server } }
 
-    /// - Returns: false if the server has not started yet.
+    func expectMembers(at hosts: [String]) { server.withLock { $0 }?.expectMembers(at: hosts) }
+
     func replaceMemberPasswords(user: String, accepted: [String: String]) -> Bool {
         guard let server = server.withLock({ $0 }) else { return false }
         server.replaceMemberPasswords(user: user, accepted: accepted)
@@ -122,12 +123,7 @@ private struct ServerService {
                 }
             }
             if let agent {
-                group.addTask {
-                    await agent.run(
-                        log: { logger.notice("\($0)") },
-                        replacePasswords: { running.replaceMemberPasswords(user: $0, accepted: $1) }
-                    )
-                }
+                group.addTask { await agent.run(beside: running) { logger.notice("\($0)") } }
             }
             await group.next()
             group.cancelAll()
