@@ -59,7 +59,7 @@ let package = Package(
         program("Helix", with: ["HelixCluster"], besides: ["Cluster"]),
         tests("HelixTests", of: ["Helix", "Daemons", "Programs"]),
         library("MidoNetStorage", path: "MidoNet/Storage"),
-        program("MidoNet", with: ["MidoNetStorage"], besides: ["Storage"]),
+        program("MidoNet", with: ["MidoNetStorage", nio], besides: ["Storage"]),
         tests("MidoNetTests", of: ["MidoNet", "Programs"]),
         library("OpenNetVMDatastore", path: "OpenNetVM/Datastore"),
         program(

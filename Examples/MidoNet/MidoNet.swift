@@ -9,7 +9,9 @@ struct MidoNet: AsyncParsableCommand {
         commandName: "MidoNet",
         abstract: "A virtual network whose agents share their state through ZooKeeper.",
         subcommands: [
-            Run.self, CreateRouter.self, CreateNetwork.self, CreatePort.self, CreateFloatingIP.self,
-            CreateLoadBalancer.self, Bind.self, Delete.self, Trace.self,
+            Run.self, RunClusterNode.self, CreateRouter.self, CreateNetwork.self, CreatePort.self,
+            CreateFloatingIP.self,
+            CreateLoadBalancer.self, SetFirewall.self, CreateContainer.self, CreateVTEPZone.self,
+            CreateVTEP.self, Bind.self, Delete.self, Trace.self, Status.self,
         ], defaultSubcommand: Run.self)
 }

@@ -54,6 +54,7 @@ DEBIAN_PACKAGES = {
     "openssl": "openssl",
     "prometheus": "promtool",
     "python3-selenium": "/usr/lib/python3/dist-packages/selenium",
+    "redis-server": "redis-server",
     "spin": "spin",
     "strace": "strace",
     "zookeeper": "/usr/share/java/zookeeper.jar",

@@ -3,8 +3,6 @@ import AviaryRecipes
 import MidoNetStorage
 
 extension Agent {
-    private static let maximumConcurrentSaves = 200
-
     /// Takes a packet from a virtual machine, or from the outside.
     func send(_ packet: Packet, from port: Port.ID) {
         guard isWorking(port) else { return }
@@ -14,7 +12,10 @@ extension Agent {
 
     private func forward(_ key: PortPacket, by flow: Flow) {
         switch flow.action {
-        case .drop: break
+        case .drop:
+            if let code = flow.icmp {
+                icmpErrors.continuation.yield(ICMPError(code: code, cause: key))
+            }
         case .deliver: if isWorking(flow.received.port) { deliver.yield(flow.received) }
         case .tunnel(let peer):
             tunnel.send(.packet(flow.received, origin: key, from: tunnelAddress), to: peer)
@@ -31,13 +32,10 @@ extension Agent {
             flow.received = connection.translation(of: key)
             learn(connection)
             if owner != host { tunnel.send(.flowState(connection, from: tunnelAddress), to: peer) }
-            if key == connection.sent {
-                unsaved[key] = connection
-                saves.continuation.yield()
-            }
+            if key == connection.sent { save(connection) }
         } catch {
             switch error {
-            case .dropped: break
+            case .dropped(_, let icmp): flow.icmp = icmp
             case .needsNATPort(let router, let connection):
                 let leaser: PortLeaser = try known.need(
                     .natBlocks(router, address: connection.received.packet.source.address))
@@ -119,36 +117,6 @@ extension Agent {
         for (outside, leaser) in natPorts.filter({ connections[$0.key.reply] == nil }) {
             natPorts[outside] = nil
             await leaser.giveBack(outside.packet.source.port, to: outside.packet.destination)
-        }
-    }
-
-    // MARK: Stored flow state
-
-    /// Stores connections for the next agent of their ports. No packet waits for it, and failures are only counted.
-    func save(to saved: ExpiringState) async {
-        for await _ in saves.stream {
-            let connections = unsaved.values
-            unsaved = [:]
-            await withTaskGroup(of: Bool.self) { group in
-                for (index, connection) in connections.enumerated() where !Task.isCancelled {
-                    if index >= Self.maximumConcurrentSaves, await group.next() == false {
-                        failedSaves += 1
-                    }
-                    group.addTask { await Self.save(connection, to: saved) }
-                }
-                for await isSaved in group where !isSaved { failedSaves += 1 }
-            }
-        }
-    }
-
-    private static func save(_ connection: Connection, to saved: ExpiringState) async -> Bool {
-        do {
-            try await saved.put(
-                "\(connection.sent.packet)", Codec.json.encode(connection),
-                in: connection.keys.map(\.port))
-            return true
-        } catch {
-            return false
         }
     }
 }

@@ -4,13 +4,13 @@ import MidoNetStorage
 
 extension Agent {
     /// Follows which ports are bound to this host.
-    func followPorts(_ store: ObjectStore, _ saved: ExpiringState) async throws {
+    func followPorts(_ store: ObjectStore, _ flowStores: [any FlowStateStore]) async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for try await host in store.updates(of: Host.self, host) {
                 let bound = Set(host.ports)
                 for port in bound.subtracting(ports.keys) {
                     ports[port] = LocalPort()
-                    group.addTask { try await self.prepare(port, from: saved) }
+                    group.addTask { try await self.prepare(port, from: flowStores) }
                 }
                 for port in Set(ports.keys).subtracting(bound) {
                     ports[port] = nil
@@ -18,29 +18,6 @@ extension Agent {
                 }
             }
         }
-    }
-
-    /// Learns what the agent that had the port before knew of its connections. Only here is that read:
-    /// afterwards, the others send what is new.
-    private func prepare(_ port: Port.ID, from saved: ExpiringState) async throws {
-        let found = try await withThrowingTaskGroup(of: [String: [UInt8]].self) { group in
-            group.addTask { try await saved.values(in: port) }
-            group.addTask {
-                // Better without them than without a port.
-                try await Task.sleep(for: .seconds(3))
-                return [:]
-            }
-            defer { group.cancelAll() }
-            return try await group.next() ?? [:]
-        }
-        for data in found.values {
-            // What cannot be read is of another version, and as good as lost.
-            guard let connection = try? Codec<Connection>.json.decode(data) else { continue }
-            // What peers have sent is newer.
-            if connection.keys.allSatisfy({ connections[$0] == nil }) { learn(connection) }
-        }
-        ports[port]?.isPrepared = true
-        changedPorts.continuation.yield(port)
     }
 
     /// The interface of a port went up or down.

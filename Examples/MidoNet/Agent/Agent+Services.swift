@@ -10,9 +10,11 @@ extension Agent {
     func runContainers() async throws {
         do {
             try await servers.with(sessionTimeout: settings.failFastTimeout).withSession {
-                [host, root] zk in
-                try await ContainerHost(zk: zk, host: host, root: root).run { [host] _, report in
-                    try await report(ContainerStatus(code: .running, host: host))
+                [host, root, report] zk in
+                try await ContainerHost(zk: zk, host: host, root: root).run { container, publish in
+                    report("\(host): starts container \(container.id)")
+                    defer { report("\(host): stops container \(container.id)") }
+                    try await publish(ContainerStatus(code: .running, host: host))
                     try await untilCancelled()
                 }
             }

@@ -20,6 +20,8 @@ actor Agent {
         var listen = NetworkAddress.loopback
         /// The published address; nil for that of the socket.
         var tunnelAddress: String?
+        /// Where flow state is stored; nil for ZooKeeper.
+        var flowStore: RedisURL?
     }
 
     enum Failure: Error {
@@ -47,6 +49,9 @@ actor Agent {
     /// Packets for the virtual machines of this host.
     nonisolated let deliveries: AsyncStream<PortPacket>
     let deliver: AsyncStream<PortPacket>.Continuation
+    /// Answers to the packets of this host's virtual machines that cannot be delivered.
+    nonisolated let icmpErrors = AsyncStream.makeStream(
+        of: ICMPError.self, bufferingPolicy: .bufferingNewest(1000))
 
     // See Agent+Work.
     var known: [Tag: any Sendable] = [:]
@@ -61,9 +66,13 @@ actor Agent {
     var connections = Connections()
     /// Masqueraded packets whose source port this agent has leased.
     var natPorts: [PortPacket: PortLeaser] = [:]
+    var failedLeases = 0
+
+    // See Agent+FlowState.
     var unsaved: [PortPacket: Connection] = [:]
     var failedSaves = 0
-    var failedLeases = 0
+    /// Why the store does not accept writes; nil while it does.
+    var storeFailure: String?
     let saves = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     // What it has: see Agent+Ports.
@@ -119,6 +128,7 @@ actor Agent {
         report("\(host) is there")
         let state = OwnedState(
             zk, at: root.store("state"), namespace: host, objects: store.root)
+        let flowStores = flowStores(zk)
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask { while !Task.isCancelled { try await self.runContainers() } }
             group.addTask { try await self.runBGP(zk, store) }
@@ -126,19 +136,22 @@ actor Agent {
             group.addTask { [root] in try await BlockRecycler(zk: zk, root: root).run() }
             group.addTask { try await self.tellStatus(state) }
             group.addTask { try await self.tellPorts(state) }
-            group.addTask { try await self.followPorts(store, self.savedConnections(zk)) }
+            group.addTask { try await self.followPorts(store, flowStores) }
             group.addTask { try await self.runJobs() }
             group.addTask { await self.receive() }
-            group.addTask { await self.save(to: self.savedConnections(zk)) }
+            group.addTask { try await self.saveConnections(to: flowStores[0]) }
+            group.addTask { try await self.sendHeartbeats() }
             group.addTask {
                 for await state in zk.states where state.isConnected { await self.resume(nil) }
             }
         }
     }
 
-    /// The connections of each port, for whoever has the port next.
-    private nonisolated func savedConnections(_ zk: ZooKeeper) -> ExpiringState {
-        ExpiringState(zk, at: root / "flow-state", ttl: .seconds(60))
+    /// The agent writes to the first store, and reads all: a port may come from an agent without Redis.
+    private func flowStores(_ zk: ZooKeeper) -> [any FlowStateStore] {
+        let nodes = ZooKeeperFlowStore(zk, root: root)
+        guard let url = settings.flowStore else { return [nodes] }
+        return [RedisFlowStore(url), nodes]
     }
 
     // MARK: the host
@@ -172,6 +185,7 @@ actor Agent {
         while true {
             await removeExpired(at: .now)
             var status = "flows: \(flows.count)"
+            if storeFailure != nil { status += ", flow-state store unavailable" }
             if failedSaves > 0 { status += ", connections not saved: \(failedSaves)" }
             if failedLeases > 0 { status += ", packets without a NAT port: \(failedLeases)" }
             if status != told { try await state.set(.host, of: "Host", host, to: status) }

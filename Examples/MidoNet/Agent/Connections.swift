@@ -1,5 +1,8 @@
 /// Flow state: the translation of a connection's first packet, which all later packets and replies follow.
 struct Connection: Codable, Hashable, Sendable {
+    /// How long a ``FlowStateStore`` keeps a connection without a renewal.
+    static let storedLifetime = Duration.seconds(60)
+
     var sent: PortPacket
     var received: PortPacket
 
@@ -17,6 +20,10 @@ struct Connections {
     private var entries: [PortPacket: (connection: Connection, end: ContinuousClock.Instant)] = [:]
 
     subscript(key: PortPacket) -> Connection? { entries[key]?.connection }
+
+    var all: [Connection] {
+        entries.compactMap { $0.key == $0.value.connection.sent ? $0.value.connection : nil }
+    }
 
     /// Another connection whose replies would be indistinguishable from those of this one.
     func rival(of connection: Connection) -> Connection? {

@@ -11,6 +11,8 @@ struct Flow: Hashable, Sendable {
     var action: Action
     var received: PortPacket
     var tags: Set<Tag>
+    /// The answer to each packet that the flow drops; nil for none.
+    var icmp: ICMPError.Code?
 }
 
 /// The flows of an agent: packets that find theirs need no simulation.

@@ -15,8 +15,8 @@ struct Simulation {
     var connections = Connections()
     /// A leased port for masquerading.
     var natPort: Int?
-    /// For a trace, which sends no ARP requests: the ports that would answer.
-    var assumedPorts: [Neighbour: Port.ID] = [:]
+    /// For a trace, which sends no ARP requests.
+    var assumesARPReplies = false
     /// For a trace: each decision with its data. Nil records nothing.
     var steps: [(text: String, tag: Tag)]?
     var findings = Findings()
@@ -52,9 +52,12 @@ struct Simulation {
         }
         let egress: Port = try need(
             .port(findEgress(to: packet.destination.address, from: network, router)))
+        let proposed = Connection(
+            sent: sent, received: PortPacket(packet: packet, port: egress.id))
+        try filter(established ?? proposed, uplink: router?.uplink)
         let isActive: Bool = try need(.isActive(egress.id))
         guard isActive, let host = egress.host else {
-            throw .dropped(reason: "port \(egress.id) is down")
+            throw .dropped(reason: "port \(egress.id) is down", icmp: .hostUnreachable)
         }
         let tunnel: String = try need(.tunnel(host))
         let connection: Connection
@@ -64,7 +67,7 @@ struct Simulation {
             }
             connection = established
         } else {
-            connection = try open(sent, as: packet, to: egress, router)
+            connection = try open(proposed, to: egress, router)
         }
         note("port \(egress.id) is up on \(host)", .isActive(egress.id))
         if host != ingress.host { note("is tunnelled to \(tunnel)", .tunnel(host)) }
@@ -93,7 +96,9 @@ struct Simulation {
             return try resolve(
                 Neighbour(address: address, network: network.id, device: .network(network.id)))
         }
-        guard let router else { throw .dropped(reason: "the network has no router") }
+        guard let router else {
+            throw .dropped(reason: "the network has no router", icmp: .networkUnreachable)
+        }
         for id in router.networks
         where try need(.network(id), Network.self).subnet.contains(address) {
             note("router \(router.id) forwards it to network \(id)", .router(router.id))
@@ -102,7 +107,10 @@ struct Simulation {
         guard network != nil, let uplink = router.uplink, let number = UInt32(ipv4: address),
             let route = try need(.routes(router.id), RoutingTable.self).route(to: number),
             try need(.port(uplink), Port.self).uuid == route.port
-        else { throw .dropped(reason: "router \(router.id) has no route to \(address)") }
+        else {
+            throw .dropped(
+                reason: "router \(router.id) has no route to \(address)", icmp: .networkUnreachable)
+        }
         note(
             "router \(router.id) has learned \(route.destination) via \(uplink)", .routes(router.id)
         )
@@ -110,27 +118,80 @@ struct Simulation {
     }
 
     private mutating func resolve(_ neighbour: Neighbour) throws(Obstacle) -> Port.ID {
-        if let port = assumedPorts[neighbour] {
-            note("\(neighbour.address) is not cached; port \(port) would answer ARP", .port(port))
-            return port
-        }
         let arpEntry = Tag.arp(neighbour.address, neighbour.device)
         let broker: ARPBroker = try need(.arpTable(neighbour.device))
         let bridge: Bridge = try need(.macTable(neighbour.network))
+        findings.tags.insert(arpEntry)
         guard let (mac, isStale) = broker.cached(neighbour.address) else {
-            throw .unresolved(neighbour, arpEntry)
+            return try owner(of: neighbour, lacking: arpEntry)
         }
         if isStale { findings.staleNeighbour = neighbour }
         note("\(neighbour.address) is at \(mac)", arpEntry)
         let macEntry = Tag.mac(mac, neighbour.network)
-        guard let port = bridge.port(of: mac) else { throw .unresolved(neighbour, macEntry) }
+        guard let port = bridge.port(of: mac) else {
+            return try owner(of: neighbour, lacking: macEntry)
+        }
         // The entries of a deleted port linger, and its name can be used again, even by another tenant.
         guard try need(.port(port), Port.self).mac == mac else {
-            throw .unresolved(neighbour, arpEntry)
+            return try owner(of: neighbour, lacking: arpEntry)
         }
         note("bridge \(neighbour.network) has learned \(mac) on port \(port)", macEntry)
-        findings.tags.formUnion([arpEntry, macEntry])
+        findings.tags.insert(macEntry)
         return port
+    }
+
+    /// Returns the port with an unresolved address if waiting for its ARP reply is pointless.
+    private mutating func owner(of neighbour: Neighbour, lacking entry: Tag) throws(Obstacle)
+        -> Port.ID
+    {
+        let owner = Tag.owner(neighbour.address, neighbour.network)
+        if known[owner] is TopologyReader.Missing {
+            // The flow ends when a new port announces the address.
+            throw .dropped(
+                reason: "no port has the address \(neighbour.address)", icmp: .hostUnreachable)
+        }
+        let port: Port.ID = try known.need(owner)
+        if !assumesARPReplies, try need(.isActive(port), Bool.self) {
+            throw .unresolved(neighbour, entry)
+        }
+        note("\(neighbour.address) is not cached; port \(port) would answer ARP", .port(port))
+        return port
+    }
+
+    // MARK: Firewalls
+
+    /// Judges a connection by its first packet, even when a reply is simulated. So return flows need no
+    /// rule, and a new rule applies to both directions of an established connection.
+    private mutating func filter(_ connection: Connection, uplink: Port.ID?) throws(Obstacle) {
+        let (sent, received) = (connection.sent, connection.received)
+        if sent.port != uplink {
+            _ = try isAllowedByRule(sent, .outbound, remote: sent.packet.destination)
+        }
+        guard received.port != uplink,
+            try !isAllowedByRule(received, .inbound, remote: received.packet.source)
+        else { return }
+        if !Packet.servicePorts.contains(received.packet.destination.port) {
+            throw .dropped(
+                reason: "ports from \(Packet.servicePorts.upperBound) up accept only replies")
+        }
+    }
+
+    /// - Returns: false if no rule matches.
+    private mutating func isAllowedByRule(
+        _ key: PortPacket, _ direction: FirewallRule.Direction, remote: Endpoint
+    ) throws(Obstacle) -> Bool {
+        let firewall: Firewall = try need(.firewall(key.port))
+        guard
+            let rule = firewall.rule(
+                for: direction, remote: remote.address, port: key.packet.destination.port)
+        else { return false }
+        note("matches '\(rule)' at port \(key.port)", .firewall(key.port))
+        guard rule.action == .allow else {
+            throw .dropped(
+                reason: "the firewall of \(key.port) has the rule '\(rule)'",
+                icmp: rule.action == .reject ? .prohibited : nil)
+        }
+        return true
     }
 
     // MARK: NAT
@@ -157,22 +218,25 @@ struct Simulation {
                 members[try need(.health(member)), default: []].append(member)
             }
             // No member has a status while the health monitor fails over.
-            guard let member = (members["ACTIVE"] ?? members[""])?.randomElement() else {
-                throw .dropped(reason: "all members of \(id) are down")
+            for member in (members["ACTIVE"] ?? members[""] ?? []).shuffled() {
+                // The monitor takes seconds to notice a port that is down.
+                guard try need(.isActive(member), Bool.self) else { continue }
+                note("member \(member) is chosen at random", .health(member))
+                return try need(.port(member), Port.self).address
             }
-            note("member \(member) is chosen at random", .health(member))
-            return try need(.port(member), Port.self).address
+            throw .dropped(reason: "all members of \(id) are down", icmp: .hostUnreachable)
         }
         return address
     }
 
     private mutating func open(
-        _ sent: PortPacket, as packet: Packet, to egress: Port, _ router: Router?
+        _ proposed: Connection, to egress: Port, _ router: Router?
     ) throws(Obstacle) -> Connection {
-        var connection = Connection(
-            sent: sent, received: PortPacket(packet: packet, port: egress.id))
+        var connection = proposed
         if let router, router.uplink == egress.id {
-            if let floating = try apply(.source, to: packet.source.address, router) {
+            if let floating = try apply(
+                .source, to: proposed.received.packet.source.address, router)
+            {
                 connection.received.packet.source.address = floating
             } else {
                 connection.received.packet.source = Endpoint(egress.address, natPort ?? 0)
@@ -183,9 +247,6 @@ struct Simulation {
                     "is masqueraded as \(egress.address), with a leased port",
                     .natBlocks(router.id, address: egress.address))
             }
-        } else if !Packet.servicePorts.contains(packet.destination.port) {
-            throw .dropped(
-                reason: "ports from \(Packet.servicePorts.upperBound) up accept only replies")
         }
         guard connections.rival(of: connection) == nil else {
             throw .dropped(reason: "another connection has these addresses")

@@ -7,6 +7,9 @@ enum Tag: Hashable, Sendable, CustomStringConvertible {
     case router(Router.ID)
     case rule(NATRule.ID)
     case pool(Pool.ID)
+    case firewall(Port.ID)
+    /// The port to which the API has given an address.
+    case owner(String, Network.ID)
     case tunnel(Host.ID)
     case allTunnels
     /// Whether the port's host reports it up.
@@ -27,6 +30,8 @@ enum Tag: Hashable, Sendable, CustomStringConvertible {
         case .router(let id): "router \(id)"
         case .rule(let id): "rule \(id)"
         case .pool(let id): "pool \(id)"
+        case .firewall(let id): "the firewall of \(id)"
+        case .owner(let address, _): "the owner of \(address)"
         case .tunnel(let id): "the tunnel to \(id)"
         case .allTunnels: "the list of hosts"
         case .isActive(let id): "the state of port \(id)"
@@ -49,7 +54,7 @@ enum Obstacle: Error {
     /// An ARP or MAC table has no entry for a neighbour.
     case unresolved(Neighbour, Tag)
     case needsNATPort(Router.ID, Connection)
-    case dropped(reason: String)
+    case dropped(reason: String, icmp: ICMPError.Code? = nil)
 }
 
 /// An address on a network, and the device that resolves it.

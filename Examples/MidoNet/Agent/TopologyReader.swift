@@ -30,6 +30,10 @@ struct TopologyReader: Sendable {
         case .router(let id): try await relay(tag, store.updates(of: Router.self, id)) { $0 }
         case .rule(let id): try await relay(tag, store.updates(of: NATRule.self, id)) { $0 }
         case .pool(let id): try await relay(tag, store.updates(of: Pool.self, id)) { $0 }
+        case .firewall(let id): try await readFirewall(of: id)
+        case .owner(let address, let network):
+            let id = Reservation.id(of: address, in: network)
+            try await relay(tag, store.updates(of: Reservation.self, id), \.owner)
         case .tunnel(let id):
             try await relay(tag, store.updates(of: Host.self, id), \.tunnelAddress)
         case .allTunnels:
@@ -48,6 +52,19 @@ struct TopologyReader: Sendable {
                 $0.values.first ?? ""
             }
         default: try await readTable(tag)
+        }
+    }
+
+    /// A port without a firewall has no rules. A damaged firewall is missing, so it lets nothing pass.
+    private func readFirewall(of port: Port.ID) async throws {
+        let path = store.root / Firewall.typeName / port
+        try await relay(.firewall(port), ConfigurationNode(zk, at: path, codec: .bytes).updates) {
+            do {
+                return try $0.map { try Codec<Firewall>.json.decode($0.value) }
+                    ?? Firewall(id: port)
+            } catch {
+                throw RecipeError.unreadable(path, "\(error)")
+            }
         }
     }
 
@@ -82,11 +99,11 @@ struct TopologyReader: Sendable {
     }
 
     private func relay<Update, Value: Equatable & Sendable>(
-        _ tag: Tag, _ updates: Updates<Update>, _ convert: (Update) -> Value
+        _ tag: Tag, _ updates: Updates<Update>, _ convert: (Update) throws -> Value
     ) async throws {
         var last: Value?
         for try await update in updates {
-            let value = convert(update)
+            let value = try convert(update)
             if value != last { await changed(tag, value) }
             last = value
         }

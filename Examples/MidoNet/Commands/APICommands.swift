@@ -25,7 +25,7 @@ extension APICommand {
                 }
             }
         } catch let error as ObjectStoreError {
-            throw Failure(description: explain(error))
+            throw Failure(description: error.explanation)
         } catch RecipeError.timedOut {
             throw Failure(description: "another client holds the API lock; nothing was changed")
         } catch RecipeError.unreadable(let path, let reason) {
@@ -38,96 +38,126 @@ extension APICommand {
     }
 }
 
+/// A change that Neutron could make as well.
+protocol NeutronCommand: APICommand {
+    var neutron: QueueOption { get }
+    func change() throws -> NeutronChange
+}
+
+extension NeutronCommand {
+    func run(_ zk: ZooKeeper) async throws { try await neutron.submit(change(), zk) }
+}
+
+struct QueueOption: ParsableArguments, Sendable {
+    @Flag(help: "Queue the change as a task of Neutron, which a cluster node checks and imports.")
+    var queue = false
+
+    func submit(_ change: NeutronChange, _ zk: ZooKeeper) async throws {
+        guard queue else { return try await TopologyAPI(zk).apply(change) }
+        let task = try await ObjectStore.topology(zk, root: MidoNet.root).enqueue(change)
+        say("queued as task \(task)")
+    }
+}
+
 private struct Failure: Error, CustomStringConvertible {
     let description: String
 }
 
-private func explain(_ error: ObjectStoreError) -> String {
-    func name(_ type: String, _ id: String) -> String {
-        "\(type.trimmingPrefix("Neutron")) \(id.debugDescription)"
-    }
-    return switch error {
-    case .exists(Reservation.typeName, let id): "the address \(id) is in use"
-    case .exists(let type, let id): "\(name(type, id)) already exists"
-    case .missing(Host.typeName, let id):
-        "no agent has registered the host \(id.debugDescription)"
-    case .missing(NeutronPort.typeName, let id) where id.hasSuffix("-uplink"):
-        "an uplink is part of its router"
-    case .missing(let type, let id): "\(name(type, id)) does not exist"
-    case .inUse(let type, let id):
-        "\(name(type, id)) is in use; delete what depends on it first"
-    case .taken(let type, let id): "\(name(type, id)) already has a floating IP"
-    case .conflict: "the topology kept changing; try again"
-    }
-}
-
 extension Subnet: ExpressibleByArgument {}
 extension Endpoint: ExpressibleByArgument {}
+extension FirewallRule: ExpressibleByArgument {}
 
-struct CreateRouter: APICommand {
+struct CreateRouter: NeutronCommand {
     static let configuration = CommandConfiguration(abstract: "Create a tenant's router.")
 
     @OptionGroup var client: ClientOptions
+    @OptionGroup var neutron: QueueOption
     @Argument var name: String
     @Option(help: "Its public address. Creates the port NAME-uplink.") var gateway: String?
 
-    func run(_ zk: ZooKeeper) async throws {
-        try await TopologyAPI(zk).create(NeutronRouter(id: name, gateway: gateway))
+    func change() throws -> NeutronChange {
+        try .create(NeutronRouter(id: name, gateway: gateway))
     }
 }
 
-struct CreateNetwork: APICommand {
+struct CreateNetwork: NeutronCommand {
     static let configuration = CommandConfiguration(abstract: "Create a bridge with a subnet.")
 
     @OptionGroup var client: ClientOptions
+    @OptionGroup var neutron: QueueOption
     @Argument var name: String
     @Argument(help: "As in 10.0.0.0/24.") var subnet: Subnet
     @Option(help: "The router to attach it to.") var router: String?
 
-    func run(_ zk: ZooKeeper) async throws {
-        try await TopologyAPI(zk).create(NeutronNetwork(id: name, subnet: subnet, router: router))
+    func change() throws -> NeutronChange {
+        try .create(NeutronNetwork(id: name, subnet: subnet, router: router))
     }
 }
 
-struct CreatePort: APICommand {
+struct CreatePort: NeutronCommand {
     static let configuration = CommandConfiguration(abstract: "Create a virtual machine's port.")
 
     @OptionGroup var client: ClientOptions
+    @OptionGroup var neutron: QueueOption
     @Argument var name: String
     @Argument var network: String
     @Argument var address: String
 
-    func run(_ zk: ZooKeeper) async throws {
-        try await TopologyAPI(zk).create(NeutronPort(id: name, network: network, address: address))
+    func change() throws -> NeutronChange {
+        try .create(NeutronPort(id: name, network: network, address: address))
     }
 }
 
-struct CreateFloatingIP: APICommand {
+struct CreateFloatingIP: NeutronCommand {
     static let configuration = CommandConfiguration(abstract: "Give a port a public address.")
 
     @OptionGroup var client: ClientOptions
+    @OptionGroup var neutron: QueueOption
     @Argument var address: String
     @Argument var port: String
 
-    func run(_ zk: ZooKeeper) async throws {
-        try await TopologyAPI(zk).create(
+    func change() throws -> NeutronChange {
+        try .create(
             NeutronFloatingIP(id: address, address: address, port: port))
     }
 }
 
-struct CreateLoadBalancer: APICommand {
+struct CreateLoadBalancer: NeutronCommand {
     static let configuration = CommandConfiguration(
         abstract: "Spread an address over several ports.")
 
     @OptionGroup var client: ClientOptions
+    @OptionGroup var neutron: QueueOption
     @Argument var name: String
     @Argument var network: String
     @Argument var address: String
     @Argument var ports: [String]
 
-    func run(_ zk: ZooKeeper) async throws {
-        try await TopologyAPI(zk).create(
+    func change() throws -> NeutronChange {
+        try .create(
             NeutronLoadBalancer(id: name, network: network, address: address, members: ports))
+    }
+}
+
+struct SetFirewall: NeutronCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Replace the firewall rules of a port.",
+        discussion: """
+            The first rule that matches a connection decides, and replies always pass. Without a match, \
+            connections may go out, and come in to ports below 1024.
+            """)
+
+    @OptionGroup var client: ClientOptions
+    @OptionGroup var neutron: QueueOption
+    @Argument var port: String
+    @Argument(
+        help: """
+            Each is 'allow|deny|reject in [from SUBNET] [port N[-M]]', or the same with 'out [to SUBNET]'.
+            """)
+    var rules: [FirewallRule]
+
+    func change() throws -> NeutronChange {
+        try .replace(NeutronFirewall(port: port, rules: rules))
     }
 }
 
@@ -146,23 +176,37 @@ struct Delete: APICommand {
         case router, network, port
         case floatingIP = "floating-ip"
         case loadBalancer = "load-balancer"
+        case firewall, container, vtep
+        case vtepZone = "vtep-zone"
     }
 
     static let configuration = CommandConfiguration(
         abstract: "Delete an object that nothing depends on.")
 
     @OptionGroup var client: ClientOptions
+    @OptionGroup var neutron: QueueOption
     @Argument var kind: Kind
-    @Argument(help: "For a floating IP, its address.") var name: String
+    @Argument(help: "For a floating IP, its address; for a firewall, its port.") var name: String
+
+    func validate() throws {
+        if neutron.queue, [.container, .vtep, .vtepZone].contains(kind) {
+            throw ValidationError("a \(kind.rawValue) is not an object of Neutron; omit --queue")
+        }
+    }
 
     func run(_ zk: ZooKeeper) async throws {
-        let api = TopologyAPI(zk)
+        let type: any NeutronObject.Type
         switch kind {
-        case .router: try await api.delete(NeutronRouter.self, name)
-        case .network: try await api.delete(NeutronNetwork.self, name)
-        case .port: try await api.delete(NeutronPort.self, name)
-        case .floatingIP: try await api.delete(NeutronFloatingIP.self, name)
-        case .loadBalancer: try await api.delete(NeutronLoadBalancer.self, name)
+        case .container: return try await TopologyAPI(zk).deleteContainer(name)
+        case .vtep: return try await TopologyAPI(zk).deleteVTEP(name)
+        case .vtepZone: return try await TopologyAPI(zk).deleteVTEPZone(name)
+        case .router: type = NeutronRouter.self
+        case .network: type = NeutronNetwork.self
+        case .port: type = NeutronPort.self
+        case .floatingIP: type = NeutronFloatingIP.self
+        case .loadBalancer: type = NeutronLoadBalancer.self
+        case .firewall: type = NeutronFirewall.self
         }
+        try await neutron.submit(.delete(type, name), zk)
     }
 }

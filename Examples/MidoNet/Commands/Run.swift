@@ -28,6 +28,13 @@ struct Run: AsyncParsableCommand {
             "For how many seconds it goes on without the ensemble; by default the session timeout.")
     var grace: Double?
 
+    @Option(
+        help: ArgumentHelp(
+            "Redis or Valkey for flow state, as redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE].",
+            discussion: "Without it, flow state goes to ZooKeeper, which suits only a small cloud.",
+            valueName: "url"))
+    var flowStore: RedisURL?
+
     @Flag(help: "Start the agent again when it loses its session, instead of exiting.")
     var restart = false
 
@@ -69,13 +76,18 @@ struct Run: AsyncParsableCommand {
         let display: @Sendable () async throws -> Void = { try await Display.run(servers, journal) }
         var settings = Agent.Settings(
             sessionTimeout: .seconds(sessionTimeout), failFastTimeout: .seconds(failFastTimeout),
-            grace: grace.map { .seconds($0) }, listen: listen.address)
+            grace: grace.map { .seconds($0) }, listen: listen.address, flowStore: flowStore)
         guard let host else {
             let cloud = Cloud(
                 servers: servers, root: MidoNet.root, journal: journal, settings: settings)
             return try await first(display, cloud.run)
         }
         settings.tunnelAddress = tunnelAddress
+        if flowStore == nil {
+            say(
+                "without --flow-store, the whole cloud can sustain only about 80 new connections a second"
+            )
+        }
         let machine = Hypervisor(
             host: host, servers: servers, settings: settings, restartsAgent: restart,
             report: { if interactive { say($0) } else { journal.add($0) } })

@@ -26,13 +26,14 @@ struct Trace: APICommand {
         for (text, tag) in simulation.steps ?? [] {
             say("\(text)\n    \(try await node(of: tag, simulation, zk, store))")
         }
-        say(drop.map { "dropped: \($0)" } ?? "delivered")
+        if let icmp = drop?.icmp { say("the sender gets ICMP \(icmp.rawValue)") }
+        say(drop.map { "dropped: \($0.reason)" } ?? "delivered")
         if drop != nil { throw ExitCode.failure }
     }
 
     /// - Returns: the final simulation, and why it dropped the packet.
     private func simulate(_ packet: PortPacket, _ zk: ZooKeeper, _ store: ObjectStore) async throws
-        -> (Simulation, String?)
+        -> (Simulation, (reason: String, icmp: ICMPError.Code?)?)
     {
         let (values, feed) = AsyncThrowingStream.makeStream(of: (Tag, (any Sendable)?).self)
         let reader = TopologyReader(
@@ -41,14 +42,13 @@ struct Trace: APICommand {
         return try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
             var known: [Tag: any Sendable] = [:]
-            var assumed: [Neighbour: Port.ID] = [:]
             while true {
                 try Task.checkCancellation()
                 var simulation = Simulation(
-                    known: known, natPort: 0, assumedPorts: assumed, steps: [])
+                    known: known, natPort: 0, assumesARPReplies: true, steps: [])
                 do {
                     guard try known.need(.isActive(port), Bool.self) else {
-                        return (simulation, "port \(port) is down")
+                        return (simulation, ("port \(port) is down", nil))
                     }
                     _ = try simulation.run(packet)
                     return (simulation, nil)
@@ -65,16 +65,10 @@ struct Trace: APICommand {
                         known[tag] = value
                         break
                     }
-                } catch Obstacle.unresolved(let neighbour, _) {
-                    let id = Reservation.id(of: neighbour.address, in: neighbour.network)
-                    assumed[neighbour] = try await store.get(Reservation.self, id)?.owner
-                    if assumed[neighbour] == nil {
-                        return (simulation, "no port has the address \(neighbour.address)")
-                    }
                 } catch Obstacle.missing(let tag) {
-                    return (simulation, "\(tag) is missing or unreadable")
-                } catch Obstacle.dropped(let reason) {
-                    return (simulation, reason)
+                    return (simulation, ("\(tag) is missing or unreadable", nil))
+                } catch Obstacle.dropped(let reason, let icmp) {
+                    return (simulation, (reason, icmp))
                 }
             }
         }
@@ -94,6 +88,9 @@ struct Trace: APICommand {
         case .router(let id): store.root / Router.typeName / id
         case .rule(let id): store.root / NATRule.typeName / id
         case .pool(let id): store.root / Pool.typeName / id
+        case .firewall(let id): store.root / Firewall.typeName / id
+        case .owner(let address, let id):
+            store.root / Reservation.typeName / Reservation.id(of: address, in: id)
         case .tunnel(let id): store.root / Host.typeName / id
         case .allTunnels: store.root / Host.typeName
         case .isActive(let id):

@@ -9,6 +9,7 @@ struct ContainerScheduler {
     let node: String
     let root: Path
     var limits = ContainerPlacement.Limits()
+    var report: @Sendable (String) -> Void = { _ in }
 
     var latch: LeaderLatch {
         LeaderLatch(zk, at: root / "containers" / "leader-latch", id: node)
@@ -24,6 +25,8 @@ struct ContainerScheduler {
     func run() async throws {
         try await zk.withRetries(.includingLostLocks) {
             try await latch.run { grant in
+                report("\(node) starts the container scheduler")
+                defer { report("\(node) stops the container scheduler") }
                 var memory = Memory()
                 try await ClusterView.withView(zk, root: root) { view in
                     try await view.follow {

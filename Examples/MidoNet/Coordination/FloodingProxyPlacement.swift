@@ -10,6 +10,7 @@ struct FloodingProxyPlacement {
     let zk: ZooKeeper
     let node: String
     let root: Path
+    var report: @Sendable (String) -> Void = { _ in }
 
     var latch: LeaderLatch { LeaderLatch(zk, at: root / "vxgw" / "fp-latch", id: node) }
 
@@ -17,6 +18,8 @@ struct FloodingProxyPlacement {
     func run() async throws {
         try await zk.withRetries(.includingLostLocks) {
             try await latch.run { grant in
+                report("\(node) starts the flooding proxy election")
+                defer { report("\(node) stops the flooding proxy election") }
                 try await ClusterView.withView(zk, root: root) { view in
                     try await view.follow {
                         try await choose(view, grant)

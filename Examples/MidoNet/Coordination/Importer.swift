@@ -1,98 +1,77 @@
 import AviaryClient
 import AviaryRecipes
 import MidoNetStorage
-import Synchronization
 
-/// What was changed in Neutron's database, in its order. The database itself is simulated.
-final class NeutronTasks: Sendable {
-    enum Change: Sendable {
-        case create(any NeutronObject)
-        case delete(@Sendable (ObjectTransaction) async throws -> Void)
-
-        static func delete<Object: NeutronObject>(_ type: Object.Type, _ id: Object.ID) -> Change {
-            .delete { try await Object.remove(id, in: $0) }
-        }
-    }
-
-    private let changes = Mutex<[Change]>([])
-    /// Those that are done and forgotten.
-    private let first: Int
-
-    init(after first: Int = 0) {
-        self.first = first
-    }
-
-    func add(_ change: Change) {
-        changes.withLock { $0.append(change) }
-    }
-
-    /// The first after so many; nil if there is none, or it is forgotten.
-    func next(after number: Int) -> Change? {
-        changes.withLock { number < first ? nil : $0.dropFirst(number - first).first }
-    }
-}
-
-/// Brings Neutron's changes into the topology, each once, whoever does it.
+/// Applies Neutron's tasks to the topology, in order. Each is applied once, because the same transaction
+/// deletes it.
 struct Importer {
-    /// How far it has come. Changed together with what the task changes, so that a successor goes on
-    /// with the next task.
     struct Progress: StoredObject, Hashable {
         var id = "neutron"
+        /// Includes rejected tasks.
         var tasksDone = 0
     }
 
     let zk: ZooKeeper
     let root: Path
     let node: String
-    let tasks: NeutronTasks
-    /// Receives the error of a task that the topology rejects. If it returns, the task is skipped.
-    var rejected: @Sendable (ObjectStoreError) throws -> Void = { throw $0 }
+    var report: @Sendable (String) -> Void = { _ in }
+
+    var latch: LeaderLatch { LeaderLatch(zk, at: root / "leader-latch", id: node) }
 
     /// Works whenever it has the lead among all importers, until the task is cancelled or the session over.
     func run() async throws {
         try await zk.withRetries(.includingLostLocks) {
-            try await LeaderLatch(zk, at: root / "leader-latch", id: node).run { _ in
-                try await work()
-            }
-        }
-    }
-
-    private func work() async throws {
-        let store = ObjectStore.topology(zk, root: root)
-        if try await store.get(Progress.self, "neutron") == nil {
-            try await store.transaction { try await $0.create(Progress()) }
-        }
-        var done = 0
-        while true {
-            done = try await apply(tasks.next(after: done), after: done, to: store)
-            // Neutron's database is asked, it does not tell.
-            if tasks.next(after: done) == nil { try await Task.sleep(for: .milliseconds(50)) }
-        }
-    }
-
-    /// - Returns: how many tasks are done, which may be more than this one knew of.
-    private func apply(
-        _ change: NeutronTasks.Change?, after done: Int, to store: ObjectStore
-    ) async throws -> Int {
-        do {
-            return try await store.transaction { transaction in
-                var progress = try await transaction.get(Progress.self, "neutron")
-                guard let change, progress.tasksDone == done else { return progress.tasksDone }
-                progress.tasksDone += 1
-                try await transaction.update(progress)
-                switch change {
-                case .create(let object): try await object.store(in: transaction)
-                case .delete(let remove): try await remove(transaction)
+            try await latch.run { _ in
+                report("\(node) starts the importer")
+                defer { report("\(node) stops the importer") }
+                let store = ObjectStore.topology(zk, root: root)
+                for try await tasks in store.updates(ofAll: NeutronTask.self) {
+                    for task in tasks.sorted(by: { $0.id < $1.id }) {
+                        try await zk.withRetries { try await process(task, store) }
+                    }
                 }
-                return progress.tasksDone
             }
-        } catch RecipeError.outcomeUnknown, ObjectStoreError.conflict {
-            return done
-        } catch let error as ObjectStoreError
-            where error != .missing(type: Progress.typeName, id: "neutron")
+        }
+    }
+
+    private func process(_ task: NeutronTask, _ store: ObjectStore) async throws {
+        let reason: String
+        do {
+            if try await finish(task, in: store, task.change.apply) {
+                report("\(node) imports task \(task.id): \(task.change)")
+            }
+            return
+        } catch ObjectStoreError.conflict {
+            return try await process(task, store)
+        } catch let error as ObjectStoreError {
+            reason = error.explanation
+        } catch let error as TopologyError {
+            reason = error.description
+        } catch RecipeError.unreadable(let path, _) {
+            reason = "\(path) is damaged"
+        } catch let error as ClientError
+            where error.code == .invalidArgument
+            || [.badArguments, .noAuth].contains(error.refusal)
         {
-            try rejected(error)
-            return try await apply(.delete { _ in }, after: done, to: store)
+            reason = "\(error)"
+        }
+        if try await finish(task, in: store, { _ in }) {
+            report("\(node) skips task \(task.id), \(task.change): \(reason)")
+        }
+    }
+
+    /// - Returns: false if the task was finished before.
+    private func finish(
+        _ task: NeutronTask, in store: ObjectStore, _ body: (ObjectTransaction) async throws -> Void
+    ) async throws -> Bool {
+        try await store.transaction { transaction in
+            guard try await transaction.find(NeutronTask.self, task.id) != nil else { return false }
+            try await transaction.delete(NeutronTask.self, task.id)
+            var progress = try await transaction.getOrCreate(Progress())
+            progress.tasksDone += 1
+            try await transaction.update(progress)
+            try await body(transaction)
+            return true
         }
     }
 }

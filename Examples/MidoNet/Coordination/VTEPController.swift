@@ -18,7 +18,7 @@ struct VTEPController {
         try await forEach(in: vteps) { vtep in
             let claim = ExclusiveClaim(
                 zk,
-                at: root.store("state") / ClusterView.namespace / "Vtep" / vtep.id / "vxgw_manager")
+                at: root.state(.vxgwManager, of: VTEP.typeName, vtep.id, by: ClusterView.namespace))
             try await zk.withRetries(.includingLostLocks) {
                 try await claim.run(node) { grant in try await control(vtep, grant) }
             }

@@ -27,7 +27,7 @@ struct Cloud {
     var settings = Agent.Settings()
 
     func run() async throws {
-        let tasks = try await servers.withSessionRenewal(createTopology)
+        try await servers.withSessionRenewal(createTopology)
         try await withThrowingDiscardingTaskGroup { group in
             for number in 1...3 {
                 var settings = settings
@@ -36,45 +36,17 @@ struct Cloud {
                     host: "host-\(number)", servers: servers, settings: settings,
                     restartsAgent: true, report: journal.add)
                 group.addTask { try await host.run { try await VirtualMachines(agent: $0).run() } }
-                group.addTask {
-                    try await servers.withSessionRenewal {
-                        try await runNode("node-\(number)", $0, tasks)
-                    }
-                }
+                let node = ClusterNode(
+                    name: "node-\(number)", root: root, listen: settings.listen, report: journal.add
+                )
+                group.addTask { try await node.run(servers) }
             }
             group.addTask {
                 try await servers.withSessionRenewal { zk in
                     try await ClusterView.withView(zk, root: root) {
-                        try await operate(zk, $0, tasks)
+                        try await operate(zk, $0)
                     }
                 }
-            }
-        }
-    }
-
-    /// Every node can do every job; each job has one elected owner.
-    private func runNode(_ node: String, _ zk: ZooKeeper, _ tasks: NeutronTasks) async throws {
-        let importer = Importer(zk: zk, root: root, node: node, tasks: tasks) {
-            journal.add("\(node) skips a task of Neutron: \($0)")
-        }
-        try await first(
-            importer.run, FloodingProxyPlacement(zk: zk, node: node, root: root).run,
-            ContainerScheduler(zk: zk, node: node, root: root).run,
-            {
-                try await VTEPController(zk: zk, node: node, root: root).run { vtep, _ in
-                    journal.add("\(node) looks after \(vtep.id)")
-                    try await simulate(vtep, zk)
-                }
-            })
-    }
-
-    private func simulate(_ vtep: VTEP, _ zk: ZooKeeper) async throws {
-        try await ClusterView.withView(zk, root: root) { view in
-            let device = HardwareSwitch(
-                vtep: vtep, view: view, tunnel: try Tunnel(on: settings.listen.with(port: 0)))
-            while true {
-                try await Task.sleep(for: .seconds(5))
-                device.broadcast(HardwareSwitch.dhcpDiscover)
             }
         }
     }
@@ -82,7 +54,7 @@ struct Cloud {
     // MARK: The topology
 
     /// Creates whatever an earlier run has not left behind.
-    private func createTopology(_ zk: ZooKeeper) async throws -> NeutronTasks {
+    private func createTopology(_ zk: ZooKeeper) async throws {
         let store = ObjectStore.topology(zk, root: root)
         try await removeRouterlessDemo(zk, store)
         let front = Subnet(address: 0x0a00_0000, length: 24)
@@ -104,21 +76,17 @@ struct Cloud {
                 try await TopologyAPI(zk, root: root).create(object)
             } catch ObjectStoreError.exists(let type, _) where type != Reservation.typeName {}
         }
-        if try await store.get(VTEP.self, "vtep-1") == nil {
-            let hosts = (1...3).map {
-                VTEPZone.Host(id: "host-\($0)", tunnelAddress: settings.listen.host, weight: 1)
-            }
-            try await store.transaction { transaction in
-                try await transaction.create(
-                    VTEP(
-                        id: "vtep-1", managementAddress: "192.0.2.10", zone: "zone-1",
-                        network: "blue-front"))
-                try await transaction.create(VTEPZone(id: "zone-1", hosts: hosts))
-                try await transaction.create(ServiceContainer(id: "vpn-1"))
-            }
+        let hosts = (1...3).map {
+            VTEPZone.Host(id: "host-\($0)", tunnelAddress: settings.listen.host, weight: 1)
         }
-        return NeutronTasks(
-            after: try await store.get(Importer.Progress.self, "neutron")?.tasksDone ?? 0)
+        try await store.transaction { transaction in
+            _ = try await transaction.getOrCreate(VTEPZone(id: "zone-1", hosts: hosts))
+            _ = try await transaction.getOrCreate(
+                VTEP(
+                    id: "vtep-1", managementAddress: "192.0.2.10", zone: "zone-1",
+                    network: "blue-front"))
+            _ = try await transaction.getOrCreate(ServiceContainer(id: "vpn-1"))
+        }
     }
 
     /// Releases without routers generated another demo topology. This removes exactly its objects.
@@ -156,7 +124,7 @@ struct Cloud {
     // MARK: The operator
 
     /// Changes something every other second. Ports that users have created are left alone.
-    private func operate(_ zk: ZooKeeper, _ view: ClusterView, _ tasks: NeutronTasks) async throws {
+    private func operate(_ zk: ZooKeeper, _ view: ClusterView) async throws {
         let own = Set(Self.machines.map(\.id) + ["blue-uplink", "red-uplink"])
         for round in 1... {
             do {
@@ -166,22 +134,23 @@ struct Cloud {
                 }
                 switch round % 6 {
                 case 2, 4: if let port = ports.randomElement() { try await move(port, zk, view) }
-                case 0: toggleFloatingIP(view, tasks)
+                case 0: try await toggleFloatingIP(zk, view)
                 default: break
                 }
-            } catch is ObjectStoreError, is RecipeError {
+            } catch is ObjectStoreError, is RecipeError, is TopologyError {
                 // The next round tries again.
             } catch let error as ClientError where error.code == .connectionLost {}
             try await Task.sleep(for: .seconds(2))
         }
     }
 
-    private func toggleFloatingIP(_ view: ClusterView, _ tasks: NeutronTasks) {
+    private func toggleFloatingIP(_ zk: ZooKeeper, _ view: ClusterView) async throws {
+        let store = ObjectStore.topology(zk, root: root)
         if view.all(NeutronFloatingIP.self).contains(where: { $0.id == Self.floating }) {
-            tasks.add(.delete(NeutronFloatingIP.self, Self.floating))
+            try await store.enqueue(.delete(NeutronFloatingIP.self, Self.floating))
             journal.add("Neutron: \(Self.floating) leads nowhere")
         } else if let port = Self.machines.randomElement()?.id {
-            tasks.add(
+            try await store.enqueue(
                 .create(NeutronFloatingIP(id: Self.floating, address: Self.floating, port: port)))
             journal.add("Neutron: \(Self.floating) leads to \(port)")
         }

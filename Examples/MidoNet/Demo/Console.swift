@@ -24,7 +24,14 @@ actor Console {
     func attach(_ agent: Agent) async {
         self.agent = agent
         defer { self.agent = nil }
+        async let _ = printErrors(of: agent)
         await VirtualMachines(agent: agent).answer { say("\($0.port) received \($0.packet)") }
+    }
+
+    private func printErrors(of agent: Agent) async {
+        for await error in agent.icmpErrors.stream {
+            say("\(error.cause.port): ICMP \(error.code.rawValue) for \(error.cause.packet)")
+        }
     }
 
     private func execute(_ words: [String]) async {

@@ -5,37 +5,38 @@ import Synchronization
 /// Shows the whole on the terminal, and what happened last.
 struct Display {
     let view: ClusterView
-    let journal: Journal
 
     static func run(_ servers: Servers, _ journal: Journal) async throws {
         try await servers.withSessionRenewal { zk in
             try await ClusterView.withView(zk, root: MidoNet.root) { view in
                 var screen = Screen()
                 while true {
-                    let display = Display(view: view, journal: journal)
+                    let lines = Display(view: view).lines + [""] + journal.last
                     screen.show(
-                        zk.state.isConnected ? display.lines : ["no connection to the ensemble"])
+                        zk.state.isConnected ? lines : ["no connection to the ensemble"])
                     try await Task.sleep(for: .milliseconds(250))
                 }
             }
         }
     }
 
-    private var lines: [String] {
+    var lines: [String] {
         let ports = view.all(Port.self)
-        var lines = [row("host", "tunnel to", "agent", "ports; in brackets those that are down")]
+        var lines = [
+            Self.row("host", "tunnel to", "agent", "ports; in brackets those that are down")
+        ]
         for host in view.all(Host.self) {
             let names = ports.filter { $0.host == host.id }
                 .map { view.isActive($0) ? $0.id : "(\($0.id))" }
             lines.append(
-                row(
+                Self.row(
                     host.id, host.tunnelAddress,
                     view.isAlive(host.id)
                         ? view.state(.host, of: Host.typeName, host.id, by: host.id)?.text ?? ""
                         : "gone",
                     names.joined(separator: " ")))
         }
-        return lines + [""] + services(ports) + [""] + journal.last
+        return lines + [""] + services(ports)
     }
 
     /// What there is once for all hosts, and which of them has it.
@@ -45,24 +46,24 @@ struct Display {
             guard let host = port.host,
                 let status = view.state(.bgp, of: Port.typeName, port.id, by: host)
             else { continue }
-            lines.append(row("gateway", port.id, host, status.text))
+            lines.append(Self.row("gateway", port.id, host, status.text))
         }
         lines += view.all(VTEPZone.self).map { zone in
             let proxy = view.proxy(of: zone.id)?.text.prefix { $0 != "#" } ?? "none"
-            return row("VTEPs", zone.id, String(proxy), "flooding proxy")
+            return Self.row("VTEPs", zone.id, String(proxy), "flooding proxy")
         }
         lines += view.all(ServiceContainer.self).map { container in
             let status = view.status(of: container)?.code.rawValue
-            return row("container", container.id, container.host ?? "none", status ?? "")
+            return Self.row("container", container.id, container.host ?? "none", status ?? "")
         }
         return lines
             + view.all(Pool.self).map { pool in
                 let members = pool.members.map { view.isWell($0) ? $0 : "(\($0))" }
-                return row("pool", pool.id, "", members.joined(separator: " "))
+                return Self.row("pool", pool.id, "", members.joined(separator: " "))
             }
     }
 
-    private func row(_ columns: String...) -> String {
+    static func row(_ columns: String...) -> String {
         columns.dropLast().map { $0.column(17) }.joined() + (columns.last ?? "")
     }
 }

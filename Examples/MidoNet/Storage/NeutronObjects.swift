@@ -88,6 +88,7 @@ public struct NeutronPort: NeutronObject, Hashable {
     /// The port cannot be deleted while these refer to it.
     var floatingIP: String?
     var loadBalancers: [String] = []
+    var firewall: String?
 
     public init(id: String, network: String, address: String) {
         self.id = id

@@ -40,6 +40,8 @@ extension StateKey {
     package static let bgp = StateKey("bgp", .last)
     /// Of a container, or a member of a pool.
     package static let status = StateKey("status", .last)
+    /// Of a VTEP: which cluster node controls it.
+    package static let vxgwManager = StateKey("vxgw_manager", .first)
     /// Of a zone: which host is its flooding proxy.
     package static let floodingProxy = StateKey("flooding_proxy", .last)
 }

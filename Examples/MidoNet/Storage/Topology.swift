@@ -16,6 +16,7 @@ public struct Network: StoredObject, Hashable {
     public var subnet: Subnet
     public var router: String?
     public var ports: [String] = []
+    var vteps: [String]?
 }
 
 /// Connects one tenant's networks to each other, and to the outside.
@@ -87,6 +88,14 @@ package struct Reservation: StoredObject {
     }
 }
 
+extension [String]? {
+    /// For a list that objects stored by earlier releases lack.
+    fileprivate var orEmpty: [String] {
+        get { self ?? [] }
+        set { self = newValue.isEmpty ? nil : newValue }
+    }
+}
+
 extension ObjectStore {
     /// The virtual network, as the API writes it and agents follow it: `zoom/0/models`, in JSON where
     /// MidoNet has the text format of protobuf.
@@ -103,6 +112,9 @@ extension ObjectStore {
                 ObjectBinding(\NeutronPort.floatingIP, .refuse, \NeutronFloatingIP.port, .clear),
                 ObjectBinding(
                     \NeutronPort.loadBalancers, .refuse, \NeutronLoadBalancer.members, .clear),
+                ObjectBinding(\NeutronPort.firewall, .refuse, \NeutronFirewall.port, .clear),
+                ObjectBinding(\Network.vteps.orEmpty, .refuse, \VTEP.network, .clear),
+                ObjectBinding(\VTEPZone.vteps.orEmpty, .refuse, \VTEP.zone, .clear),
             ])
     }
 

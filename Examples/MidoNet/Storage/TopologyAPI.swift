@@ -22,6 +22,15 @@ public struct TopologyAPI: Sendable {
         try await change { try await Object.remove(id, in: $0) }
     }
 
+    /// Creates a port's firewall, or replaces all its rules at once.
+    public func set(_ firewall: NeutronFirewall) async throws {
+        try await apply(.replace(firewall))
+    }
+
+    package func apply(_ neutron: NeutronChange) async throws {
+        try await change { try await neutron.apply(in: $0) }
+    }
+
     /// Binds a port to a host, migrates it there, or unbinds it.
     public func bind(_ port: Port.ID, to host: Host.ID?, interface: String = "eth0") async throws {
         try await change { transaction in
@@ -33,7 +42,7 @@ public struct TopologyAPI: Sendable {
     }
 
     /// If the lock is lost after the last check, the objects' versions still reject a conflicting change.
-    private func change(_ body: @escaping @Sendable (ObjectTransaction) async throws -> Void)
+    func change(_ body: @escaping @Sendable (ObjectTransaction) async throws -> Void)
         async throws
     {
         let lock = TopologyLock(zk: zk, root: root)
@@ -55,7 +64,7 @@ public struct TopologyError: Error, CustomStringConvertible {
 
     public let description: String
 
-    init(_ description: String) {
+    package init(_ description: String) {
         self.description = description
     }
 

@@ -60,6 +60,31 @@ struct CommandTests {
         }
     }
 
+    @Test func `firewalls, containers and VTEPs refer only to objects that exist`() async throws {
+        try await Lab.withLab { lab in
+            try await lab.store.register(host: "h", tunnelAddress: "127.0.0.1:1")
+            let commands: [(String, Int32)] = [
+                ("set-firewall,none,deny in", 1), ("set-firewall,r-uplink,deny in", 1),
+                ("set-firewall,10.0.0.2,deny", 64), ("set-firewall,10.0.0.2,deny in", 0),
+                ("delete,port,10.0.0.2", 1), ("delete,firewall,10.0.0.2", 0),
+                ("delete,port,10.0.0.2", 0),
+                ("create-container,c,--host,none", 1), ("create-container,c,--host,h", 0),
+                ("delete,container,c,--queue", 64), ("delete,container,c", 0),
+                ("create-vtep-zone,z,none", 1), ("create-vtep-zone,z,h", 0),
+                ("create-network,n,10.0.1.0/24", 0), ("create-vtep,v,192.0.2.1,none,n", 1),
+                ("create-vtep,v,192.0.2.1,z,n", 0), ("delete,vtep-zone,z", 1),
+                ("delete,network,n", 1), ("delete,vtep,v", 0), ("delete,vtep-zone,z", 0),
+                ("delete,network,n", 0),
+            ]
+            for (command, code) in commands {
+                let words = command.split(separator: ",").map(String.init)
+                let run = try await Program.run(
+                    "MidoNet", words + ["--server", lab.server.connectString])
+                #expect(run.code == code, "\(command)")
+            }
+        }
+    }
+
     @Test func `trace names the nodes behind each step`() async throws {
         try await Lab.withLab { lab in
             func run(_ words: String...) async throws -> (code: Int32, output: String) {

@@ -189,8 +189,10 @@ struct AgentProcessTests {
                     let rest = ends.dropFirst()
                     #expect(rest.map(\.name).sorted() == ["active", "active", "alive", "host"])
                     #expect(Set(rest.map(\.zxid)).count == 1)
-                    // Its ARP entries are gone too, so packets wait for a reply in vain.
-                    try await eventually("packets go nowhere") { await leads { $0 == nil } }
+                    try await eventually("packets go nowhere, and the sender learns that") {
+                        await agent.send(packet, from: "10.0.0.2")
+                        return await agent.flows[key]?.icmp == .hostUnreachable
+                    }
                 }
             }
         }

@@ -42,14 +42,16 @@ private final class Inbox: Sendable {
 extension Lab {
     /// Runs the agents of host-1, host-2 and so on, each with its ports.
     fileprivate func withHosts(
-        _ ports: [[Port.ID]], _ inbox: Inbox = Inbox(),
+        _ ports: [[Port.ID]], _ inbox: Inbox = Inbox(), settings: Agent.Settings = Agent.Settings(),
         _ body: ([Agent], Inbox) async throws -> Void
     ) async throws {
         guard let last = ports.last else { return try await body([], inbox) }
-        try await withAgent("host-\(ports.count)", ports: last) { agent in
+        try await withAgent("host-\(ports.count)", ports: last, settings: settings) { agent in
             let machines = inbox.serve(agent)
             defer { machines.cancel() }
-            try await withHosts(ports.dropLast(), inbox) { try await body($0 + [agent], $1) }
+            try await withHosts(ports.dropLast(), inbox, settings: settings) {
+                try await body($0 + [agent], $1)
+            }
         }
     }
 }
@@ -206,12 +208,20 @@ struct LoadTests {
     @Test func `50,000 connections share no NAT port, and 3,000 avoid a backend that is down`()
         async throws
     {
+        // Without Redis this takes much longer, and reaches the limit of the TTL nodes.
+        guard Redis.path != nil else { return try await openConnections(flowStore: nil) }
+        let redis = Redis()
+        try await redis.run { _ in try await openConnections(flowStore: redis.url()) }
+    }
+
+    private func openConnections(flowStore: RedisURL?) async throws {
         try await Lab.withLab { lab in
             let members = ["10.0.0.4", "10.0.0.5"]
             try await lab.api.create(
                 NeutronLoadBalancer(
                     id: "web", network: "net", address: "10.0.0.100", members: members))
-            try await lab.withHosts([["10.0.0.2"], ["10.0.0.3"], members + ["r-uplink"]]) {
+            let ports = [["10.0.0.2"], ["10.0.0.3"], members + ["r-uplink"]]
+            try await lab.withHosts(ports, settings: Agent.Settings(flowStore: flowStore)) {
                 agents, inbox in
                 @Sendable func connect(_ count: Int, to address: String) async throws {
                     try await withThrowingDiscardingTaskGroup { group in

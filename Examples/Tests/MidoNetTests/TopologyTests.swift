@@ -192,19 +192,18 @@ struct NeutronTests {
     @Test func `an importer goes on where another has ended, and does nothing twice`() async throws
     {
         try await TestingEnsemble.withEnsemble { ensemble in
-            let tasks = NeutronTasks()
-            for number in 0..<40 {
-                let id = "\(number)"
-                tasks.add(.create(NeutronNetwork(id: id, subnet: Lab.subnet)))
-                // If one were done twice it would fail: there would be nothing to delete.
-                if number % 2 == 0 { tasks.add(.delete(NeutronNetwork.self, id)) }
-            }
             try await ZooKeeper.withSession(ensemble.connectString) { zk in
                 let store = zk.topology
+                for number in 0..<40 {
+                    let id = "\(number)"
+                    try await store.enqueue(.create(NeutronNetwork(id: id, subnet: Lab.subnet)))
+                    // If one were done twice it would fail: there would be nothing to delete.
+                    if number % 2 == 0 { try await store.enqueue(.delete(NeutronNetwork.self, id)) }
+                }
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     for number in 0..<3 {
                         group.addTask {
-                            try await runImporter("importer-\(number)", tasks, ensemble)
+                            try await runImporter("importer-\(number)", ensemble)
                         }
                     }
                     defer { group.cancelAll() }
@@ -221,12 +220,43 @@ struct NeutronTests {
         }
     }
 
-    // As when the cloud is started again on the same ensemble.
-    @Test func `an importer does not look for what was done before its time`() {
-        let tasks = NeutronTasks(after: 3)
-        tasks.add(.delete(NeutronNetwork.self, "4"))
-        #expect(tasks.next(after: 0) == nil)
-        #expect(tasks.next(after: 3) != nil)
+    @Test func `an invalid task is skipped and reported, and the next is imported`() async throws {
+        try await Lab.withLab { lab in
+            // As an earlier release has left it.
+            try await lab.store.transaction { try await $0.create(Importer.Progress(tasksDone: 3)) }
+            let invalid: [NeutronChange] = try [
+                .create(NeutronRouter(id: "r")), .delete(NeutronRouter.self, "r"),
+                .create(NeutronPort(id: "p", network: "net", address: "10.9.9.9")),
+                .create(NeutronPort(id: "p", network: "a//\u{1}", address: "10.0.0.9")),
+                .delete(NeutronPort.self, ""), .delete(NeutronPort.self, ".."),
+            ]
+            for change in invalid { try await lab.store.enqueue(change) }
+            try await lab.store.enqueue(.create(NeutronRouter(id: "new")))
+            let (lines, feed) = AsyncStream.makeStream(of: String.self)
+            let importer = Task {
+                defer { feed.finish() }
+                try await Importer(zk: lab.zk, root: Lab.root, node: "n") { feed.yield($0) }.run()
+            }
+            defer { importer.cancel() }
+            for task in 1...invalid.count {
+                let line: String = try await lines.first { $0.contains("task") }
+                #expect(line.hasPrefix("n skips task \(task)"))
+            }
+            #expect(try await lines.first() == "n imports task 7: create Router new")
+            #expect(try await done(lab.store) == 10)
+            #expect(try await lab.store.all(NeutronTask.self).isEmpty)
+        }
+    }
+
+    @Test func `the queue of tasks has a limit`() async throws {
+        try await Lab.withLab { lab in
+            let change = NeutronChange.delete(NeutronRouter.self, "x")
+            try await lab.store.enqueue(change)
+            try await lab.zk.setData(
+                lab.store.root / "NeutronTaskCounter/neutron", #"{"id":"neutron","lastTask":999}"#)
+            #expect(try await lab.store.enqueue(change) == NeutronTask.maximumQueued)
+            await #expect(throws: TopologyError.self) { try await lab.store.enqueue(change) }
+        }
     }
 
     private func done(_ store: ObjectStore) async throws -> Int {
@@ -237,12 +267,14 @@ struct NeutronTests {
 
 /// As a service that is started again when it ends.
 private func runImporter(
-    _ name: String, _ tasks: NeutronTasks, _ ensemble: TestingEnsemble
+    _ name: String, _ ensemble: TestingEnsemble
 ) async throws {
     while !Task.isCancelled {
         do {
             try await ZooKeeper.withSession(ensemble.connectString) { zk in
-                try await Importer(zk: zk, root: "/midonet", node: name, tasks: tasks).run()
+                try await Importer(zk: zk, root: "/midonet", node: name) {
+                    #expect(!$0.contains("skips"))
+                }.run()
             }
         } catch is ClientError {
         } catch is RecipeError {}

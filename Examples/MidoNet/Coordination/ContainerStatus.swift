@@ -1,24 +1,3 @@
-import AviaryRecipes
-
-/// Something that runs on one of the hosts for a virtual network, a VPN's end, say.
-struct ServiceContainer: StoredObject, Hashable {
-    enum Policy: String, Codable, Sendable {
-        /// By lot, as the hosts weigh.
-        case weighted
-        /// Where the fewest are.
-        case leastLoaded
-    }
-
-    var id: String
-    var policy = Policy.weighted
-    /// Where it may run: on one of these, if there are any.
-    var hosts: [String] = []
-    /// And where one of these ports is active, if there are any.
-    var ports: [String] = []
-    /// Where it is to run: the scheduler's choice, or an operator's.
-    var host: String?
-}
-
 /// What a host says of itself that runs containers.
 struct ContainerCapacity: Codable, Hashable, Sendable {
     /// How often it should be chosen; 0 for never.

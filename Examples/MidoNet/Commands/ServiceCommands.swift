@@ -1,0 +1,54 @@
+import ArgumentParser
+import AviaryClient
+import MidoNetStorage
+import Shared
+
+struct CreateContainer: APICommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Create a service container, which a cluster node schedules on a host.")
+
+    @OptionGroup var client: ClientOptions
+    @Argument var name: String
+    @Option(help: "A host that may run it; can be repeated. By default, any host may.")
+    var host: [String] = []
+    @Option(help: "Run it on a host where this port is up; can be repeated.")
+    var port: [String] = []
+    @Flag(help: "Choose the host with the fewest containers, instead of a random one.")
+    var leastLoaded = false
+
+    func run(_ zk: ZooKeeper) async throws {
+        try await TopologyAPI(zk).create(
+            ServiceContainer(
+                id: name, policy: leastLoaded ? .leastLoaded : .weighted, hosts: host, ports: port))
+    }
+}
+
+struct CreateVTEPZone: APICommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create-vtep-zone",
+        abstract: "Create a group of hosts, one of which floods the broadcasts of VTEPs.")
+
+    @OptionGroup var client: ClientOptions
+    @Argument var name: String
+    @Argument var hosts: [String]
+
+    func run(_ zk: ZooKeeper) async throws {
+        try await TopologyAPI(zk).createVTEPZone(name, hosts: hosts)
+    }
+}
+
+struct CreateVTEP: APICommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create-vtep", abstract: "Attach a simulated hardware switch to a network.")
+
+    @OptionGroup var client: ClientOptions
+    @Argument var name: String
+    @Argument(help: "Its management address.") var address: String
+    @Argument var zone: String
+    @Argument var network: String
+
+    func run(_ zk: ZooKeeper) async throws {
+        try await TopologyAPI(zk).create(
+            VTEP(id: name, managementAddress: address, zone: zone, network: network))
+    }
+}

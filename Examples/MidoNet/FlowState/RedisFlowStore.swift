@@ -1,0 +1,88 @@
+import MidoNetStorage
+
+/// Flow state in Redis or Valkey. Each port has a sorted set of connections, whose scores are their times
+/// of expiry by the store's own clock.
+actor RedisFlowStore: FlowStateStore {
+    private let url: RedisURL
+    private let lifetimeMilliseconds: Int
+    /// Never replaced silently: a broken connection is the only sign that the store has restarted.
+    private var writer: RedisConnection?
+
+    init(_ url: RedisURL, lifetime: Duration = Connection.storedLifetime) {
+        self.url = url
+        lifetimeMilliseconds = Int(lifetime / .milliseconds(1))
+    }
+
+    nonisolated var description: String { "\(url)" }
+
+    func connect() async throws {
+        writer = nil
+        let redis = try await RedisConnection(to: url)
+        try await redis.send([["SET", "midonet:flow-state-probe", "", "PX", "1"]])
+        writer = redis
+    }
+
+    func save(_ connections: [Connection]) async throws {
+        guard let writer else { throw FlowStateError("not connected") }
+        let now = try await writer.timeMilliseconds()
+        if connections.isEmpty { return }
+        let expiry = "\(now + lifetimeMilliseconds)"
+        var additions: [Port.ID: [String]] = [:]
+        for connection in connections {
+            let entry = [expiry, connection.text]
+            for key in connection.keys { additions[key.port, default: []] += entry }
+        }
+        // In a transaction, so that no set is ever without an expiry.
+        var commands = [["MULTI"]]
+        for (port, entries) in additions {
+            let key = key(of: port)
+            commands.append(["ZADD", key] + entries)
+            commands.append(["ZREMRANGEBYSCORE", key, "-inf", "\(now)"])
+            commands.append(["PEXPIRE", key, "\(lifetimeMilliseconds)"])
+        }
+        try await writer.send(commands + [["EXEC"]])
+    }
+
+    func connections(of port: Port.ID) async throws -> [Connection] {
+        let redis = try await RedisConnection(to: url)
+        let now = try await redis.timeMilliseconds()
+        let newestFirst = try await redis.send([
+            ["ZREVRANGEBYSCORE", key(of: port), "+inf", "(\(now)"]
+        ])
+        return try newestFirst.map(Connection.init(text:))
+    }
+
+    private func key(of port: Port.ID) -> String { "midonet:flow-state:\(port)" }
+}
+
+extension RedisConnection {
+    fileprivate func timeMilliseconds() async throws -> Int {
+        let time = try await send([["TIME"]]).compactMap { UInt32($0) }
+        guard time.count == 2 else { throw FlowStateError("the reply to TIME is invalid") }
+        return Int(time[0]) * 1000 + Int(time[1]) / 1000
+    }
+}
+
+/// Not JSON, because a port stays down while tens of thousands of these are parsed.
+extension Connection {
+    /// As in `app 10.0.0.2:5000 10.0.0.100:80 db 10.0.0.2:5000 10.0.0.3:80`.
+    fileprivate var text: String {
+        [sent, received].map { "\($0.port) \($0.packet.source) \($0.packet.destination)" }
+            .joined(separator: " ")
+    }
+
+    fileprivate init(text: String) throws {
+        let fields = text.utf8.split { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: ":") }
+            .map { String(decoding: $0, as: UTF8.self) }
+        func packet(at first: Int) throws -> PortPacket {
+            guard fields.count == 10, let from = Int(fields[first + 2]),
+                let to = Int(fields[first + 4])
+            else { throw FlowStateError("\(text.debugDescription) is not a connection") }
+            let packet = Packet(
+                source: Endpoint(fields[first + 1], from),
+                destination: Endpoint(fields[first + 3], to))
+            return PortPacket(packet: packet, port: fields[first])
+        }
+        try self.init(sent: packet(at: 0), received: packet(at: 5))
+    }
+}

@@ -1,0 +1,46 @@
+import AviaryRecipes
+
+/// Objects that Neutron does not know, and that the cluster's services act on.
+extension TopologyAPI {
+    public func create(_ container: ServiceContainer) async throws {
+        try TopologyError.check(name: container.id)
+        try await change { transaction in
+            for host in container.hosts { _ = try await transaction.get(Host.self, host) }
+            for port in container.ports { _ = try await transaction.get(Port.self, port) }
+            try await transaction.create(container)
+        }
+    }
+
+    /// All hosts are equally likely to become the flooding proxy.
+    public func createVTEPZone(_ id: String, hosts: [Host.ID]) async throws {
+        try TopologyError.check(name: id)
+        if hosts.isEmpty { throw TopologyError("a VTEP zone needs a host") }
+        try await change { transaction in
+            var zone = VTEPZone(id: id, hosts: [])
+            for host in Set(hosts).sorted() {
+                let address = try await transaction.get(Host.self, host).tunnelAddress
+                zone.hosts.append(VTEPZone.Host(id: host, tunnelAddress: address, weight: 1))
+            }
+            try await transaction.create(zone)
+        }
+    }
+
+    public func create(_ vtep: VTEP) async throws {
+        try TopologyError.check(name: vtep.id)
+        try TopologyError.check(address: vtep.managementAddress)
+        try await change { try await $0.create(vtep) }
+    }
+
+    public func deleteContainer(_ id: String) async throws {
+        try await change { try await $0.delete(ServiceContainer.self, id) }
+    }
+
+    /// Refuses to delete a zone that has VTEPs.
+    public func deleteVTEPZone(_ id: String) async throws {
+        try await change { try await $0.delete(VTEPZone.self, id) }
+    }
+
+    public func deleteVTEP(_ id: String) async throws {
+        try await change { try await $0.delete(VTEP.self, id) }
+    }
+}

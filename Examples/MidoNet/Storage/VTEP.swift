@@ -1,0 +1,45 @@
+public import AviaryRecipes
+
+/// A switch outside of the virtual network whose tables a cluster node keeps up to date.
+public struct VTEP: StoredObject, Hashable {
+    public static let typeName = "Vtep"
+    public var id: String
+    public var managementAddress: String
+    public var zone: String?
+    /// The virtual network that it is bound to.
+    public var network: String?
+
+    public init(id: String, managementAddress: String, zone: String? = nil, network: String? = nil)
+    {
+        self.id = id
+        self.managementAddress = managementAddress
+        self.zone = zone
+        self.network = network
+    }
+}
+
+/// Hosts that share tunnels with VTEPs. One of them is elected as the VTEPs' flooding proxy.
+public struct VTEPZone: StoredObject {
+    public struct Host: Codable, Hashable, Sendable {
+        public var id: String
+        public var tunnelAddress: String
+        /// How often it should be chosen as flooding proxy; 0 for never.
+        public var weight: Int
+
+        package init(id: String, tunnelAddress: String, weight: Int) {
+            self.id = id
+            self.tunnelAddress = tunnelAddress
+            self.weight = weight
+        }
+    }
+
+    public static let typeName = "TunnelZone"
+    public var id: String
+    public var hosts: [Host]
+    var vteps: [String]?
+
+    package init(id: String, hosts: [Host]) {
+        self.id = id
+        self.hosts = hosts
+    }
+}
