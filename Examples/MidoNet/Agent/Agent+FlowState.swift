@@ -27,8 +27,8 @@ extension Agent {
                 try Task.checkCancellation()
                 if storeFailure != "\(error)" {
                     report(
-                        "\(host): cannot store flow state in \(store): \(error). "
-                            + "Until it can, connections do not survive a migration or restart")
+                        "\(host): cannot store flow state in \(store), so connections may not survive "
+                            + "a migration or restart: \(error)")
                 }
                 storeFailure = "\(error)"
                 failedSaves += unsaved.count
@@ -53,6 +53,7 @@ extension Agent {
         let own = connections.all.filter { $0.keys.contains { ports[$0.port] != nil } }
         try await write(own, to: store)
         storeFailure = nil
+        failedSaves = 0
         report("\(host): stores flow state in \(store) again; connections saved: \(own.count)")
     }
 
@@ -102,14 +103,19 @@ extension Agent {
                 successes = await load(port, from: store) == nil ? successes + 1 : 0
             }
         }
+        ports[port]?.isLoaded = true
     }
 
     /// - Returns: the store's error, if any.
     private func load(_ port: Port.ID, from store: any FlowStateStore) async -> (any Error)? {
         do {
+            let entries = try await store.connections(of: port)
+            if case let unreadable = entries.count(where: { $0 == nil }), unreadable > 0 {
+                report("\(host): unreadable entries of \(port) skipped in \(store): \(unreadable)")
+            }
             var count = 0
             // The connections that this agent knows already are newer.
-            for connection in try await store.connections(of: port)
+            for case let connection? in entries
             where connection.keys.allSatisfy({ connections[$0] == nil }) {
                 learn(connection)
                 count += 1

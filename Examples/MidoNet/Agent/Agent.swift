@@ -34,8 +34,10 @@ actor Agent {
         var isInterfaceUp = true
         /// For an uplink: whether the simulated BGP peer is up.
         var isPeerUp = true
-        /// Whether what others have decided about its connections is known here.
+        /// Whether the wait for its stored connections is over, even if in vain.
         var isPrepared = false
+        /// Whether its stored connections have been loaded.
+        var isLoaded = false
     }
 
     let host: Host.ID
@@ -186,6 +188,10 @@ actor Agent {
             await removeExpired(at: .now)
             var status = "flows: \(flows.count)"
             if storeFailure != nil { status += ", flow-state store unavailable" }
+            for (id, port) in ports.sorted(by: { $0.key < $1.key })
+            where port.isPrepared && !port.isLoaded {
+                status += ", flow state of \(id) not loaded"
+            }
             if failedSaves > 0 { status += ", connections not saved: \(failedSaves)" }
             if failedLeases > 0 { status += ", packets without a NAT port: \(failedLeases)" }
             if status != told { try await state.set(.host, of: "Host", host, to: status) }

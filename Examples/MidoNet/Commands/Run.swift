@@ -33,7 +33,7 @@ struct Run: AsyncParsableCommand {
             "Redis or Valkey for flow state, as redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE].",
             discussion: "Without it, flow state goes to ZooKeeper, which suits only a small cloud.",
             valueName: "url"))
-    var flowStore: RedisURL?
+    var flowStore: String?
 
     @Flag(help: "Start the agent again when it loses its session, instead of exiting.")
     var restart = false
@@ -47,6 +47,12 @@ struct Run: AsyncParsableCommand {
         }
         if sessionTimeout == 0 || failFastTimeout == 0 {
             throw ValidationError("a timeout must be positive")
+        }
+        // Not ArgumentParser's message, which would repeat the password.
+        if let flowStore, RedisURL(argument: flowStore) == nil {
+            throw ValidationError(
+                "--flow-store takes redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]; TLS is not supported"
+            )
         }
         if interactive, host == nil { throw ValidationError("--interactive needs --host") }
         if let host, host.isEmpty || host.contains(where: ",/".contains) {
@@ -76,7 +82,8 @@ struct Run: AsyncParsableCommand {
         let display: @Sendable () async throws -> Void = { try await Display.run(servers, journal) }
         var settings = Agent.Settings(
             sessionTimeout: .seconds(sessionTimeout), failFastTimeout: .seconds(failFastTimeout),
-            grace: grace.map { .seconds($0) }, listen: listen.address, flowStore: flowStore)
+            grace: grace.map { .seconds($0) }, listen: listen.address,
+            flowStore: flowStore.flatMap(RedisURL.init))
         guard let host else {
             let cloud = Cloud(
                 servers: servers, root: MidoNet.root, journal: journal, settings: settings)

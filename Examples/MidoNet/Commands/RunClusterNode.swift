@@ -1,4 +1,5 @@
 import ArgumentParser
+import MidoNetStorage
 import Shared
 
 struct RunClusterNode: AsyncParsableCommand {
@@ -16,7 +17,7 @@ struct RunClusterNode: AsyncParsableCommand {
     var sessionTimeout = 10.0
 
     func validate() throws {
-        if name.isEmpty { throw ValidationError("the name is empty") }
+        try TopologyError.check(name: name)
         guard sessionTimeout > 0, sessionTimeout <= 1e6 else {
             throw ValidationError("\(sessionTimeout) is not a valid number of seconds")
         }

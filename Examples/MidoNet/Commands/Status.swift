@@ -21,17 +21,22 @@ struct Status: APICommand {
             var lines = Display(view: view).lines
             for firewall in view.all(Firewall.self) {
                 let rules = firewall.rules.map(\.description).joined(separator: ", ")
-                lines.append(Display.row("firewall", firewall.id, rules))
+                lines.append(Display.row("firewall", firewall.id, "", rules))
             }
             for (service, latch) in latches {
-                let leader = try await latch.participants().first?.text
-                lines.append(Display.row("service", service, leader ?? "none"))
+                let nodes = try await latch.participants().map(\.text)
+                let standby = nodes.count > 1 ? nodes.dropFirst().joined(separator: " ") : "none"
+                lines.append(
+                    Display.row("service", service, nodes.first ?? "none", "standby: \(standby)"))
             }
             for vtep in view.all(VTEP.self) {
                 let owner = view.state(.vxgwManager, of: VTEP.typeName, vtep.id)?.text
                 lines.append(Display.row("controller", vtep.id, owner ?? "none"))
             }
-            lines.append(Display.row("queued tasks", "\(view.all(NeutronTask.self).count)"))
+            lines.append(Display.row("queued tasks", "", "", "\(view.all(NeutronTask.self).count)"))
+            for skipped in view.all(Importer.Progress.self).flatMap({ $0.skipped ?? [] }) {
+                lines.append(Display.row("skipped", skipped))
+            }
             say(lines.joined(separator: "\n"))
         }
     }

@@ -1,4 +1,5 @@
 import AviaryClient
+import AviaryRecipes
 import MidoNetStorage
 import Shared
 
@@ -13,19 +14,29 @@ struct ClusterNode {
     /// Runs until the task is cancelled, with a new session whenever one expires.
     func run(_ servers: Servers) async throws {
         try await servers.withSessionRenewal { zk in
-            report("\(name) has joined the cluster")
-            try await first(
-                Importer(zk: zk, root: root, node: name, report: report).run,
-                FloodingProxyPlacement(zk: zk, node: name, root: root, report: report).run,
-                ContainerScheduler(zk: zk, node: name, root: root, report: report).run,
-                {
-                    try await VTEPController(zk: zk, node: name, root: root).run { vtep, _ in
-                        report("\(name) starts the controller of VTEP \(vtep.id)")
-                        defer { report("\(name) stops the controller of VTEP \(vtep.id)") }
-                        try await simulate(vtep, zk)
-                    }
-                })
+            let path = root.state(.alive, of: "ClusterNode", name, by: ClusterView.namespace)
+            if try await zk.exists(path) != nil {
+                report("\(name): waiting for the session of another node with this name to end")
+            }
+            try await PersistentNode.withNode(zk, at: path, whenTaken: .wait) { _ in
+                try await runServices(zk)
+            }
         }
+    }
+
+    private func runServices(_ zk: ZooKeeper) async throws {
+        report("\(name) has joined the cluster")
+        try await first(
+            Importer(zk: zk, root: root, node: name, report: report).run,
+            FloodingProxyPlacement(zk: zk, node: name, root: root, report: report).run,
+            ContainerScheduler(zk: zk, node: name, root: root, report: report).run,
+            {
+                try await VTEPController(zk: zk, node: name, root: root).run { vtep, _ in
+                    report("\(name) starts the controller of VTEP \(vtep.id)")
+                    defer { report("\(name) stops the controller of VTEP \(vtep.id)") }
+                    try await simulate(vtep, zk)
+                }
+            })
     }
 
     private func simulate(_ vtep: VTEP, _ zk: ZooKeeper) async throws {

@@ -9,7 +9,11 @@ struct Importer {
         var id = "neutron"
         /// Includes rejected tasks.
         var tasksDone = 0
+        /// The last tasks that were skipped, each with the reason.
+        var skipped: [String]?
     }
+
+    private static let maximumSkipsKept = 10
 
     let zk: ZooKeeper
     let root: Path
@@ -37,7 +41,7 @@ struct Importer {
     private func process(_ task: NeutronTask, _ store: ObjectStore) async throws {
         let reason: String
         do {
-            if try await finish(task, in: store, task.change.apply) {
+            if try await finish(task, in: store, skipping: nil) {
                 report("\(node) imports task \(task.id): \(task.change)")
             }
             return
@@ -55,22 +59,28 @@ struct Importer {
         {
             reason = "\(error)"
         }
-        if try await finish(task, in: store, { _ in }) {
+        if try await finish(task, in: store, skipping: reason) {
             report("\(node) skips task \(task.id), \(task.change): \(reason)")
         }
     }
 
+    /// - Parameter reason: why the task is not applied; nil to apply it.
     /// - Returns: false if the task was finished before.
     private func finish(
-        _ task: NeutronTask, in store: ObjectStore, _ body: (ObjectTransaction) async throws -> Void
+        _ task: NeutronTask, in store: ObjectStore, skipping reason: String?
     ) async throws -> Bool {
         try await store.transaction { transaction in
             guard try await transaction.find(NeutronTask.self, task.id) != nil else { return false }
             try await transaction.delete(NeutronTask.self, task.id)
             var progress = try await transaction.getOrCreate(Progress())
             progress.tasksDone += 1
+            if let reason {
+                let all = (progress.skipped ?? []) + ["task \(task.id), \(task.change): \(reason)"]
+                progress.skipped = all.suffix(Self.maximumSkipsKept)
+            } else {
+                try await task.change.apply(in: transaction)
+            }
             try await transaction.update(progress)
-            try await body(transaction)
             return true
         }
     }

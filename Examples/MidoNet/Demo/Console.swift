@@ -45,7 +45,7 @@ actor Console {
             await agent.setPeer(of: port.id, isUp: isUp)
         case ("send", nil, 4):
             guard let number = UInt16(words[2]), let destination = Endpoint(words[3]) else {
-                fallthrough
+                return say("send takes a source port up to 65535, and a destination as 10.0.0.3:80")
             }
             let source = Endpoint(VirtualMachines.address(at: port), Int(number))
             await agent.send(Packet(source: source, destination: destination), from: port.id)

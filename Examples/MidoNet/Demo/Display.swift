@@ -28,15 +28,15 @@ struct Display {
         for host in view.all(Host.self) {
             let names = ports.filter { $0.host == host.id }
                 .map { view.isActive($0) ? $0.id : "(\($0.id))" }
+            let status = view.state(.host, of: Host.typeName, host.id, by: host.id)?.text ?? ""
+            let parts = (view.isAlive(host.id) ? status : "gone").split(separator: ",")
             lines.append(
                 Self.row(
-                    host.id, host.tunnelAddress,
-                    view.isAlive(host.id)
-                        ? view.state(.host, of: Host.typeName, host.id, by: host.id)?.text ?? ""
-                        : "gone",
+                    host.id, host.tunnelAddress, String(parts.first ?? ""),
                     names.joined(separator: " ")))
+            lines += parts.dropFirst().map { "  warning:\($0)" }
         }
-        return lines + [""] + services(ports)
+        return lines + ["", Self.row("kind", "name", "runs on", "state")] + services(ports)
     }
 
     /// What there is once for all hosts, and which of them has it.

@@ -11,7 +11,8 @@ protocol FlowStateStore: Sendable, CustomStringConvertible {
     func save(_ connections: [Connection]) async throws
 
     /// The connections of a port that have not expired. If two conflict, the first is to be used.
-    func connections(of port: Port.ID) async throws -> [Connection]
+    /// An entry that cannot be decoded is nil.
+    func connections(of port: Port.ID) async throws -> [Connection?]
 }
 
 /// A failure of a ``FlowStateStore``, in words for an operator.

@@ -5,8 +5,10 @@ import MidoNetStorage
 actor RedisFlowStore: FlowStateStore {
     private let url: RedisURL
     private let lifetimeMilliseconds: Int
-    /// Never replaced silently: a broken connection is the only sign that the store has restarted.
     private var writer: RedisConnection?
+    /// A key that this writer keeps alive. If it disappears, so may the connections.
+    private let sentinel = "midonet:flow-state-writer:\(UInt64.random(in: 0 ... .max))"
+    private let sentinelSeconds = "\(Connection.storedLifetime.components.seconds)"
 
     init(_ url: RedisURL, lifetime: Duration = Connection.storedLifetime) {
         self.url = url
@@ -18,12 +20,15 @@ actor RedisFlowStore: FlowStateStore {
     func connect() async throws {
         writer = nil
         let redis = try await RedisConnection(to: url)
-        try await redis.send([["SET", "midonet:flow-state-probe", "", "PX", "1"]])
+        try await redis.send([["SET", sentinel, "", "EX", sentinelSeconds]])
         writer = redis
     }
 
     func save(_ connections: [Connection]) async throws {
         guard let writer else { throw FlowStateError("not connected") }
+        guard try await writer.send([["EXPIRE", sentinel, sentinelSeconds]]) == ["1"] else {
+            throw FlowStateError("the store has lost data")
+        }
         let now = try await writer.timeMilliseconds()
         if connections.isEmpty { return }
         let expiry = "\(now + lifetimeMilliseconds)"
@@ -43,13 +48,13 @@ actor RedisFlowStore: FlowStateStore {
         try await writer.send(commands + [["EXEC"]])
     }
 
-    func connections(of port: Port.ID) async throws -> [Connection] {
+    func connections(of port: Port.ID) async throws -> [Connection?] {
         let redis = try await RedisConnection(to: url)
         let now = try await redis.timeMilliseconds()
         let newestFirst = try await redis.send([
             ["ZREVRANGEBYSCORE", key(of: port), "+inf", "(\(now)"]
         ])
-        return try newestFirst.map(Connection.init(text:))
+        return newestFirst.map(Connection.init(text:))
     }
 
     private func key(of port: Port.ID) -> String { "midonet:flow-state:\(port)" }
@@ -71,18 +76,21 @@ extension Connection {
             .joined(separator: " ")
     }
 
-    fileprivate init(text: String) throws {
+    fileprivate init?(text: String) {
         let fields = text.utf8.split { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: ":") }
             .map { String(decoding: $0, as: UTF8.self) }
-        func packet(at first: Int) throws -> PortPacket {
-            guard fields.count == 10, let from = Int(fields[first + 2]),
-                let to = Int(fields[first + 4])
-            else { throw FlowStateError("\(text.debugDescription) is not a connection") }
+        func packet(at first: Int) -> PortPacket? {
+            guard let from = Int(fields[first + 2]), let to = Int(fields[first + 4]) else {
+                return nil
+            }
             let packet = Packet(
                 source: Endpoint(fields[first + 1], from),
                 destination: Endpoint(fields[first + 3], to))
             return PortPacket(packet: packet, port: fields[first])
         }
-        try self.init(sent: packet(at: 0), received: packet(at: 5))
+        guard fields.count == 10, let sent = packet(at: 0), let received = packet(at: 5) else {
+            return nil
+        }
+        self.init(sent: sent, received: received)
     }
 }

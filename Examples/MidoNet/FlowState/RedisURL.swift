@@ -1,8 +1,7 @@
-import ArgumentParser
 import FoundationEssentials
 
 /// `redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]`. The description omits the login.
-struct RedisURL: Sendable, CustomStringConvertible, ExpressibleByArgument {
+struct RedisURL: Sendable, CustomStringConvertible {
     let host: String
     let port: Int
     let database: UInt16

@@ -55,11 +55,8 @@ actor ZooKeeperFlowStore: FlowStateStore {
         }
     }
 
-    func connections(of port: Port.ID) async throws -> [Connection] {
-        // An entry that cannot be decoded belongs to a topology that this version cannot read either.
-        try await state.values(in: port).values.compactMap {
-            try? Codec<Connection>.json.decode($0)
-        }
+    func connections(of port: Port.ID) async throws -> [Connection?] {
+        try await state.values(in: port).values.map { try? Codec<Connection>.json.decode($0) }
     }
 
     private func checkNodeCount() async throws {

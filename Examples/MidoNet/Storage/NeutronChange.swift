@@ -49,7 +49,6 @@ package struct NeutronChange: Codable, Hashable, Sendable, CustomStringConvertib
         } catch {
             throw TopologyError("the object is invalid: \(error)")
         }
-        try TopologyError.check(name: id)
         if operation == .replace {
             do {
                 try await Object.remove(id, in: transaction)
@@ -61,7 +60,8 @@ package struct NeutronChange: Codable, Hashable, Sendable, CustomStringConvertib
     private static func storing<Object: NeutronObject>(_ object: Object, _ operation: Operation)
         throws -> NeutronChange
     {
-        NeutronChange(
+        try TopologyError.check(name: object.id)
+        return NeutronChange(
             operation: operation, type: Object.typeName, id: object.id,
             object: String(decoding: try Codec<Object>.json.encode(object), as: UTF8.self))
     }

@@ -28,7 +28,13 @@ extension TopologyAPI {
     public func create(_ vtep: VTEP) async throws {
         try TopologyError.check(name: vtep.id)
         try TopologyError.check(address: vtep.managementAddress)
-        try await change { try await $0.create(vtep) }
+        try await change { transaction in
+            try await transaction.create(vtep)
+            for other in try await ObjectStore.topology(zk, root: root).all(VTEP.self)
+            where other.managementAddress == vtep.managementAddress {
+                throw TopologyError("VTEP \(other.id) has the address \(other.managementAddress)")
+            }
+        }
     }
 
     public func deleteContainer(_ id: String) async throws {

@@ -5,8 +5,8 @@ import AviaryRecipes
 ///
 /// Methods throw ``TopologyError``, `ObjectStoreError`, or `RecipeError.timedOut` if the lock stays taken.
 public struct TopologyAPI: Sendable {
-    private let zk: ZooKeeper
-    private let root: Path
+    let zk: ZooKeeper
+    let root: Path
 
     public init(_ zk: ZooKeeper, root: Path = "/midonet") {
         self.zk = zk
@@ -68,7 +68,7 @@ public struct TopologyError: Error, CustomStringConvertible {
         self.description = description
     }
 
-    static func check(name: String) throws {
+    package static func check(name: String) throws {
         guard (1...maximumNameLength).contains(name.count), name.first != ".",
             name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) })
         else {

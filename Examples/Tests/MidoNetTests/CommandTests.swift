@@ -72,7 +72,8 @@ struct CommandTests {
                 ("delete,container,c,--queue", 64), ("delete,container,c", 0),
                 ("create-vtep-zone,z,none", 1), ("create-vtep-zone,z,h", 0),
                 ("create-network,n,10.0.1.0/24", 0), ("create-vtep,v,192.0.2.1,none,n", 1),
-                ("create-vtep,v,192.0.2.1,z,n", 0), ("delete,vtep-zone,z", 1),
+                ("create-vtep,v,192.0.2.1,z,n", 0), ("create-vtep,w,192.0.2.1,z,n", 1),
+                ("create-router,a/b,--queue", 1), ("delete,vtep-zone,z", 1),
                 ("delete,network,n", 1), ("delete,vtep,v", 0), ("delete,vtep-zone,z", 0),
                 ("delete,network,n", 0),
             ]

@@ -83,9 +83,14 @@ struct FlowStoreTests {
                         try await RedisFlowStore(redis.url()).connections(of: "10.0.0.3").count == 1
                     }
                     try await eventually("it works") { try await isUnavailable() == false }
+                    #expect(await client.failedSaves == 0)
                 }
                 try await eventually("an idle agent notices") { try await isUnavailable() == true }
                 try await lab.withAgent("c", ports: ["10.0.0.3"], settings: settings) { successor in
+                    try await eventually("the pending load is reported") {
+                        try await lab.zk.said(.host, of: "Host", "c", by: "c")?
+                            .contains("flow state of 10.0.0.3 not loaded") == true
+                    }
                     try await redis.run { _ in
                         let reply = PortPacket(packet: packet.reply, port: "10.0.0.3")
                         try await eventually("it is loaded") {
@@ -95,6 +100,20 @@ struct FlowStoreTests {
                 }
             }
             #expect(try await lab.zk.exists(Lab.root / "flow-state") == nil)
+        }
+    }
+
+    @Test(.needsRedis)
+    func `a flush is noticed, and an unreadable entry hides no other`() async throws {
+        try await redis.run { _ in
+            let store = RedisFlowStore(try redis.url())
+            try await store.connect()
+            try await store.save([connection()])
+            let raw = try await RedisConnection(to: redis.url())
+            try await raw.send([["ZADD", "midonet:flow-state:10.0.0.3", "+inf", "junk"]])
+            #expect(try await store.connections(of: "10.0.0.3") == [nil, connection()])
+            try await raw.send([["FLUSHALL"]])
+            await #expect(throws: FlowStateError.self) { try await store.save([]) }
         }
     }
 
@@ -155,11 +174,17 @@ struct FlowStoreTests {
 
     @Test(arguments: [
         "-ERR no\r\n", "HTTP/1.1 400\r\n", "\n", "+\n", "*-2\r\n", "$99999999999\r\n",
-        String(repeating: "x", count: 70_000),
     ])
     func `an error or an invalid reply is thrown`(text: String) {
         var parser = RESPParser()
         #expect(throws: FlowStateError.self) { try parser.parse(ByteBuffer(string: text)) }
+    }
+
+    @Test func `an endless line is refused`() {
+        var parser = RESPParser()
+        #expect(throws: FlowStateError.self) {
+            try parser.parse(ByteBuffer(repeating: UInt8(ascii: "+"), count: 70_000))
+        }
     }
 
     @Test func `a URL has defaults, and nothing in it is ignored`() {

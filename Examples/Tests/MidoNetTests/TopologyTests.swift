@@ -243,7 +243,8 @@ struct NeutronTests {
                 #expect(line.hasPrefix("n skips task \(task)"))
             }
             #expect(try await lines.first() == "n imports task 7: create Router new")
-            #expect(try await done(lab.store) == 10)
+            let progress = try await lab.store.get(Importer.Progress.self, "neutron")
+            #expect(progress?.tasksDone == 10 && progress?.skipped?.count == invalid.count)
             #expect(try await lab.store.all(NeutronTask.self).isEmpty)
         }
     }

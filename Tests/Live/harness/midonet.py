@@ -52,7 +52,7 @@ class CloudCase(DeploymentCase):
 
     def setUp(self):
         super().setUp()
-        self.deploy("minSessionTimeout=2000")
+        self.deploy()
         self.servers = ",".join(host.hosts for host in self.hosts)
         self.redis = self.start_redis()
 
@@ -65,10 +65,10 @@ class CloudCase(DeploymentCase):
         host = self.hosts[index]
         return Console(self, *host.enter_network, PROGRAM, *words, "--server", self.servers, "--listen", host.ip)
 
-    def agent(self, index, session_seconds=10):
+    def agent(self, index):
         agent = self.run_on(
             index, "--host", f"h{index}", "--interactive", "--flow-store", f"redis://{ADDRESS}",
-            "--session-timeout", str(session_seconds))
+            "--fail-fast-timeout", "30")
         agent.wait_for("stores flow state in redis")
         return agent
 

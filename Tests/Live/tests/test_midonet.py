@@ -73,17 +73,20 @@ class FlowState(CloudCase):
         self.assertLessEqual(max(counts) - counts[0], MAXIMUM_NEW_NODES, counts)
         if FULL:
             self.assertGreater(rate, 0.95 * CONNECTIONS_PER_SECOND)
-        self.assertNotIn("not saved", self.api("status"))
+            self.assertIsNone(agents[0].find("cannot store"))
 
         self.carry(agents[0], "send app 1500 10.0.1.100:80", agents[0], "received 10.0.1.100:80>10.0.0.2:1500")
         outside = self.carry(
             agents[0], "send app 1500 198.51.100.7:80", agents[2], r"received (203.0.113.1:\d+)>198.51.100.7:80")[1]
 
-        def check(client):
-            """Replies come first: without flow state, the firewalls would drop them."""
+        def check_request(client):
+            """Without flow state, it would get another NAT port."""
+            self.carry(client, "send app 1500 198.51.100.7:80", agents[2], f"received {outside}>198.51.100.7:80")
+
+        def check_replies(client):
+            """Without flow state, they would be dropped."""
             self.carry(agents[1], "send db 80 10.0.0.2:1500", client, "app received 10.0.1.100:80>10.0.0.2:1500")
             self.carry(agents[2], f"send r-uplink 80 {outside}", client, "app received 198.51.100.7:80>10.0.0.2:1500")
-            self.carry(client, "send app 1500 198.51.100.7:80", agents[2], f"received {outside}>198.51.100.7:80")
 
         self.redis.kill()
         self.wait_for_status("flow-state store unavailable")
@@ -91,14 +94,17 @@ class FlowState(CloudCase):
         for agent in agents:
             agent.wait_for("(?s)cannot store flow state.*stores flow state in .* again")
         self.api("bind app h1")
-        check(agents[1])
+        agents[1].wait_for("connections of app loaded")
+        check_request(agents[1])
+        check_replies(agents[1])
         # Together, so that neither can learn the connections from the other.
         for index in (1, 2):
             agents[index].process.terminate()
         for index in (1, 2):
             agents[index].process.wait(60)
         agents[1:] = [self.agent(1), self.agent(2)]
-        check(agents[1])
+        check_replies(agents[1])
+        check_request(agents[1])
 
         agents[2].process.terminate()
         self.carry(agents[1], "send app 1501 198.51.100.7:80", agents[1], "app: ICMP .* unreachable for 10.0.0.2:1501")
@@ -116,7 +122,7 @@ class ClusterServices(CloudCase):
         """Each service has started on this node, and does its work."""
         start = len(agents[0].lines)
         self.wait_for_status(
-            rf"importer +{name}\n.*scheduler +{name}\n.*proxy-election +{name}\ncontroller +switch +{name}\n")
+            rf"importer +{name} .*\n.*scheduler +{name} .*\n.*proxy-election +{name} .*\ncontroller +switch +{name}\n")
         for service in self.SERVICES:
             node.wait_for(f"{name} starts the {service}")
         self.api(
@@ -137,6 +143,10 @@ class ClusterServices(CloudCase):
         kept = self.wait_for_status(r"VTEPs +rack +h\d")[0], self.wait_for_status(r"container +c1 +h\d")[0]
 
         second = self.node(1)
+        self.wait_for_status("importer +n0 +standby: n1")
+        twin = self.run_on(2, "cluster-node", "n1")
+        twin.wait_for("waiting for the session of another node")
+        twin.kill()
         first.kill()
         self.check_services(second, "n1", agents, 2)
 
