@@ -24,7 +24,14 @@ actor Console {
     func attach(_ agent: Agent) async {
         self.agent = agent
         defer { self.agent = nil }
+        async let _ = printErrors(of: agent)
         await VirtualMachines(agent: agent).answer { say("\($0.port) received \($0.packet)") }
+    }
+
+    private func printErrors(of agent: Agent) async {
+        for await error in agent.icmpErrors.stream {
+            say("\(error.cause.port): ICMP \(error.code.rawValue) for \(error.cause.packet)")
+        }
     }
 
     private func execute(_ words: [String]) async {
@@ -38,7 +45,7 @@ actor Console {
             await agent.setPeer(of: port.id, isUp: isUp)
         case ("send", nil, 4):
             guard let number = UInt16(words[2]), let destination = Endpoint(words[3]) else {
-                fallthrough
+                return say("send takes a source port up to 65535, and a destination as 10.0.0.3:80")
             }
             let source = Endpoint(VirtualMachines.address(at: port), Int(number))
             await agent.send(Packet(source: source, destination: destination), from: port.id)

@@ -5,8 +5,8 @@ import AviaryRecipes
 ///
 /// Methods throw ``TopologyError``, `ObjectStoreError`, or `RecipeError.timedOut` if the lock stays taken.
 public struct TopologyAPI: Sendable {
-    private let zk: ZooKeeper
-    private let root: Path
+    let zk: ZooKeeper
+    let root: Path
 
     public init(_ zk: ZooKeeper, root: Path = "/midonet") {
         self.zk = zk
@@ -22,6 +22,15 @@ public struct TopologyAPI: Sendable {
         try await change { try await Object.remove(id, in: $0) }
     }
 
+    /// Creates a port's firewall, or replaces all its rules at once.
+    public func set(_ firewall: NeutronFirewall) async throws {
+        try await apply(.replace(firewall))
+    }
+
+    package func apply(_ neutron: NeutronChange) async throws {
+        try await change { try await neutron.apply(in: $0) }
+    }
+
     /// Binds a port to a host, migrates it there, or unbinds it.
     public func bind(_ port: Port.ID, to host: Host.ID?, interface: String = "eth0") async throws {
         try await change { transaction in
@@ -33,7 +42,7 @@ public struct TopologyAPI: Sendable {
     }
 
     /// If the lock is lost after the last check, the objects' versions still reject a conflicting change.
-    private func change(_ body: @escaping @Sendable (ObjectTransaction) async throws -> Void)
+    func change(_ body: @escaping @Sendable (ObjectTransaction) async throws -> Void)
         async throws
     {
         let lock = TopologyLock(zk: zk, root: root)
@@ -55,11 +64,11 @@ public struct TopologyError: Error, CustomStringConvertible {
 
     public let description: String
 
-    init(_ description: String) {
+    package init(_ description: String) {
         self.description = description
     }
 
-    static func check(name: String) throws {
+    package static func check(name: String) throws {
         guard (1...maximumNameLength).contains(name.count), name.first != ".",
             name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) })
         else {
