@@ -53,16 +53,23 @@ class FlowState(CloudCase):
         seconds, answers = time.monotonic() - began, set(client.lines[start:])
         lost = [number for number in range(total) if reply(number) not in answers]
         rate = (total - len(lost)) / seconds
-
-        def retransmit():
-            answers.update(client.lines[start:])
-            lost[:] = [number for number in lost if reply(number) not in answers]
-            for number in lost[:10 * BURST]:
-                client.type(request(number))
-            return not lost
-
-        wait(retransmit, "a reply on every connection")
+        # One burst at a time: duplicates of all of them would overload a busy machine.
+        for first in range(0, len(lost), BURST):
+            self.retransmit(lost[first:first + BURST])
         return [*counts, self.hosts[0].monitored("znode_count")], rate
+
+    def retransmit(self, numbers):
+        client = self.agents[0]
+        start = len(client.lines)
+
+        def are_answered():
+            answers = set(client.lines[start:])
+            missing = [number for number in numbers if reply(number) not in answers]
+            for number in missing:
+                client.type(request(number))
+            return not missing
+
+        wait(are_answered, "a reply on every connection")
 
     def test_connections_add_no_nodes_and_survive_a_migration_and_restarts(self):
         agents = self.agents
