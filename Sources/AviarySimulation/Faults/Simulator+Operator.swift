@@ -114,7 +114,7 @@ extension Simulator {
     private var completeQuorum: [ServerID]? {
         // Rule 8: beside another history, a voter without transactions counts as recovering.
         let group = checker.voters.filter {
-            isCompleteVoter($0) && (historyIDs.count < 2 || checker.replicas[$0].log != .start)
+            isCompleteVoter($0) && (!hadOtherHistory || checker.replicas[$0].log != .start)
         }
         return isQuorumOfEachList(group) ? group.map { Knobs.id(of: $0) } : nil
     }
