@@ -40,11 +40,7 @@ public struct Subnet: Codable, Hashable, Sendable, LosslessStringConvertible {
     }
 
     public init(from decoder: any Decoder) throws {
-        guard let subnet = Subnet(try String(from: decoder)) else {
-            throw DecodingError.dataCorrupted(
-                .init(codingPath: decoder.codingPath, debugDescription: "not a subnet"))
-        }
-        self = subnet
+        self = try decoder.parseString(as: "a subnet", Subnet.init(_:))
     }
 
     public func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }

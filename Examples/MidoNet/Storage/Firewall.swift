@@ -76,11 +76,7 @@ public struct FirewallRule: Codable, Hashable, Sendable, LosslessStringConvertib
     }
 
     public init(from decoder: any Decoder) throws {
-        guard let rule = FirewallRule(try String(from: decoder)) else {
-            throw DecodingError.dataCorrupted(
-                .init(codingPath: decoder.codingPath, debugDescription: "not a firewall rule"))
-        }
-        self = rule
+        self = try decoder.parseString(as: "a firewall rule", FirewallRule.init(_:))
     }
 
     public func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
