@@ -421,7 +421,10 @@ final class Host: Sendable {
         }
         let now = Clock.now.monotonicMilliseconds
         var byteCount = 0
-        for case .append(let proposal) in orders { byteCount += proposal.bytes.readableBytes }
+        // Only the link to a leader needs the count.
+        if links.value != nil {
+            for case .append(let proposal) in orders { byteCount += proposal.bytes.readableBytes }
+        }
         let wasIdle = diskQueue.withLock { queue in
             queue.byteCounts.queued += byteCount
             if queue.orders.isEmpty { queue.since = now }
