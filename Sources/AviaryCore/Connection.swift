@@ -69,6 +69,7 @@ struct Connection: Sendable {
     var isEncrypted = false
     /// An in-process connection for a user whom the admin server has authorized.
     var isVisitor = false
+    var dialect = Dialect.undecided
     var sasl: (any SASLExchange)?
     var kerberos = KerberosState.unused
     var outbox = ByteBuffer()

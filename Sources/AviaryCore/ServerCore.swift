@@ -37,6 +37,7 @@ package struct ServerCore: ~Copyable, Sendable {
     var buffers: BufferLedger
     /// The tree limits that the other members have announced to this leader.
     var learnerTreeLimits: [ServerID: Int] = [:]
+    var extensionSupport: ExtensionSupport
     var connectionThrottle: ConnectionThrottle
     var peer: QuorumPeer
     /// When the role last changed, or this server started; in monotonic milliseconds.
@@ -111,6 +112,7 @@ package struct ServerCore: ~Copyable, Sendable {
         learnerWindows = LearnerWindows(limit: settings.learnerWindowBytes)
         buffers = BufferLedger(MemoryBudget(limitBytes: settings.memoryLimitBytes, settings))
         tenants = TenantTable(settings.tenants)
+        extensionSupport = ExtensionSupport(settings.server)
         audits = AuditTracker(seed: randomSeed)
         watches = WatchTable(hashSeed: randomSeed)
         snapshotPolicy = SnapshotPolicy(settings: settings, seed: randomSeed)

@@ -64,7 +64,7 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum work that one socket read may cause before other connections get a turn, in units of
     /// about 100 ns.
     package var maximumTurnWork = 5000
-    /// A multiRead with a larger reply is rejected.
+    /// A multiRead, or a listing that reads each child, with a larger reply is rejected.
     package var maximumMultiReadBytes = 32 << 20
     /// An outbox of this size is queued, and counts against the budget. Just below a power of two,
     /// to which buffers round their capacity.
@@ -106,6 +106,8 @@ package struct ServerSettings: Hashable, Sendable {
     package var readOnlyMode = false
     /// `leaderServes`: whether clients may connect to this server while it leads.
     package var leaderServes = true
+    /// `keeperExtensions`: whether this server supports ClickHouse Keeper's requests.
+    package var keeperExtensions = true
 
     package init() {}
 }

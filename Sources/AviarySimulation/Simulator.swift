@@ -76,6 +76,7 @@ package final class Simulator {
                 knobs.drawDeployment(&rare)
                 var limits = SeededRandom(seed: seed &* 31)
                 knobs.drawLimits(&limits)
+                knobs.keeperExtensions = seed >= Knobs.firstSeedWithExtensions && seed % 2 == 0
             }
         }
         for setting in scenario?.settings ?? [] { knobs.set(setting.name, to: setting.value) }

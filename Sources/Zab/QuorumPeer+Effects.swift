@@ -112,7 +112,7 @@ extension QuorumPeer {
         case resumed
         /// The tree does not match the digest of a transaction.
         case digestMismatch
-        /// The answer to a `revalidate`.
+        /// A message of the core to a learner, such as the answer to a `revalidate`.
         case answer(LeaderMessage, LinkID)
         /// A request, a `revalidate` or a `ping` for the leader. Lost unless this server follows.
         case forward(LearnerMessage)
@@ -183,7 +183,7 @@ extension QuorumPeer {
         // The core.
         /// A request, a `revalidate` or a `ping`.
         case receivedFromLearner(LearnerMessage, ServerID, LinkID)
-        /// A `revalidated` or a `sync`.
+        /// A `revalidated`, a `sync` or an `extensions`.
         case receivedFromLeader(LeaderMessage)
         /// The leader may have received nothing that this learner sent in the last milliseconds, so it may expire
         /// sessions that are active here. Repeated at each heartbeat until an echo returns in time.

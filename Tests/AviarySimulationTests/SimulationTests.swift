@@ -28,12 +28,22 @@ struct SimulationTests {
         #expect(statistics[.reconnections] > 200)
     }
 
+    @Test func `ClickHouse Keeper's requests do what a model of them does`() {
+        var statistics = SimulationStatistics()
+        for seed in stride(from: 100_000_000 as UInt64, to: 100_000_040, by: 2) {
+            let outcome = Simulator(seed: seed).run()
+            #expect(outcome.violation == nil, "seed \(seed)")
+            statistics.add(outcome.statistics)
+        }
+        #expect(statistics[.keeperRequests] > 1000)
+    }
+
     /// Scenarios see to what not every hundred seeds have.
     private static func isRare(_ count: SimulationStatistics.Count) -> Bool {
         let rare: [SimulationStatistics.Count] = [
             .readOnlySessions, .diskFaults, .endsWithoutList, .foreignDisks, .dataSetAside,
             .historiesGivenUp, .repairs, .interventions, .rollbacks, .lossesOfEveryCopy,
-            .lossesToOtherHistories, .lossesByFounding, .lossesByRollback,
+            .lossesToOtherHistories, .lossesByFounding, .lossesByRollback, .keeperRequests,
         ]
         return rare.contains(count)
     }

@@ -37,7 +37,7 @@ struct QuorumGoldenTests {
             #expect(Array(again.readableBytesView) == message.bytes, "\(message.type)")
         }
         let aviaryOnly: [QuorumPacket.Kind] = [
-            .catchingUp, .digestMismatch, .echo, .audited, .treeLimit,
+            .catchingUp, .digestMismatch, .echo, .audited, .treeLimit, .extensions,
         ]
         #expect(kinds == Set(QuorumPacket.Kind.allCases).subtracting(aviaryOnly))
     }
@@ -103,7 +103,7 @@ struct QuorumGoldenTests {
                 #expect(session.description == message.fields["session"] as? String)
                 #expect(timeout == (message.fields["timeout"] as? Int).map(Int32.init))
             case .ack: break
-            case .unknown, .catchingUp, .digestMismatch, .echo, .audited, .treeLimit:
+            case .unknown, .catchingUp, .digestMismatch, .echo, .audited, .treeLimit, .extensions:
                 Issue.record("a learner's packet is not known")
             }
         }

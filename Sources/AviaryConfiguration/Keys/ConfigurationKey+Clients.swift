@@ -56,6 +56,10 @@ extension ConfigurationKey {
             "readonlymode.enabled", .boolean(\.core.readOnlyMode),
             "Whether a member without a quorum serves read-only clients.")
         ConfigurationKey(
+            "keeperExtensions", .boolean(\.core.keeperExtensions),
+            "Whether this server supports ClickHouse Keeper's extra requests. An ensemble announces "
+                + "them only if every member does.", note: "Aviary's own key.")
+        ConfigurationKey(
             "clientTcpKeepAlive", .none("keep-alive is always on for clients", unless: "true"),
             "Whether client connections use TCP keep-alive.", default: "false")
     }

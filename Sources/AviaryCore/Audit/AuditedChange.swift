@@ -31,7 +31,11 @@ struct AuditedChange: Sendable {
                 changes += more
             }
             return changes
-        case .createSession, .check: return []
+        case .check(_, let version):
+            // The node existed, so the flags of this create must not go to the next one.
+            if version == OpCode.createIfNotExists.checkVersion { flags = flags.dropFirst() }
+            return []
+        case .createSession: return []
         case .error: return nil
         }
     }
@@ -43,13 +47,16 @@ struct AuditedChange: Sendable {
         _ code: OpCode, _ reader: inout JuteReader, flags: inout [UInt8]
     ) throws(WireError) -> Self? {
         switch code {
-        case .create, .create2, .createTTL, .createContainer:
+        case .create, .create2, .createTTL, .createContainer, .createIfNotExists:
             let body = try CreateBody(code, from: &reader)
             flags.append(UInt8(clamping: body.flags))
             return Self(.create(flags: body.flags), [UInt8](copying: body.path))
-        case .delete, .check:
+        case .delete, .tryRemove, .removeRecursive:
             let body = try VersionRecord(from: &reader)
-            return code == .check ? nil : Self(.delete, [UInt8](copying: body.path))
+            return Self(.delete, [UInt8](copying: body.path))
+        case .check, .checkNotExists, .checkStat:
+            _ = try OperationOutline(code, from: &reader)
+            return nil
         case .setData:
             let body = try SetDataRecord(from: &reader)
             return Self(.setData, [UInt8](copying: body.path))
@@ -68,7 +75,7 @@ struct AuditedChange: Sendable {
             .getChildren2, .getACL, .ping, .setWatches, .setWatches2, .addWatch, .checkWatches,
             .removeWatches, .getEphemerals, .getAllChildrenNumber, .multiRead, .whoAmI, .auth,
             .sasl,
-            .notification, .error:
+            .notification, .error, .filteredList, .listWithStatAndData:
             return nil
         }
     }

@@ -9,26 +9,33 @@ extension DataTree {
             let code = OpCode(rawValue: header.type)
         else { return 0 }
         if code == .multiRead {
-            let operations = (try? MultiRequest(from: &reader))?.operations ?? []
-            return operations.reduce(0) { $0 + expectedBytes($1.opCode, at: $1.path.bytes.raw) }
+            var byteCount = 0
+            for operation in (try? OperationOutline.all(in: code, reader)) ?? [] {
+                byteCount += expectedBytes(operation.code, at: reader.span(operation.path))
+            }
+            return byteCount
         }
         if code == .getEphemerals {
             return (ephemerals[session]?.count ?? 0) * Self.smallReplyBytes
         }
-        guard code == .getData || code == .getChildren || code == .getChildren2,
+        guard
+            code == .getData || code == .getChildren || code == .getChildren2
+                || code.kind == .keeperRead,
             let path = try? reader.readRange()
         else { return Self.smallReplyBytes }
         return expectedBytes(code, at: reader.span(path))
     }
 
     private func expectedBytes(_ code: OpCode, at path: RawSpan) -> Int {
-        guard let id = find(path) else { return Self.smallReplyBytes }
+        guard code != .exists, let id = find(path) else { return Self.smallReplyBytes }
         let (length, count, first) = nodes.read(id) {
             ($0.dataLength, Int($0.numChildren), $0.firstChild)
         }
         if code == .getData { return Self.smallReplyBytes + length }
-        let nameBytes = first == .none ? 0 : 4 + nodes.read(first) { $0.nameLength }
-        return Self.smallReplyBytes + count * nameBytes
+        let details =
+            code == .listWithStatAndData ? ListRequest.Details(stats: true, data: true) : nil
+        let childBytes = first == .none ? 0 : listedByteCount(of: first, details)
+        return Self.smallReplyBytes + count * childBytes
     }
 
     /// The size allowed for a reply header and a Stat.

@@ -7,12 +7,13 @@ extension ServerCore {
     /// Large replies by their requests, both without the xid. Valid while the tree is unchanged.
     private typealias SharedReplies = [ArraySlice<UInt8>: ByteBuffer]
 
-    /// A write follows at most this many multiReads at once: a small one can have a huge reply.
+    /// A write follows at most this many multiReads or listings with data at once: a small one can
+    /// have a huge reply.
     private static let maximumParkedMultiReads = 8
 
     mutating func park(_ frame: RawSpan, _ code: OpCode?, on slot: UInt32) {
         var expected = expectedBytes(frame, on: slot)
-        if code == .multiRead {
+        if code == .multiRead || code == .listWithStatAndData {
             expected = max(expected, settings.maximumWaitingBytes / Self.maximumParkedMultiReads)
         }
         throttle.wait(.frame([UInt8](copying: frame), expected: expected), on: &connections[slot])

@@ -9,7 +9,8 @@ extension ServerCore {
         _ header: RequestHeader, _ source: consuming JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
     ) {
-        var reader = source
+        let body = source
+        var reader = body
         let code = OpCode(rawValue: header.type) ?? .error
         if code == .setWatches || code == .setWatches2 {
             answerSetWatches(header, reader, code, on: slot, reply: &reply)
@@ -23,14 +24,16 @@ extension ServerCore {
         } catch {
             // Only a multiRead reply keeps its body on error.
             if code != .multiRead { reply.moveWriterIndex(to: bodyStart) }
-            reply.setInteger(error.rawValue, at: bodyStart - 4)
+            if error != .noNode || !writeFeatureFlags(code, body, on: slot, to: &reply) {
+                reply.setInteger(error.rawValue, at: bodyStart - 4)
+            }
         }
         reply.endFrame(start)
         countReply(
             tree.lastProcessedZxid, bytes: reply.writerIndex - start, on: slot, arrivedAt: nil)
     }
 
-    private mutating func writeBody(
+    mutating func writeBody(
         _ code: OpCode, _ reader: inout JuteReader, on slot: UInt32, to reply: inout ByteBuffer
     ) throws(ZooKeeperError) {
         switch code {
@@ -69,12 +72,16 @@ extension ServerCore {
             let request = try decode(WatchRequest.self, from: &reader)
             try findWatches(request, removing: code == .removeWatches, on: slot)
         case .whoAmI: writeIdentities(of: slot, to: &reply)
+        case .filteredList, .listWithStatAndData: try writeList(code, &reader, on: slot, to: &reply)
+        case .multiRead where connections[slot].dialect == .keeper:
+            try writeKeeperMultiRead(reader, on: slot, to: &reply)
         case .multiRead:
             try writeMultiRead(
                 try decode(MultiRequest.self, from: &reader), on: slot, to: &reply)
         case .notification, .create, .delete, .setData, .setACL, .sync, .check, .multi, .create2,
             .reconfig, .createContainer, .deleteContainer, .createTTL, .auth, .setWatches, .sasl,
-            .setWatches2, .createSession, .closeSession, .error:
+            .setWatches2, .createSession, .closeSession, .error, .checkNotExists,
+            .createIfNotExists, .removeRecursive, .checkStat, .tryRemove:
             throw .unimplemented
         }
     }
@@ -88,7 +95,7 @@ extension ServerCore {
         countRead(path, bytes: reply.writerIndex - start - lengthBytes - Stat.byteCount)
     }
 
-    private mutating func writeChildren(
+    mutating func writeChildren(
         of id: NodeID, at path: RawSpan, to reply: inout ByteBuffer
     ) {
         let start = reply.writerIndex
@@ -100,7 +107,7 @@ extension ServerCore {
     }
 
     /// Source: DataTree.updateReadStat, ZooKeeper 3.9.5, which adds the bytes of a Stat.
-    private mutating func countRead(_ path: RawSpan, bytes: Int) {
+    mutating func countRead(_ path: RawSpan, bytes: Int) {
         statistics.reads.add(path, bytes: bytes + Stat.byteCount)
     }
 
@@ -116,16 +123,20 @@ extension ServerCore {
     }
 
     /// The node at a path, if the connection may read it.
-    private mutating func readable(
+    mutating func readable(
         _ path: RawSpan, on slot: UInt32, needing permissions: Permissions = .read
     ) throws(ZooKeeperError) -> NodeID {
         guard let id = tree.find(path) else { throw .noNode }
-        if tree.aclID(of: id) != .openToAll {
-            let acl = tree.acl(of: id)
-            turnWork += acl.count * connections[slot].identities.count / Self.comparisonsPerWork
-            try preparer.access.check(acl, permissions, connections[slot].identities)
-        }
+        if tree.aclID(of: id) != .openToAll { try checkAccess(to: id, permissions, on: slot) }
         return id
+    }
+
+    mutating func checkAccess(
+        to id: NodeID, _ permissions: Permissions, on slot: UInt32
+    ) throws(ZooKeeperError) {
+        let acl = tree.acl(of: id)
+        turnWork += acl.count * connections[slot].identities.count / Self.comparisonsPerWork
+        try preparer.access.check(acl, permissions, connections[slot].identities)
     }
 
     private mutating func writeACL(

@@ -6,13 +6,13 @@ struct CommittedRecord: ~Escapable {
     let reader: JuteReader
     /// Set for a multi.
     var multi: (parts: TxnParts, results: [OperationResult])?
-    /// The indices of the operations that were requested as create2.
-    var create2s: Set<Int>?
+    /// See `WriteBody.requestedCodes`.
+    var requestedCodes: [Int: OpCode]?
 
     @_lifetime(copy reader)
-    init(_ reader: JuteReader, _ create2s: Set<Int>?) {
+    init(_ reader: JuteReader, _ requestedCodes: [Int: OpCode]?) {
         self.reader = reader
-        self.create2s = create2s
+        self.requestedCodes = requestedCodes
     }
 
     /// The path, which is the first field of most records.
@@ -31,11 +31,6 @@ struct CommittedRecord: ~Escapable {
         }
     }
 
-    /// The opcode that the client used for an operation of a multi.
-    func code(_ index: Int, of part: TxnParts.Part) -> OpCode {
-        part.type == .create && create2s?.contains(index) == true ? .create2 : part.type
-    }
-
     @_lifetime(copy self)
     func path(of part: TxnParts.Part) -> RawSpan {
         Self.path(at: JuteReader(reader.span(part.record)))
@@ -48,37 +43,65 @@ struct CommittedRecord: ~Escapable {
         return source.span(range)
     }
 
-    /// The size of one result in the reply to a multi.
-    func byteCount(
-        of result: OperationResult, _ part: TxnParts.Part, _ index: Int
-    ) -> Int {
-        switch result {
-        case .failed: MultiHeader.byteCount + 4
-        case .created:
-            MultiHeader.byteCount + JuteFields.byteCount(of: path(of: part))
-                + (code(index, of: part) == .create ? 0 : Stat.byteCount)
-        case .changed: MultiHeader.byteCount + Stat.byteCount
-        case .done: MultiHeader.byteCount
+    /// The size of the results in the reply to a multi.
+    var resultsByteCount: Int {
+        var byteCount = MultiHeader.byteCount
+        forEachResult { code, result, part in
+            byteCount += MultiHeader.byteCount
+            switch result {
+            case .failed: byteCount += 4
+            case .created:
+                byteCount += JuteFields.byteCount(of: path(of: part))
+                if code.returnsCreatedStat { byteCount += Stat.byteCount }
+            case .changed: byteCount += Stat.byteCount
+            case .done:
+                if code == .createIfNotExists {
+                    byteCount += JuteFields.byteCount(of: path(of: part))
+                }
+            }
         }
+        return byteCount
     }
 
-    func write(
-        _ result: OperationResult, _ part: TxnParts.Part, _ index: Int, to fields: inout JuteFields
-    ) {
-        switch result {
-        case .failed(let error):
-            MultiHeader(type: -1, done: false, error: error).write(to: &fields)
-            fields.write(error)
-        case .created(let stat):
-            let form: OpCode = code(index, of: part) == .create ? .create : .create2
-            MultiHeader(type: form.rawValue, done: false, error: 0).write(to: &fields)
-            fields.write(path(of: part))
-            if form == .create2 { stat.write(to: &fields) }
-        case .changed(let stat):
-            MultiHeader(type: part.type.rawValue, done: false, error: 0).write(to: &fields)
-            stat.write(to: &fields)
-        case .done:
-            MultiHeader(type: part.type.rawValue, done: false, error: 0).write(to: &fields)
+    func writeResults(to fields: inout JuteFields) {
+        forEachResult { code, result, part in
+            switch result {
+            case .failed(let error):
+                MultiHeader(type: -1, done: false, error: error).write(to: &fields)
+                fields.write(error)
+            case .created(let stat):
+                let form = code.returnsCreatedStat ? OpCode.create2 : code
+                MultiHeader(type: form.rawValue, done: false, error: 0).write(to: &fields)
+                fields.write(path(of: part))
+                if form == .create2 { stat.write(to: &fields) }
+            case .changed(let stat):
+                MultiHeader(type: code.rawValue, done: false, error: 0).write(to: &fields)
+                stat.write(to: &fields)
+            case .done:
+                MultiHeader(type: code.rawValue, done: false, error: 0).write(to: &fields)
+                if code == .createIfNotExists { fields.write(path(of: part)) }
+            }
+        }
+        MultiHeader.end.write(to: &fields)
+    }
+
+    /// Visits each operation of the request, with the op code that the client used. The check that
+    /// ends a recursive removal stands for its deletes.
+    @inline(__always)
+    private func forEachResult(_ body: (OpCode, OperationResult, TxnParts.Part) -> Void) {
+        guard let multi else { return }
+        let (parts, results) = (multi.parts.list, multi.results)
+        var operation = 0
+        for index in parts.indices {
+            let code = requestedCodes?[operation] ?? parts[index].type
+            if code == .removeRecursive, parts[index].type == .delete { continue }
+            body(code, results[index], parts[index])
+            operation += 1
         }
     }
+}
+
+extension OpCode {
+    /// For a create, whether its reply has the new node's stat.
+    fileprivate var returnsCreatedStat: Bool { self != .create && self != .createIfNotExists }
 }

@@ -6,9 +6,8 @@ import Zab
 /// A write or a sync that waits for its commit.
 struct InFlight: Sendable {
     enum Work: Sendable {
-        /// An encoded transaction. For a local client's multi, `create2s` lists the create2
-        /// operations: they are logged as plain creates, but their replies differ.
-        case transaction(ByteBuffer, create2s: Set<Int>?)
+        /// An encoded transaction. A local client's multi keeps its `WriteBody.requestedCodes`.
+        case transaction(ByteBuffer, requestedCodes: [Int: OpCode]?)
         /// A sync. On a leader it also waits until a quorum has confirmed this round.
         case sync(path: ByteString?, round: Int64 = 0)
         /// A client, here or at a learner, must be told whether its session is valid.
@@ -57,8 +56,8 @@ struct ForwardedRequests: ~Copyable, Sendable {
         /// The client's xid; 0 for a createSession.
         let cxid: Int32
         let request: OpCode
-        /// The create2 operations of a multi.
-        let create2s: Set<Int>?
+        /// See `WriteBody.requestedCodes`.
+        let requestedCodes: [Int: OpCode]?
         /// The requester's connection; nil for the upgrade of a local session, which has no reply.
         let connection: ConnectionID?
         let arrivedAt: Int64
@@ -115,6 +114,9 @@ extension InFlight.Caller {
 }
 
 extension ForwardedRequest {
+    /// The op code that the client sent; nil if it is unknown.
+    var opCode: OpCode? { type == Self.extendedMultiType ? .multi : OpCode(rawValue: type) }
+
     init(creating session: SessionID, timeoutMilliseconds: Int32) {
         self.init(
             session: session, cxid: 0, type: OpCode.createSession.rawValue,

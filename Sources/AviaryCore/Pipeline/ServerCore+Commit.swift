@@ -12,9 +12,9 @@ extension ServerCore {
         }) {
             let (decided, caller) = (next.zxid, next.caller)
             switch (consume next).work {
-            case .transaction(let bytes, let create2s):
+            case .transaction(let bytes, let requestedCodes):
                 do throws(WireError) {
-                    try apply(bytes.readableBytesSpan, create2s, for: caller)
+                    try apply(bytes.readableBytesSpan, requestedCodes, for: caller)
                 } catch {
                     // No later transaction may be applied without this one.
                     effects.notices.append(.unreadableTransaction(decided, error))
@@ -29,12 +29,14 @@ extension ServerCore {
         releaseHeld()
     }
 
-    private mutating func apply(_ bytes: RawSpan, _ create2s: Set<Int>?, for asked: InFlight.Caller)
+    private mutating func apply(
+        _ bytes: RawSpan, _ requestedCodes: [Int: OpCode]?, for asked: InFlight.Caller
+    )
         throws(WireError)
     {
         var reader = JuteReader(bytes)
         let header = try TxnHeader(from: &reader)
-        var record = CommittedRecord(reader, create2s)
+        var record = CommittedRecord(reader, requestedCodes)
         let isObserved = observedChanges?.take() ?? false
         events.areWanted = !watches.isEmpty || isObserved
         var result = OperationResult.done
@@ -63,7 +65,7 @@ extension ServerCore {
         var caller = asked
         if forwarded.count > 0, let write = forwarded.claim(header) {
             caller = InFlight.Caller(asked, write)
-            record.create2s = write.create2s
+            record.requestedCodes = write.requestedCodes
         }
         answer(caller, header, result, of: record)
     }

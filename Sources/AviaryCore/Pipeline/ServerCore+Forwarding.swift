@@ -8,37 +8,45 @@ import Zab
 /// Source: FollowerRequestProcessor, CommitProcessor and Learner.validateSession, ZooKeeper 3.9.5.
 extension ServerCore {
     /// Forwards a write, createSession or closeSession to the leader.
-    mutating func forward(_ request: ForwardedRequest, for connection: ConnectionID?) {
-        guard let code = OpCode(rawValue: request.type) else { return }
-        // The leader rejects a malformed multi.
-        var create2s: Set<Int>?
-        if code == .multi, let body = try? WriteBody(.multi, JuteReader(request.body)) {
-            create2s = body.create2s
-        }
+    mutating func forward(
+        _ request: ForwardedRequest, requestedCodes: [Int: OpCode]? = nil,
+        for connection: ConnectionID?
+    ) {
+        guard let code = request.opCode else { return }
         forwarded.add(
             ForwardedRequests.Write(
                 session: request.session, cxid: request.cxid, request: code,
-                create2s: create2s,
+                requestedCodes: requestedCodes,
                 connection: connection, arrivedAt: now.monotonicMilliseconds))
         drive(.forward(.request(request)))
     }
 
-    /// Forwards a client's write without parsing it; the leader validates it.
+    /// Forwards a client's write. The leader validates it, and rejects it if it is malformed.
     mutating func forwardWrite(
         _ header: RequestHeader, _ code: OpCode, _ reader: consuming JuteReader, on slot: UInt32,
         reply: inout ByteBuffer
     ) {
         let body = reader.span(reader.position..<reader.position + reader.remaining)
+        var (type, removalBytes) = (code.rawValue, 0)
+        var requestedCodes: [Int: OpCode]?
+        if code == .multi || code == .removeRecursive,
+            let write = try? WriteBody(
+                code, JuteReader(body), allowsExtensions: connections[slot].dialect.hasExtensions)
+        {
+            if code == .multi, write.usesExtensions { type = ForwardedRequest.extendedMultiType }
+            requestedCodes = write.requestedCodes
+            removalBytes = expectedRemovalBytes(write)
+        }
         let request = ForwardedRequest(
-            session: connections[slot].session, cxid: header.xid, type: code.rawValue, body: body,
+            session: connections[slot].session, cxid: header.xid, type: type, body: body,
             identities: connections[slot].identities)
         if code == .sync {
             forwardSync(request, on: slot, reply: &reply)
             return
         }
         if code == .closeSession { connections[slot].phase = .ending }
-        awaitTransaction(header.xid, code, JuteReader(body), on: slot)
-        forward(request, for: connections[slot].id)
+        awaitTransaction(header.xid, code, JuteReader(body), removalBytes: removalBytes, on: slot)
+        forward(request, requestedCodes: requestedCodes, for: connections[slot].id)
     }
 
     private mutating func forwardSync(
@@ -96,6 +104,7 @@ extension ServerCore {
             case .observer(let link): drive(.answer(message, link))
             case nil: break
             }
+        case .extensions(let supporters): adoptSupporters(supporters)
         default: break
         }
     }

@@ -6,7 +6,8 @@ import Zab
 ///
 /// Source: LearnerHandler.run and LeaderZooKeeperServer, ZooKeeper 3.9.5.
 extension ServerCore {
-    mutating func receive(_ message: LearnerMessage, over link: LinkID) {
+    mutating func receive(_ message: LearnerMessage, from server: ServerID, over link: LinkID) {
+        if case .request = message {} else { noteExtensions(in: message, from: server, over: link) }
         if isLearner { return relay(message, from: link) }
         // An earlier message from the same socket read may have caused a step-down.
         guard isLeading else { return }
@@ -64,12 +65,13 @@ extension ServerCore {
     /// Every request but a sync becomes a transaction, even if only an error, because the learner
     /// waits for one (docs/conformance/pitfalls.md, H.29).
     private mutating func take(_ request: ForwardedRequest, over link: LinkID) {
-        let code = OpCode(rawValue: request.type)
+        let code = request.opCode
         let origin = Origin(
             session: request.session, identities: request.identities ?? [], xid: request.cxid,
             connection: nil, link: link)
         // An Apache leader accepts any opcode, and opcode 13 takes the ensemble down (pitfall H.9).
-        guard let code, code.kind == .write || code.kind == .ofServers else {
+        guard let code, code.kind == .write || code.kind == .keeperWrite || code.kind == .ofServers
+        else {
             proposeError(.unimplemented, code ?? .error, for: origin)
             return
         }
@@ -90,8 +92,13 @@ extension ServerCore {
             return
         }
         do throws(WireError) {
-            let body = try WriteBody(code, JuteReader(request.body))
+            let body = try WriteBody(
+                code, JuteReader(request.body),
+                allowsExtensions: request.type != OpCode.multi.rawValue)
             submit(body, for: origin)
+            if body.usesExtensions {
+                learnerWindows.charge(preparer.removalWork.byteCount, to: link, until: lastProposed)
+            }
         } catch {
             proposeError(.marshallingError, code, for: origin)
         }

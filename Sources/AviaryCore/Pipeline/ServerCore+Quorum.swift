@@ -92,8 +92,8 @@ extension ServerCore {
             case .changed(let role): changed(to: role)
             case .receivedFromLearner(.treeLimit(let bytes), let server, _):
                 noteTreeLimit(Int(bytes), of: server)
-            case .receivedFromLearner(let message, _, let link):
-                receive(message, over: link)
+            case .receivedFromLearner(let message, let server, let link):
+                receive(message, from: server, over: link)
             case .receivedFromLeader(let message):
                 receive(message)
             case .answerPing(let zxid, let link):
@@ -182,7 +182,7 @@ extension ServerCore {
             }
             inFlight.append(
                 InFlight(
-                    zxid: proposal.zxid, work: .transaction(proposal.bytes, create2s: nil),
+                    zxid: proposal.zxid, work: .transaction(proposal.bytes, requestedCodes: nil),
                     caller: InFlight.Caller(
                         request: header.type, xid: header.cxid, connection: nil,
                         arrivedAt: now.monotonicMilliseconds)))
@@ -247,6 +247,7 @@ extension ServerCore {
             settleAudits()
         }
         exchangeTreeLimits()
+        reportExtensions()
         if isMember { effects.notices.append(.roleChanged(role)) }
     }
 

@@ -108,24 +108,24 @@ extension ServerCore {
         }
     }
 
+    /// Answers a multi, or one of Keeper's writes, which is logged as a multi.
     private mutating func writeResults(
         _ caller: InFlight.Caller, _ zxid: Zxid, of record: borrowing CommittedRecord,
         to reply: inout ByteBuffer, _ slot: UInt32
     ) {
-        guard let multi = record.multi else { return }
-        let (parts, results) = (multi.parts.list, multi.results)
-        var byteCount = MultiHeader.byteCount
-        for index in parts.indices {
-            byteCount += record.byteCount(of: results[index], parts[index], index)
-        }
-        writeReply(
-            caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
-            byteCount: byteCount
-        ) { fields in
-            for index in parts.indices {
-                record.write(results[index], parts[index], index, to: &fields)
-            }
-            MultiHeader.end.write(to: &fields)
+        if caller.request == .multi {
+            writeReply(
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
+                byteCount: record.resultsByteCount
+            ) { record.writeResults(to: &$0) }
+        } else if caller.request == .createIfNotExists, let part = record.multi?.parts.list.first {
+            let path = record.path(of: part)
+            writeReply(
+                caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt,
+                byteCount: JuteFields.byteCount(of: path)
+            ) { $0.write(path) }
+        } else {
+            writeReply(caller.xid, zxid, to: &reply, slot, arrivedAt: caller.arrivedAt)
         }
     }
 }

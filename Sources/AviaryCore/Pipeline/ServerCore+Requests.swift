@@ -152,22 +152,26 @@ extension ServerCore {
             writeReply(header.xid, .zero, error: .sessionClosedRequireAuth, to: &reply, slot)
             return close(slot, .notAuthenticated)
         }
+        if connections[slot].dialect == .undecided { chooseDialect(code, reader, on: slot) }
+        // Without the extensions, Keeper's requests are unknown ones.
         switch code?.kind {
         case .authentication where code == .auth:
             try authenticate(header, reader, on: slot, reply: &reply)
         case .authentication:
             try sasl(header, reader, on: slot, reply: &reply)
-        case .write:
+        case .write,
+            .keeperWrite where connections[slot].dialect.hasExtensions:
             turnWork += Self.workPerWrite
             write(header, reader, on: slot, reply: &reply)
-        case .read:
+        case .read,
+            .keeperRead where connections[slot].dialect.hasExtensions:
             if connections[slot].waiting.isEmpty {
                 answer(header, reader, on: slot, reply: &reply)
                 statistics.readLatency.add(0)
             } else {
                 park(frame, code, on: slot)
             }
-        case .ofServers, .part, nil:
+        case .keeperWrite, .keeperRead, .ofServers, .part, nil:
             // Apache sends this ahead of pending replies, and closes.
             writeReply(header.xid, Zxid(-1), error: .unimplemented, to: &reply, slot)
             close(slot, .unknownRequest(header.type))

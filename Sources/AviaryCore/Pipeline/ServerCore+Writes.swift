@@ -48,8 +48,10 @@ extension ServerCore {
             return proposeClose(of: session, xid: header.xid, for: connection)
         }
         do throws(WireError) {
-            let body = try WriteBody(code, reader)
-            awaitTransaction(header.xid, code, reader, on: slot)
+            let body = try WriteBody(
+                code, reader, allowsExtensions: connections[slot].dialect.hasExtensions)
+            let removalBytes = body.usesExtensions ? expectedRemovalBytes(body) : 0
+            awaitTransaction(header.xid, code, reader, removalBytes: removalBytes, on: slot)
             submit(body, for: origin)
         } catch {
             // Apache detects these errors only after assigning a zxid, so they consume one here
@@ -64,9 +66,9 @@ extension ServerCore {
 
     /// The request is about to be proposed or forwarded, and is answered when its transaction is committed.
     mutating func awaitTransaction(
-        _ xid: Int32, _ code: OpCode, _ body: JuteReader, on slot: UInt32
+        _ xid: Int32, _ code: OpCode, _ body: JuteReader, removalBytes: Int = 0, on slot: UInt32
     ) {
-        throttle.wait(.inFlight(cost: body.remaining), on: &connections[slot])
+        throttle.wait(.inFlight(cost: body.remaining + removalBytes), on: &connections[slot])
         if settings.audits { audits.note(xid, code, body, on: connections[slot], knownDigests) }
     }
 
@@ -77,7 +79,8 @@ extension ServerCore {
             time: now.wallMilliseconds)
         let header = TxnHeader(
             session: asker.session, cxid: origin.xid, zxid: asker.zxid, time: asker.time,
-            type: code)
+            type: body.usesExtensions ? .multi : code)
+        if body.usesExtensions { preparer.removalWork = RemovalWork() }
         var entry = entries.draft(header, bodyByteCount: body.reader.remaining)
         do throws(ZooKeeperError) {
             var change =
@@ -100,16 +103,19 @@ extension ServerCore {
                     &bytes, of: body, from: origin, knownDigests, applied: tree.lastProcessedZxid)
             }
             entries.keep(bytes)
-            propose(bytes, as: code, body.create2s, xid: origin.xid, for: origin.connection)
+            propose(bytes, as: code, body.requestedCodes, xid: origin.xid, for: origin.connection)
         } catch {
             proposeError(error, code, for: origin)
         }
+        if body.usesExtensions { turnWork += Self.workPerRemovalStep * preparer.removalWork.steps }
         if !preparer.notices.isEmpty || !preparer.overQuota.isEmpty
             || preparer.refusedGrowthCount > 0
         {
             takeNotices()
         }
     }
+
+    private static let workPerRemovalStep = 4
 
     private mutating func takeNotices() {
         effects.notices += preparer.notices
@@ -145,14 +151,14 @@ extension ServerCore {
 
     /// - Parameter entry: must carry the next zxid, which this call consumes.
     private mutating func propose(
-        _ entry: ByteBuffer, as code: OpCode, _ create2s: Set<Int>? = nil, xid: Int32,
+        _ entry: ByteBuffer, as code: OpCode, _ requestedCodes: [Int: OpCode]? = nil, xid: Int32,
         for connection: ConnectionID?
     ) {
         let zxid = lastProposed.next
         lastProposed = zxid
         inFlight.append(
             InFlight(
-                zxid: zxid, work: .transaction(entry, create2s: create2s),
+                zxid: zxid, work: .transaction(entry, requestedCodes: requestedCodes),
                 caller: InFlight.Caller(
                     request: code, xid: xid, connection: connection,
                     arrivedAt: now.monotonicMilliseconds)))

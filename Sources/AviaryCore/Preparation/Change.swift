@@ -141,9 +141,10 @@ extension WritePreparer {
                 prepared.takeBack(asker.zxid)
                 growth.takeBack(asker.zxid)
                 let errors = (request.operationCount - index) * LogEntryWriter.errorByteCount
-                if entry.byteCount + errors > settings.maximumTransactionBytes {
-                    // No operation is applied, and with the errors appended the entry would be too
-                    // large for any server to read.
+                let isTooLarge = entry.byteCount + errors > settings.maximumTransactionBytes
+                if isTooLarge || request.usesExtensions {
+                    // No operation is applied. With the errors appended no server could read the
+                    // entry, or it would keep the deletes of a recursive removal.
                     entry.dropAll()
                     for _ in 0..<index { entry.writeError(0) }
                 }

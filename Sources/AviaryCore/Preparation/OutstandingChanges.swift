@@ -240,6 +240,24 @@ struct OutstandingChanges: ~Copyable, Sendable {
         }
     }
 
+    /// The number of slots, used or free.
+    var recordCount: Int { records.count }
+
+    /// The nodes below a path that have a record and will exist. O(`recordCount`).
+    func nodes(below top: Path) -> [(path: Path, state: NodeState)] {
+        let prefix = top.bytes + [UInt8(ascii: "/")]
+        var found: [(path: Path, state: NodeState)] = []
+        for slot in records.indices where records[slot].zxid != .zero && records[slot].state.exists
+        {
+            let buffer = records[slot].buffer
+            guard buffer.path.extracting(first: prefix.count).isEqual(to: prefix.raw) else {
+                continue
+            }
+            found.append((Path([UInt8](copying: buffer.path)), records[slot].state))
+        }
+        return found
+    }
+
     private func number(of path: RawSpan, hash: UInt32) -> UInt32? {
         index.find(hash: hash) { slot in
             let known = records[Int(slot)].buffer

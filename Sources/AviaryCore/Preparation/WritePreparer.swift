@@ -26,6 +26,8 @@ struct WritePreparer: ~Copyable, Sendable {
     var outstanding: OutstandingChanges
     var prepared = PreparedWrites()
     var growth = OutstandingGrowth()
+    /// Of the last request that used Keeper's extensions.
+    var removalWork = RemovalWork()
     /// See `ServerCore.treeLimit`.
     var treeLimit: TreeLimit?
     /// Writes that the tree limit has rejected, until the core counts them.
@@ -76,11 +78,28 @@ struct WritePreparer: ~Copyable, Sendable {
         case .check:
             guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
             try prepareCheck(body, for: asker, in: tree, into: &entry)
+        case .createIfNotExists:
+            guard let body = try? CreateBody(code, from: &reader) else { throw .marshallingError }
+            try prepareCreateIfNotExists(body, for: asker, in: tree, into: &entry)
+        case .checkNotExists:
+            guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
+            try prepareCheckNotExists(body, for: asker, in: tree, into: &entry)
+        case .checkStat:
+            guard let body = try? VersionRecord(from: &reader), let stat = try? Stat(from: &reader)
+            else { throw .marshallingError }
+            try prepareCheckStat(body, stat, for: asker, in: tree, into: &entry)
+        case .tryRemove:
+            guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
+            try prepareTryRemove(body, for: asker, in: tree, into: &entry)
+        case .removeRecursive:
+            guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
+            try prepareRemoveRecursive(body, for: asker, in: tree, into: &entry)
         // `prepareMulti` handles a multi, and `ServerCore` a reconfig.
         case .multi, .reconfig, .notification, .exists, .getData, .getACL, .getChildren, .sync,
             .ping, .getChildren2, .checkWatches, .removeWatches, .deleteContainer, .multiRead,
             .auth, .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2,
-            .addWatch, .whoAmI, .createSession, .closeSession, .error:
+            .addWatch, .whoAmI, .createSession, .closeSession, .error, .filteredList,
+            .listWithStatAndData:
             throw .unimplemented
         }
     }

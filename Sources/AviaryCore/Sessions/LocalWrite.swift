@@ -23,27 +23,7 @@ enum LocalWrite {
         }
     }
 
-    private static func makesEphemeral(_ code: OpCode, _ source: JuteReader) -> Bool {
-        var reader = source
-        switch code {
-        case .create, .create2:
-            return (try? CreateRequest(from: &reader))?.isEphemeral ?? false
-        case .multi:
-            let operations = (try? MultiRequest(from: &reader))?.operations ?? []
-            return operations.contains { operation in
-                guard case .create(let code, let create) = operation else { return false }
-                return (code == .create || code == .create2) && create.isEphemeral
-            }
-        case .notification, .delete, .exists, .getData, .setData, .getACL, .setACL, .getChildren,
-            .sync, .ping, .getChildren2, .check, .reconfig, .checkWatches, .removeWatches,
-            .createContainer, .deleteContainer, .createTTL, .multiRead, .auth, .setWatches, .sasl,
-            .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI, .createSession,
-            .closeSession, .error:
-            return false
-        }
+    private static func makesEphemeral(_ code: OpCode, _ body: JuteReader) -> Bool {
+        (try? OperationOutline.all(in: code, body))?.contains(where: \.createsEphemeral) ?? false
     }
-}
-
-extension CreateRequest {
-    fileprivate var isEphemeral: Bool { CreateMode(rawValue: flags)?.isEphemeral ?? false }
 }

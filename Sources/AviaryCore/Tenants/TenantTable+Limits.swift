@@ -149,9 +149,9 @@ extension TenantTable {
         var payers = connection.membership.tenant.map { [$0] } ?? []
         if subtrees.isEmpty { return payers }
         if code == .multi || code == .multiRead {
-            for operation in (try? MultiRequest(from: &reader))?.operations ?? [] {
-                let path = operation.path.bytes
-                if let id = subtrees[path.raw], !payers.contains(id) { payers.append(id) }
+            for operation in (try? OperationOutline.all(in: code, reader)) ?? [] {
+                guard let id = subtrees[reader.span(operation.path)] else { continue }
+                if !payers.contains(id) { payers.append(id) }
             }
         } else if let path = try? reader.readRange(), let id = subtrees[reader.span(path)] {
             payers.append(id)
@@ -189,7 +189,7 @@ extension TenantTable {
     )
         throws(ZooKeeperError) -> EphemeralChange?
     {
-        let (created, deleted) = Self.paths(in: body)
+        let (created, deleted) = Self.paths(in: body, preparer, tree)
         var change = EphemeralChange()
         if !created.isEmpty, !asker.identities.contains(.superUser) {
             let owner = tenant(of: asker.identities, preparer.access)
@@ -220,31 +220,26 @@ extension TenantTable {
         return change
     }
 
-    /// The paths of the ephemeral nodes that a write creates, and of all nodes that it deletes.
-    private static func paths(in body: borrowing WriteBody) -> (
-        created: [[UInt8]], deleted: Set<[UInt8]>
-    ) {
-        func isEphemeral(_ code: OpCode, _ flags: Int32) -> Bool {
-            (code == .create || code == .create2)
-                && CreateMode(rawValue: flags)?.isEphemeral == true
-        }
-        var reader = body.reader
+    /// The paths of the ephemeral nodes that a write may create, and of the nodes that it is certain
+    /// to delete. What Keeper's conditional removals delete stops counting once they are applied.
+    private static func paths(
+        in body: borrowing WriteBody, _ preparer: borrowing WritePreparer,
+        _ tree: borrowing DataTree
+    ) -> (created: [[UInt8]], deleted: Set<[UInt8]>) {
         var (created, deleted) = ([[UInt8]](), Set<[UInt8]>())
-        if body.code == .multi {
-            for operation in (try? MultiRequest(from: &reader))?.operations ?? [] {
-                if case .create(let code, let create) = operation, isEphemeral(code, create.flags) {
-                    created.append(create.path.bytes)
-                } else if case .delete(let request) = operation {
-                    deleted.insert(request.path.bytes)
-                }
+        if body.code == .setData { return (created, deleted) }
+        var hasRemoved = false
+        for operation in (try? OperationOutline.all(in: body.code, body.reader)) ?? [] {
+            let path = body.reader.span(operation.path)
+            switch operation.code {
+            case .delete:
+                deleted.insert([UInt8](copying: path))
+                hasRemoved = true
+            case .tryRemove, .removeRecursive: hasRemoved = true
+            case .createIfNotExists where !hasRemoved:
+                if preparer.state(of: path, in: tree) == nil { fallthrough }
+            default: if operation.createsEphemeral { created.append([UInt8](copying: path)) }
             }
-        } else if body.code == .delete, let request = try? VersionRecord(from: &reader) {
-            deleted.insert([UInt8](copying: request.path))
-        } else if body.code == .create || body.code == .create2,
-            let create = try? CreateBody(body.code, from: &reader),
-            isEphemeral(body.code, create.flags)
-        {
-            created.append([UInt8](copying: create.path))
         }
         return (created, deleted)
     }
@@ -254,16 +249,5 @@ extension OpCode {
     /// False for the requests that a client needs to keep, resume or close its session.
     fileprivate var isMetered: Bool {
         kind != .authentication && self != .ping && self != .closeSession && !setsWatches
-    }
-}
-
-extension MultiRequest.Operation {
-    var path: Path {
-        switch self {
-        case .create(_, let request): request.path
-        case .delete(let request), .check(let request): request.path
-        case .setData(let request): request.path
-        case .getData(let path, _), .getChildren(let path, _): path
-        }
     }
 }

@@ -88,7 +88,8 @@ extension DataTree {
             .ping, .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches,
             .deleteContainer, .multiRead, .auth, .setWatches, .sasl, .getEphemerals,
             .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI, .createSession, .closeSession,
-            .error:
+            .error, .filteredList, .checkNotExists, .createIfNotExists, .removeRecursive,
+            .checkStat, .tryRemove, .listWithStatAndData:
             _ = try Txn(type: type, from: &reader)
         }
     }
@@ -115,7 +116,8 @@ extension DataTree {
         case .notification, .exists, .getData, .getACL, .setACL, .getChildren, .sync, .ping,
             .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches, .multiRead, .auth,
             .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch,
-            .whoAmI, .createSession, .closeSession, .error:
+            .whoAmI, .createSession, .closeSession, .error, .filteredList, .checkNotExists,
+            .createIfNotExists, .removeRecursive, .checkStat, .tryRemove, .listWithStatAndData:
             return applyPart(header, type, try Txn(type: type, from: &reader), firing: &events)
         }
     }

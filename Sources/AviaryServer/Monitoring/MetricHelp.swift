@@ -69,6 +69,8 @@ enum MetricHelp {
         "global_sessions": "Sessions that the whole ensemble knows.",
         "insecure_admin_count": "Connections without TLS to an admin port that takes both.",
         "jvm_pause_time_ms": "Process pauses of a second or more, in ms.",
+        "keeper_extensions":
+            "1 if ClickHouse Keeper's extensions are announced to clients, else 0.",
         "large_requests_rejected":
             "Writes refused because large ones already took largeRequestMaxBytes.",
         "last_client_response_size": "Bytes of the last reply.",

@@ -19,6 +19,7 @@ extension Metrics {
         gauge("watch_count", core.watches.count)
         gauge("approximate_data_size", core.tree.approximateDataSize)
         gauge("sequence_numbers_used_percent", core.tree.sequenceNumbersUsedPercent)
+        gauge("keeper_extensions", core.announcesExtensions ? 1 : 0)
         gauge("memory_tree_bytes", core.tree.memoryBytes)
         gauge("memory_tree_limit_bytes", core.treeLimit?.bytes ?? 0)
         gauge("memory_buffer_bytes", core.bufferedBytes)

@@ -194,7 +194,7 @@ final class LearnerLink: ChannelInboundHandler {
         switch message {
         case .ack(_, let count): received.all += count
         case .followerInfo, .observerInfo, .ackEpoch, .catchingUp, .digestMismatch, .echo, .audited,
-            .treeLimit:
+            .treeLimit, .extensions:
             received.all += 1
         case .ping, .revalidate, .request, .unknown:
             received.all += 1

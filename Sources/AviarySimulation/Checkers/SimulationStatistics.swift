@@ -77,6 +77,8 @@ package struct SimulationStatistics: Hashable, Sendable {
         case readsAnswered
         case syncsAnswered
         case eventsReceived
+        /// Replies to ClickHouse Keeper's requests that were checked.
+        case keeperRequests
 
         package var name: String { "\(self)" }
 

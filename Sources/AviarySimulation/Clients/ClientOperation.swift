@@ -19,6 +19,13 @@ struct ClientOperation {
         case getChildren(Path, watch: Bool)
         case setWatches(data: [Path], exist: [Path], child: [Path], since: Zxid)
         case close
+        // ClickHouse Keeper's extensions.
+        case featureFlags
+        case keeperWrite(KeeperWrite)
+        case keeperMulti([KeeperWrite])
+        /// With the children's stats and data.
+        case list(Path, watch: Bool)
+        case multiRead([Path])
     }
 
     let xid: Int32
@@ -31,8 +38,10 @@ struct ClientOperation {
 
     var isWrite: Bool {
         switch request {
-        case .create, .delete, .setData, .multi, .reconfigure: true
-        case .sync, .getData, .exists, .getChildren, .setWatches, .close: false
+        case .create, .delete, .setData, .multi, .reconfigure, .keeperWrite, .keeperMulti: true
+        case .sync, .getData, .exists, .getChildren, .setWatches, .close, .featureFlags, .list,
+            .multiRead:
+            false
         }
     }
 
@@ -41,14 +50,17 @@ struct ClientOperation {
         case .create: .create2
         case .delete: .delete
         case .setData: .setData
-        case .multi: .multi
+        case .multi, .keeperMulti: .multi
         case .sync: .sync
         case .reconfigure: .reconfig
-        case .getData: .getData
+        case .getData, .featureFlags: .getData
         case .exists: .exists
         case .getChildren: .getChildren2
         case .setWatches: .setWatches
         case .close: .closeSession
+        case .keeperWrite(let write): write.code
+        case .list: .listWithStatAndData
+        case .multiRead: .multiRead
         }
     }
 
@@ -85,6 +97,21 @@ struct ClientOperation {
             frame.writeInteger(since.rawValue)
             for list in [data, exist, child] { frame.writeVector(list) { $0.writeJute($1) } }
         case .close: break
+        case .featureFlags:
+            frame.writeJute(KeeperFeatures.path)
+            frame.writeBool(false)
+        case .keeperWrite(let write): write.write(to: &frame)
+        case .keeperMulti(let writes):
+            for write in writes {
+                MultiHeader(type: write.code.rawValue, done: false, error: -1).write(to: &frame)
+                write.write(to: &frame)
+            }
+            MultiHeader.end.write(to: &frame)
+        case .list(let path, let watch):
+            ListRequest(path: path, watch: watch, details: .init(stats: true, data: true))
+                .write(to: &frame)
+        case .multiRead(let paths):
+            MultiRequest(operations: paths.map { .getData($0, watch: false) }).write(to: &frame)
         }
     }
 

@@ -102,7 +102,7 @@ extension SimulatedClient: WireClient {
     func disconnected(_ simulator: Simulator) {
         simulator.note("\(name) is disconnected")
         if phase == .closing || isReadOnly { forget() }
-        isReadOnly = false
+        (isReadOnly, hasExtensions) = (false, false)
         wire = nil
         phase = .disconnected
         pending.removeAll()
@@ -200,8 +200,9 @@ extension SimulatedClient: WireClient {
         }
         session = response.session
         phase = .established
+        if isNew { lastXid = 0 }
+        if knobs.keeperExtensions { ask(.featureFlags, simulator) }
         if isNew {
-            lastXid = 0
             ask(.create(TreeModel.sequenceParent, data: [], .persistent), simulator)
         } else if !dataWatches.all.isEmpty || !childWatches.all.isEmpty {
             ask(

@@ -50,6 +50,16 @@ extension SimulatedClient {
             renewWatches(zxid, since: since, simulator)
             return
         case .close: break
+        case .featureFlags: hasExtensions = header.error == 0
+        case .keeperWrite(let write):
+            judgeWrite(operation, header, simulator) { _ in true }
+            judge([write], zxid, error: header.error, simulator)
+        case .keeperMulti(let writes):
+            guard header.error == 0 else { break }
+            judgeWrite(operation, header, simulator) { _ in true }
+            judge(writes, zxid, error: try readResults(of: writes, from: &reader), simulator)
+        case .list(let path, _): try judgeList(of: path, header, &reader, simulator)
+        case .multiRead(let paths): try judgeMultiRead(of: paths, zxid, &reader, simulator)
         }
         checkWatches(zxid, simulator)
         addWatch(operation, header)
@@ -144,7 +154,7 @@ extension SimulatedClient {
         }
     }
 
-    private func judge(
+    func judge(
         _ stat: Stat, _ node: TreeModel.Node?, _ path: Path, _ zxid: Zxid, _ simulator: Simulator
     ) {
         let isRight =
@@ -153,7 +163,7 @@ extension SimulatedClient {
         if !isRight { misread("stat of \(path)", zxid, simulator) }
     }
 
-    private func misread(_ what: String, _ zxid: Zxid, _ simulator: Simulator) {
+    func misread(_ what: String, _ zxid: Zxid, _ simulator: Simulator) {
         simulator.fail(
             .readsHistory, "\(name) reads at \(zxid) what the history does not say: \(what)")
     }
@@ -168,7 +178,7 @@ extension SimulatedClient {
             dataWatches.add(path, since: header.zxid, isForCreation: false)
         case .exists(let path, true) where isThere || isMissing:
             dataWatches.add(path, since: header.zxid, isForCreation: isMissing)
-        case .getChildren(let path, true) where isThere:
+        case .getChildren(let path, true) where isThere, .list(let path, true) where isThere:
             childWatches.add(path, since: header.zxid, isForCreation: false)
         default: break
         }

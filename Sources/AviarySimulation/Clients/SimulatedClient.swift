@@ -28,6 +28,8 @@ final class SimulatedClient {
     /// The session was local when the client tried to resume it, so it may be refused even if it is
     /// upgraded meanwhile.
     var asksForLocal = false
+    /// Whether the server has offered Keeper's extensions on this connection.
+    var hasExtensions = false
     var lastZxidSeen = Zxid.zero
     var lastXid: Int32 = 0
     var pending: Deque<ClientOperation> = []
@@ -69,6 +71,7 @@ final class SimulatedClient {
     /// A random request.
     func makeRequest() -> ClientOperation.Request {
         if let request = makeCountedRequest() { return request }
+        if hasExtensions, random.below(2) == 0 { return makeKeeperRequest() }
         if knobs.reconfigures, random.below(25) == 0 { return makeReconfiguration() }
         if knobs.syncsOften, index % 2 == 1, random.below(8) > 0 { return .sync(path()) }
         let watch = random.below(3) == 0
@@ -130,15 +133,17 @@ final class SimulatedClient {
 
     static func ephemeralPath(_ number: Int) -> Path { Path("/e\(number)") }
 
-    private func topPath() -> Path { Path("/n\(random.below(3))") }
+    static let topCount = 3
 
-    private func path() -> Path {
+    func topPath() -> Path { Path("/n\(random.below(Self.topCount))") }
+
+    func path() -> Path {
         let top = topPath()
         return random.below(2) == 0 ? top : top.child(Array("c\(random.below(2))".utf8))
     }
 
     /// Data that is unique to each write.
-    private func data() -> [UInt8] {
+    func data() -> [UInt8] {
         written += 1
         let padding = String(repeating: ".", count: random.below(40))
         return Array("\(index)-\(written)\(padding)".utf8)

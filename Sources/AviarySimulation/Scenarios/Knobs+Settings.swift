@@ -25,6 +25,7 @@ extension Knobs {
         settings.reconfigEnabled = reconfigures
         settings.skipACL = reconfigures
         settings.minimumVoters = 1
+        settings.keeperExtensions = keeperExtensions
         if hasExternalClients {
             settings.maximumSessionTimeoutMilliseconds = .max
             settings.extendedTypes = true
@@ -136,7 +137,7 @@ extension Knobs {
             ("syncsOften", syncsOften), ("foundsWithAllVoters", foundsWithAllVoters),
             ("joinsOnly", joinsOnly),
             ("transfersLeader", transfersLeader), ("hasOnlyLoad", hasOnlyLoad),
-            ("hasIdleClient", hasIdleClient),
+            ("hasIdleClient", hasIdleClient), ("keeperExtensions", keeperExtensions),
         ]
         let habits = ApacheHabit.allCases.map { ($0.rawValue, self.habits.contains($0)) }
         return counts.map { (name: $0.0, value: String($0.1)) }

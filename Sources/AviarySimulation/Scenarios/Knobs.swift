@@ -94,6 +94,8 @@ package struct Knobs: Sendable {
     /// Whether `joinOnly` is set on those members that are not needed to bootstrap the ensemble.
     var joinsOnly = false
     var transfersLeader = false
+    /// Whether the members support ClickHouse Keeper's extensions, and the clients use them.
+    var keeperExtensions = false
     /// Whether real clients connect, in place of `SimulatedClient`s.
     var hasExternalClients = false
     /// Observer masters need fixed roles, so they are off with reconfiguration.
@@ -184,6 +186,9 @@ package struct Knobs: Sendable {
         initLimit = [5, 10][random.below(2)]
         syncLimit = tick > 500_000 && random.below(3) == 0 ? 2 : 5
     }
+
+    /// Lower seeds never have Keeper's extensions, so that the regression seeds keep their schedules.
+    static let firstSeedWithExtensions: UInt64 = 100_000_000
 
     /// Byte limits small enough for a simulation's few writes to reach.
     mutating func drawLimits(_ random: inout SeededRandom) {

@@ -77,7 +77,7 @@ extension Knobs {
             "syncsOften": \.syncsOften, "foundsWithAllVoters": \.foundsWithAllVoters,
             "joinsOnly": \.joinsOnly,
             "transfersLeader": \.transfersLeader, "hasOnlyLoad": \.hasOnlyLoad,
-            "hasIdleClient": \.hasIdleClient,
+            "hasIdleClient": \.hasIdleClient, "keeperExtensions": \.keeperExtensions,
         ]
     }
 

@@ -102,7 +102,8 @@ package struct MultiRequest: WireRecord, Hashable {
         case .notification, .exists, .getACL, .setACL, .sync, .ping, .getChildren2, .multi,
             .reconfig, .checkWatches, .removeWatches, .deleteContainer, .multiRead, .auth,
             .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch,
-            .whoAmI, .createSession, .closeSession, .error:
+            .whoAmI, .createSession, .closeSession, .error, .filteredList, .checkNotExists,
+            .createIfNotExists, .removeRecursive, .checkStat, .tryRemove, .listWithStatAndData:
             throw .unknownType(type)
         }
     }

@@ -32,6 +32,14 @@ package enum OpCode: Int32, Sendable, CaseIterable {
     case setWatches2 = 105
     case addWatch = 106
     case whoAmI = 107
+    // ClickHouse Keeper's extensions. They are requests only, and never the type of a transaction.
+    case filteredList = 500
+    case checkNotExists = 501
+    case createIfNotExists = 502
+    case removeRecursive = 503
+    case checkStat = 504
+    case tryRemove = 505
+    case listWithStatAndData = 506
     case createSession = -10
     case closeSession = -11
     case error = -1
@@ -44,6 +52,8 @@ extension OpCode {
         case write
         /// A client request that is answered from the local tree.
         case read
+        /// Like `write` and `read`, but only for a connection that was offered Keeper's extensions.
+        case keeperWrite, keeperRead
         /// A client's authentication request.
         case authentication
         /// A request that only servers send to the leader.
@@ -61,6 +71,9 @@ extension OpCode {
             .setWatches2, .addWatch, .checkWatches, .removeWatches, .getEphemerals,
             .getAllChildrenNumber, .multiRead, .whoAmI:
             .read
+        case .checkNotExists, .createIfNotExists, .removeRecursive, .checkStat, .tryRemove:
+            .keeperWrite
+        case .filteredList, .listWithStatAndData: .keeperRead
         case .auth, .sasl: .authentication
         case .createSession, .deleteContainer: .ofServers
         case .notification, .check, .error: .part
@@ -71,8 +84,8 @@ extension OpCode {
     package var changesData: Bool {
         switch kind {
         case .write: self != .sync
-        case .ofServers: true
-        case .read, .authentication, .part: false
+        case .keeperWrite, .ofServers: true
+        case .read, .keeperRead, .authentication, .part: false
         }
     }
 }

@@ -65,7 +65,10 @@ package enum MultiReply: Hashable, Sendable {
         while true {
             let header = try MultiHeader(from: &reader)
             if header.done { return results }
-            results.append(try MultiReply(type: header.type, from: &reader))
+            // In Keeper's dialect a failed read keeps its type, and has no body.
+            let isBare = header.error != 0 && header.type != OpCode.error.rawValue
+            results.append(
+                isBare ? .error(header.error) : try MultiReply(type: header.type, from: &reader))
         }
     }
 
@@ -85,7 +88,8 @@ package enum MultiReply: Hashable, Sendable {
         case .notification, .exists, .getACL, .setACL, .sync, .ping, .getChildren2, .multi,
             .reconfig, .checkWatches, .removeWatches, .deleteContainer, .multiRead, .auth,
             .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch,
-            .whoAmI, .createSession, .closeSession:
+            .whoAmI, .createSession, .closeSession, .filteredList, .checkNotExists,
+            .createIfNotExists, .removeRecursive, .checkStat, .tryRemove, .listWithStatAndData:
             throw .unknownType(type)
         }
     }

@@ -1,4 +1,4 @@
-/// The body of a create, create2, createContainer or createTTL, borrowed from its frame.
+/// The body of any kind of create, borrowed from its frame.
 package struct CreateBody: ~Escapable {
     package let path: RawSpan
     /// Nil for null data.
@@ -59,21 +59,32 @@ package struct WriteBody: ~Escapable {
     package let reader: JuteReader
     /// The number of operations in a multi.
     package let operationCount: Int
-    /// The indices of the create2 operations. The transaction records them as plain creates, but
-    /// their replies have a different form. Nil if there are none, which is cheaper to pass around
-    /// than an empty set.
-    package let create2s: Set<Int>?
+    /// The op codes, by index, of a multi's operations that the transaction records under another
+    /// type: create2 and Keeper's extensions. Their replies need the requested type. Nil if there
+    /// are none, which is cheaper to pass around than an empty dictionary.
+    package let requestedCodes: [Int: OpCode]?
+    /// Whether the request is one of Keeper's extensions, or a multi that contains one.
+    package let usesExtensions: Bool
 
+    /// - Parameter allowsExtensions: if false, Keeper's extensions are unknown types.
     @_lifetime(copy reader)
-    package init(_ code: OpCode, _ reader: consuming JuteReader) throws(WireError) {
+    package init(
+        _ code: OpCode, _ reader: consuming JuteReader, allowsExtensions: Bool
+    ) throws(WireError) {
         var probe = copy reader
         var count = 0
-        var create2s: Set<Int>?
+        var requestedCodes: [Int: OpCode]?
+        var usesExtensions = false
         switch code {
         case .multi:
             var multi = MultiBody(probe)
             while let operation = try multi.next() {
-                if operation == .create2 { create2s = (create2s.take() ?? []).union([count]) }
+                let isExtension = operation.kind == .keeperWrite
+                if isExtension { usesExtensions = true }
+                if isExtension || operation == .create2 {
+                    if requestedCodes == nil { requestedCodes = [:] }
+                    requestedCodes?[count] = operation
+                }
                 count += 1
                 try Self.readOver(operation, &multi.reader)
             }
@@ -83,16 +94,21 @@ package struct WriteBody: ~Escapable {
         case .setData: _ = try SetDataRecord(from: &probe)
         case .setACL: _ = try SetACLRecord(from: &probe)
         case .reconfig: _ = try ReconfigRequest(from: &probe)
+        case .checkNotExists, .createIfNotExists, .removeRecursive, .checkStat, .tryRemove:
+            usesExtensions = true
+            _ = try OperationOutline(code, from: &probe)
         case .notification, .exists, .getData, .getACL, .getChildren, .sync, .ping, .getChildren2,
             .check, .checkWatches, .removeWatches, .deleteContainer, .multiRead, .auth, .setWatches,
             .sasl, .getEphemerals, .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI,
-            .createSession, .closeSession, .error:
+            .createSession, .closeSession, .error, .filteredList, .listWithStatAndData:
             throw .unknownType(code.rawValue)
         }
+        if usesExtensions && !allowsExtensions { throw .unknownType(code.rawValue) }
         self.code = code
         self.reader = reader
         operationCount = count
-        self.create2s = create2s
+        self.requestedCodes = requestedCodes
+        self.usesExtensions = usesExtensions
     }
 
     /// Validates and skips one operation of a multi.
@@ -100,14 +116,17 @@ package struct WriteBody: ~Escapable {
         _ code: OpCode, _ reader: inout JuteReader
     ) throws(WireError) {
         switch code {
-        case .create, .create2, .createContainer, .createTTL:
+        case .create, .create2, .createContainer, .createTTL, .createIfNotExists:
             try check(CreateBody(code, from: &reader).flags, code)
         case .delete, .check: _ = try VersionRecord(from: &reader)
         case .setData: _ = try SetDataRecord(from: &reader)
+        case .checkNotExists, .removeRecursive, .checkStat, .tryRemove:
+            _ = try OperationOutline(code, from: &reader)
         case .notification, .exists, .getData, .getACL, .setACL, .getChildren, .sync, .ping,
             .getChildren2, .multi, .reconfig, .checkWatches, .removeWatches, .deleteContainer,
             .multiRead, .auth, .setWatches, .sasl, .getEphemerals, .getAllChildrenNumber,
-            .setWatches2, .addWatch, .whoAmI, .createSession, .closeSession, .error:
+            .setWatches2, .addWatch, .whoAmI, .createSession, .closeSession, .error, .filteredList,
+            .listWithStatAndData:
             throw .unknownType(code.rawValue)
         }
     }

@@ -35,6 +35,9 @@ package enum LeaderMessage: Hashable, Sendable {
     case digestMismatch
     /// Returns a learner's `echo`, queued behind all earlier messages to that learner.
     case echo(Int64)
+    /// The members that are known to support Keeper's extensions. Sent only to learners that have
+    /// reported their own support.
+    case extensions(supporters: [ServerID])
     /// A packet type that a learner does not handle.
     case unknown(type: Int32)
 
@@ -75,6 +78,7 @@ package enum LeaderMessage: Hashable, Sendable {
         case .ping: self = packet.zxid.round.map(Self.confirm) ?? .ping(packet.zxid)
         case .digestMismatch: self = .digestMismatch
         case .echo: self = .echo(packet.zxid.rawValue)
+        case .extensions: self = .extensions(supporters: try packet.servers)
         case .revalidate:
             self = try packet.payload { reader throws(WireError) in
                 let session = SessionID(try reader.readLong())
@@ -119,6 +123,7 @@ package enum LeaderMessage: Hashable, Sendable {
         case .revalidated(let session, let isValid):
             QuorumPacket(.revalidate, .none, data: Self.data(session, isValid))
         case .sync: QuorumPacket(.sync, .zero)
+        case .extensions(let supporters): QuorumPacket(.extensions, .none, servers: supporters)
         case .proposal, .commit, .unknown: nil
         }
     }

@@ -74,6 +74,10 @@ package struct ForwardedRequest: Hashable, Sendable {
 
     static let headerByteCount = 16
 
+    /// The type of a multi that contains Keeper's extensions. Apache's learners forward any multi
+    /// unread, so the leader rejects extensions in a multi of the usual type.
+    package static let extendedMultiType: Int32 = 0x4156_000e
+
     /// - Parameter body: the request's record.
     package init(
         session: SessionID, cxid: Int32, type: Int32, body: RawSpan, identities: [Identity]?

@@ -28,6 +28,9 @@ package enum LearnerMessage: Hashable, Sendable {
     case audited(Zxid, writer: Int64)
     /// The size, in bytes, beyond which the tree would not fit into this follower's memory.
     case treeLimit(Int64)
+    /// The members that a learner knows to support Keeper's extensions. The list is empty if the
+    /// learner itself does not, which only its observer master reports.
+    case extensions(of: ServerID, supporters: [ServerID])
     /// A packet type that a leader does not handle.
     case unknown(type: Int32)
 
@@ -68,6 +71,8 @@ package enum LearnerMessage: Hashable, Sendable {
         case .digestMismatch: self = .digestMismatch
         case .echo: self = .echo(packet.zxid.rawValue)
         case .treeLimit: self = .treeLimit(packet.zxid.rawValue)
+        case .extensions:
+            self = .extensions(of: ServerID(packet.zxid.rawValue), supporters: try packet.servers)
         case .audited:
             let writer = try packet.payload { reader throws(WireError) in try reader.readLong() }
             self = .audited(packet.zxid, writer: writer)
@@ -120,6 +125,8 @@ package enum LearnerMessage: Hashable, Sendable {
         case .audited(let zxid, let writer):
             QuorumPacket(.audited, zxid, data: ByteBuffer(integer: writer))
         case .treeLimit(let bytes): QuorumPacket(.treeLimit, Zxid(bytes))
+        case .extensions(let server, let supporters):
+            QuorumPacket(.extensions, Zxid(server.rawValue), servers: supporters)
         case .ack, .unknown: nil
         }
     }
@@ -149,6 +156,25 @@ package enum LearnerMessage: Hashable, Sendable {
 }
 
 extension QuorumPacket {
+    init(_ kind: Kind, _ zxid: Zxid, servers: [ServerID]) {
+        var data = ByteBuffer()
+        data.writeVector(servers) { _ = $0.writeInteger($1.rawValue) }
+        self.init(kind, zxid, data: data)
+    }
+
+    /// The data as a vector of server ids.
+    var servers: [ServerID] {
+        get throws(WireError) {
+            try payload { reader throws(WireError) in
+                var servers: [ServerID] = []
+                for _ in 0..<(try reader.readCount(elementSize: 8) ?? 0) {
+                    servers.append(ServerID(try reader.readLong()))
+                }
+                return servers
+            }
+        }
+    }
+
     /// Decodes the packet's data, which must not be null. Trailing bytes are ignored.
     func payload<Value>(
         _ read: (inout JuteReader) throws(WireError) -> Value

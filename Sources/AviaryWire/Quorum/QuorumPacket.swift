@@ -49,6 +49,7 @@ package struct QuorumPacket: Hashable, Sendable {
         case echo = 0x4156_0003
         case audited = 0x4156_0004
         case treeLimit = 0x4156_0010
+        case extensions = 0x4156_0011
     }
 
     package var kind: Kind? { Kind(rawValue: type) }

@@ -152,7 +152,8 @@ extension Txn {
         case .error: self = .error(try reader.readInt())
         case .notification, .exists, .getData, .getACL, .getChildren, .sync, .ping, .getChildren2,
             .checkWatches, .removeWatches, .multiRead, .auth, .setWatches, .sasl, .getEphemerals,
-            .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI:
+            .getAllChildrenNumber, .setWatches2, .addWatch, .whoAmI, .filteredList, .checkNotExists,
+            .createIfNotExists, .removeRecursive, .checkStat, .tryRemove, .listWithStatAndData:
             throw .unknownType(type.rawValue)
         }
     }

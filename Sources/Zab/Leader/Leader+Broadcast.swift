@@ -84,7 +84,7 @@ extension Leader {
                 handlers[index].received = zxid
             }
             fallthrough
-        case .request, .revalidate, .audited, .treeLimit:
+        case .request, .revalidate, .audited, .treeLimit, .extensions:
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         case .followerInfo, .observerInfo, .ackEpoch: refuse(message, from: index, into: &effects)

@@ -41,7 +41,7 @@ extension Learner {
         case .digestMismatch:
             durable.condition = .suspect
             resign(.digestMismatch)
-        case .revalidated: effects.append(.receivedFromLeader(message))
+        case .revalidated, .extensions: effects.append(.receivedFromLeader(message))
         case .sync:
             late.append((committed, message))
             applyCommitted(at: now, &durable, into: &effects)

@@ -273,7 +273,8 @@ extension Learner {
                 return resign(.leaderSilent)
             }
             serve(at: now, &durable, into: &effects)
-        case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .unknown: break
+        case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .extensions, .unknown:
+            break
         case .leaderInfo, .diff, .trunc, .snap: refuse(message)
         }
     }

@@ -86,7 +86,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
             send(.echo(time &- lag), to: index, into: &effects)
         case (.active, .digestMismatch):
             if !hasMismatch { send(.digestMismatch, to: index, into: &effects) }
-        case (.active, .request), (.active, .revalidate), (.active, .ping):
+        case (.active, .request), (.active, .revalidate), (.active, .ping), (.active, .extensions):
             effects.append(
                 .receivedFromLearner(message, handlers[index].server, handlers[index].link))
         default: refuse(message, from: index, into: &effects)

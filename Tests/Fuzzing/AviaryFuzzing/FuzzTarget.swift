@@ -7,6 +7,8 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
     case frames
     /// The body of a multi or multiRead.
     case multi
+    /// ClickHouse Keeper's requests.
+    case keeper
     /// Tokens of SASL DIGEST-MD5.
     case sasl
     /// The texts that say who may authenticate by SASL.
@@ -36,6 +38,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
         case .handshake: fuzzHandshake(bytes)
         case .frames: fuzzFrames(bytes)
         case .multi: fuzzMulti(bytes)
+        case .keeper: fuzzKeeper(bytes)
         case .sasl: fuzzSASL(bytes)
         case .saslUsers: fuzzSASLUsers(bytes)
         case .transactionLog: fuzzTransactionLog(bytes)
@@ -51,7 +54,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
     /// Longer inputs are of no use: in bytes.
     package var maximumByteCount: Int {
         switch self {
-        case .handshake, .frames, .multi: 8192
+        case .handshake, .frames, .multi, .keeper: 8192
         case .sasl, .saslUsers, .quorumPackets, .votes, .httpRoutes, .json: 4096
         case .transactionLog, .snapshot: 20_000
         case .keyStore: 8192
@@ -66,7 +69,8 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
             let start = 2 + Int(bytes[1])
             return start < bytes.count ? start : nil
         case .votes: return bytes.isEmpty ? nil : 0
-        case .multi, .sasl, .saslUsers, .transactionLog, .snapshot, .keyStore, .quorumPackets,
+        case .multi, .keeper, .sasl, .saslUsers, .transactionLog, .snapshot, .keyStore,
+            .quorumPackets,
             .httpRoutes, .json:
             return nil
         }

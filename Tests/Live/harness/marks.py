@@ -21,6 +21,8 @@ only_in_full = unittest.skipUnless(FULL, 'runs with Scripts/test --full')
 needs_curator = unittest.skipUnless(
     shutil.which('java') and any(pathlib.Path(CURATOR_JARS or os.devnull).glob('curator-framework-*.jar')),
     'CURATOR_JARS does not name a directory with the jars of Curator')
+needs_clickhouse = unittest.skipUnless(
+    harness.dependencies.CLICKHOUSE_ENGINE.exists(), "ClickHouse's engine (chdb-core) is not installed")
 only_aviary = unittest.skipIf(harness.is_apache(), 'Apache has it otherwise, or not at all')
 needs_openssl = unittest.skipUnless(shutil.which('openssl'), 'openssl is not installed')
 needs_aviary = unittest.skipUnless((harness.BIN / 'aviary').exists(), 'not built: Scripts/build')

@@ -1,0 +1,38 @@
+import AviaryWire
+import NIOCore
+
+/// A node's children one by one, for requests that filter or remove them.
+extension DataTree {
+    /// In no particular order. O(children).
+    func children(of parent: NodeID) -> [NodeID] {
+        var children: [NodeID] = []
+        children.reserveCapacity(Int(nodes.read(parent) { $0.numChildren }))
+        var id = nodes.read(parent) { $0.firstChild }
+        while id != .none {
+            children.append(id)
+            id = nodes.read(id) { $0.nextSibling }
+        }
+        return children
+    }
+
+    func name(of id: NodeID) -> [UInt8] { nodes.read(id) { [UInt8](copying: $0.name) } }
+
+    /// The encoded size of a child's entries in a listing.
+    func listedByteCount(of id: NodeID, _ details: ListRequest.Details?) -> Int {
+        let (name, data) = nodes.read(id) { (4 + $0.nameLength, $0.dataFieldByteCount) }
+        return name + (details?.stats == true ? Stat.byteCount : 0)
+            + (details?.data == true ? data : 0)
+    }
+
+    func writeNames(of children: [NodeID], to reply: inout ByteBuffer) {
+        reply.writeVector(children) { reply, id in nodes.read(id) { reply.writeJute($0.name) } }
+    }
+
+    func writeData(of children: [NodeID], to reply: inout ByteBuffer) {
+        reply.writeVector(children) { reply, id in
+            nodes.read(id) { node in
+                reply.writeFields(byteCount: node.dataFieldByteCount) { node.writeData(to: &$0) }
+            }
+        }
+    }
+}

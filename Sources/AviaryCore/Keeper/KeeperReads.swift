@@ -1,0 +1,86 @@
+import AviaryWire
+import NIOCore
+
+/// Keeper's listings, and its dialect of multiRead.
+extension ServerCore {
+    /// Answers filteredList and listWithStatAndData.
+    mutating func writeList(
+        _ code: OpCode, _ reader: inout JuteReader, on slot: UInt32, to reply: inout ByteBuffer
+    ) throws(ZooKeeperError) {
+        guard let request = try? ListRequest(code, from: &reader) else { throw .marshallingError }
+        guard let filter = request.filter else { throw .badArguments }
+        let (path, details) = (request.path.bytes, request.details)
+        let parent = try readable(path.raw, on: slot)
+        let start = reply.writerIndex
+        let isPlain = filter == .all && details?.stats != true && details?.data != true
+        let children = isPlain ? [] : try children(of: parent, filter, details, on: slot)
+        if isPlain {
+            writeChildren(of: parent, at: path.raw, to: &reply)
+        } else {
+            tree.writeNames(of: children, to: &reply)
+        }
+        tree.stat(of: parent).write(to: &reply)
+        if let details {
+            reply.writeVector(details.stats ? children : []) { tree.stat(of: $1).write(to: &$0) }
+            tree.writeData(of: details.data ? children : [], to: &reply)
+        }
+        if !isPlain { countRead(path.raw, bytes: reply.writerIndex - start - Stat.byteCount) }
+        if request.watch { try watch(path.raw, .child, on: slot) }
+    }
+
+    /// The children that pass the filter. The reply reveals something about every child, so the
+    /// client must be allowed to read them all.
+    private mutating func children(
+        of parent: NodeID, _ filter: ListRequest.Filter, _ details: ListRequest.Details?,
+        on slot: UInt32
+    ) throws(ZooKeeperError) -> [NodeID] {
+        let all = tree.children(of: parent)
+        turnWork += all.count
+        var allowed: Set<ACLTable.ID> = []
+        var listed: [NodeID] = []
+        var byteCount = 0
+        for id in all {
+            let acl = tree.aclID(of: id)
+            if acl != .openToAll, allowed.insert(acl).inserted {
+                try checkAccess(to: id, .read, on: slot)
+            }
+            guard
+                filter == .all || (tree.stat(of: id).ephemeralOwner != 0) == (filter == .ephemeral)
+            else { continue }
+            listed.append(id)
+            byteCount += tree.listedByteCount(of: id, details)
+            if byteCount > settings.maximumMultiReadBytes { throw .marshallingError }
+        }
+        return listed
+    }
+
+    /// Unlike in ZooKeeper's multiRead, a read may set a watch, and a failed one keeps its type and
+    /// has no body.
+    mutating func writeKeeperMultiRead(
+        _ reader: JuteReader, on slot: UInt32, to reply: inout ByteBuffer
+    ) throws(ZooKeeperError) {
+        guard let operations = try? OperationOutline.all(in: .multiRead, reader),
+            !operations.contains(where: { $0.code.changesData || $0.code == .check })
+        else { throw .marshallingError }
+        let start = reply.writerIndex
+        for operation in operations {
+            turnWork += 1
+            let partStart = reply.writerIndex
+            var header = MultiHeader(type: operation.code.rawValue, done: false, error: 0)
+            header.write(to: &reply)
+            var body = JuteReader(reader.span(operation.body))
+            do throws(ZooKeeperError) {
+                try writeBody(operation.code, &body, on: slot, to: &reply)
+            } catch {
+                reply.moveWriterIndex(to: partStart)
+                header.error = error.rawValue
+                header.write(to: &reply)
+            }
+            guard reply.writerIndex - start <= settings.maximumMultiReadBytes else {
+                reply.moveWriterIndex(to: start)
+                throw .marshallingError
+            }
+        }
+        MultiHeader.end.write(to: &reply)
+    }
+}

@@ -1,0 +1,132 @@
+import AviaryWire
+
+/// The work that the recursive removals of one request have caused.
+struct RemovalWork: Sendable {
+    /// Bounds the time for which a multi of many removals holds the lock. The largest subtree that
+    /// fits into the default `jute.maxbuffer` takes a quarter of this.
+    private static let maximumSteps = 500_000
+
+    /// About one for each node that was visited.
+    private(set) var steps = 0
+    /// The size of the deletes, also of those that were rolled back.
+    var byteCount = 0
+
+    fileprivate mutating func spend(_ count: Int) throws(ZooKeeperError) {
+        if steps + count > Self.maximumSteps { throw .notEmpty }
+        steps += count
+    }
+}
+
+/// The nodes that a removal has found so far.
+private struct Subtree {
+    /// What a delete takes in a multi, besides its path.
+    static let deleteByteCount = 12
+
+    let limit: Int
+    var roomBytes: Int
+    var paths: [Path] = []
+    /// The top node, and the children of all nodes in `paths`.
+    var expectedCount = 1
+
+    mutating func add(_ path: Path, _ node: NodeState) throws(ZooKeeperError) {
+        paths.append(path)
+        expectedCount += Int(node.numChildren)
+        roomBytes -= Self.deleteByteCount + path.bytes.count
+        if expectedCount > limit || roomBytes < 0 { throw .notEmpty }
+    }
+}
+
+extension WritePreparer {
+    /// Writes a delete for each node, children first, and then a check that marks their end.
+    ///
+    /// - Parameter request: its version is the limit on the number of nodes, unsigned.
+    /// - Throws: `notEmpty` above that limit, or if the transaction would exceed `jute.maxbuffer`.
+    mutating func prepareRemoveRecursive(
+        _ request: borrowing VersionRecord, for asker: Asker, in tree: borrowing DataTree,
+        into entry: inout LogEntryWriter
+    ) throws(ZooKeeperError) {
+        let top = request.path
+        guard top.isValidPath, let parentLength = top.parentLength,
+            !ReservedPath.isUndeletable(top)
+        else { throw .badArguments }
+        if let parent = state(of: top.extracting(first: parentLength), in: tree) {
+            try checkAccess(to: parent, .delete, for: asker, in: tree)
+        }
+        var subtree = Subtree(
+            limit: Int(UInt32(bitPattern: request.version)),
+            roomBytes: settings.maximumRemovalBytes - entry.byteCount - Self.checkByteCount)
+        try collect(Path([UInt8](copying: top)), into: &subtree, for: asker, in: tree)
+        let start = entry.byteCount
+        // A child's path is longer than its parent's.
+        for found in subtree.paths.sorted(by: { $0.bytes.count > $1.bytes.count }) {
+            let bytes = found.bytes
+            let path = bytes.raw
+            guard let node = state(of: path, in: tree), let length = path.parentLength else {
+                preconditionFailure("a node is collected once")
+            }
+            recordDelete(of: path, length, node, zxid: asker.zxid, in: tree)
+            entry.write(.delete, byteCount: JuteFields.byteCount(of: path)) { $0.write(path) }
+        }
+        removalWork.byteCount += entry.byteCount - start
+        entry.writeCheck(for: .removeRecursive)
+    }
+
+    private static let checkByteCount = 17
+    private static let pathBytesPerStep = 64
+    private static let recordsPerStep = 8
+
+    /// Finds the nodes that the subtree will have after the outstanding changes.
+    private mutating func collect(
+        _ top: Path, into subtree: inout Subtree, for asker: Asker, in tree: borrowing DataTree
+    ) throws(ZooKeeperError) {
+        var unvisited: [(parent: Path, id: NodeID)] = []
+        var next: Path? = top
+        while let path = next {
+            try removalWork.spend(1 + path.bytes.count / Self.pathBytesPerStep)
+            if let node = state(of: path.bytes.raw, in: tree) {
+                try checkAccess(to: node, .delete, for: asker, in: tree)
+                try subtree.add(path, node)
+                if node.numChildren > 0, let id = tree.find(path) {
+                    try removalWork.spend(Int(tree.stat(of: id).numChildren))
+                    for child in tree.children(of: id) { unvisited.append((path, child)) }
+                }
+            }
+            next = nil
+            if let (parent, id) = unvisited.popLast() { next = parent.child(tree.name(of: id)) }
+        }
+        if subtree.paths.isEmpty || subtree.paths.count == subtree.expectedCount { return }
+        // The missing nodes are not in the tree yet.
+        try removalWork.spend(outstanding.recordCount / Self.recordsPerStep)
+        for (path, node) in outstanding.nodes(below: top) where tree.find(path) == nil {
+            try checkAccess(to: node, .delete, for: asker, in: tree)
+            try subtree.add(path, node)
+        }
+    }
+}
+
+extension ServerSettings {
+    /// The size of a transaction up to which a recursive removal may add deletes to it.
+    fileprivate var maximumRemovalBytes: Int { min(maximumFrameLength, maximumTransactionBytes) }
+}
+
+extension ServerCore {
+    private static let typicalNameBytes = 32
+
+    /// About how many bytes of deletes a write will become, going by the applied tree. They count
+    /// against the write window, since a small request can become a large transaction.
+    func expectedRemovalBytes(_ body: borrowing WriteBody) -> Int {
+        guard body.usesExtensions,
+            let operations = try? OperationOutline.all(in: body.code, body.reader)
+        else { return 0 }
+        var byteCount = 0
+        for operation in operations where operation.code == .removeRecursive {
+            var reader = JuteReader(body.reader.span(operation.body))
+            guard let request = try? VersionRecord(from: &reader), let id = tree.find(request.path)
+            else { continue }
+            let limit = Int(UInt32(bitPattern: request.version))
+            let each = Subtree.deleteByteCount + request.path.byteCount + Self.typicalNameBytes
+            byteCount += min(limit, 1 + tree.descendantCount(of: id)) * each
+        }
+        return min(byteCount, settings.maximumRemovalBytes)
+    }
+}

@@ -1,0 +1,106 @@
+import AviaryWire
+import NIOCore
+import Zab
+
+/// Decides whether Keeper's extensions are announced, and announces them.
+///
+/// An announcement is never taken back: only the leader has to understand the requests, and a
+/// change of leader closes every connection.
+extension ServerCore {
+    /// Whether a client that asks now is offered the extensions.
+    package var announcesExtensions: Bool {
+        guard settings.keeperExtensions else { return false }
+        let needed = memberIDs + [leaderID ?? settings.server]
+        return needed.allSatisfy(extensionSupport.supporters.contains)
+    }
+
+    private var memberIDs: [ServerID] {
+        (membership.committed.members + (membership.proposed?.members ?? [])).map(\.id)
+    }
+
+    // MARK: Clients
+
+    /// To be called with each request of a connection whose dialect is undecided.
+    mutating func chooseDialect(_ code: OpCode?, _ body: JuteReader, on slot: UInt32) {
+        if code == .ping || code?.kind == .authentication { return }
+        let isKeepers = Self.asksForFeatures(code, body) && announcesExtensions
+        connections[slot].dialect = isKeepers ? .keeper : .zooKeeper
+    }
+
+    /// Answers a read that has found no node, if it asks for the feature flags.
+    ///
+    /// - Returns: false if the read fails after all.
+    mutating func writeFeatureFlags(
+        _ code: OpCode, _ body: JuteReader, on slot: UInt32, to reply: inout ByteBuffer
+    ) -> Bool {
+        guard Self.asksForFeatures(code, body) else { return false }
+        if !connections[slot].dialect.hasExtensions {
+            guard announcesExtensions else { return false }
+            connections[slot].dialect = .extended
+        }
+        var features = KeeperFeatures.requests
+        if connections[slot].dialect == .keeper { features.formUnion([.multiRead, .multiWatches]) }
+        var stat = Stat()
+        stat.dataLength = Int32(features.bytes.count)
+        reply.writeJute(features.bytes)
+        stat.write(to: &reply)
+        return true
+    }
+
+    private static func asksForFeatures(_ code: OpCode?, _ body: JuteReader) -> Bool {
+        var reader = body
+        guard code == .getData, let path = try? reader.readPresentRange() else { return false }
+        let wanted = KeeperFeatures.path.bytes
+        return reader.span(path).isEqual(to: wanted.raw)
+    }
+
+    // MARK: Members
+
+    /// Call when the role has changed.
+    mutating func reportExtensions() {
+        guard settings.keeperExtensions else { return }
+        extensionSupport.restart(with: memberIDs)
+        guard isLearner, let leaderID else { return }
+        forwardSupporters(extensionSupport.supporters, of: settings.server)
+        extensionSupport.forget(leader: leaderID)
+    }
+
+    /// Takes a learner's report, or a ping that shows that it has sent none.
+    mutating func noteExtensions(
+        in message: LearnerMessage, from server: ServerID, over link: LinkID
+    ) {
+        guard settings.keeperExtensions else { return }
+        switch message {
+        case .extensions(let subject, let list):
+            if subject == server { extensionSupport.noteReport(from: server, over: link) }
+            takeSupporters(list, of: subject)
+        // A learner also answers confirmation rounds before it serves.
+        case .ping(let zxid, _) where zxid.round == nil:
+            if extensionSupport.notePing(from: server, over: link) {
+                takeSupporters([], of: server)
+            }
+        default: break
+        }
+    }
+
+    mutating func adoptSupporters(_ list: [ServerID]) {
+        extensionSupport.adopt(list)
+        publishSupporters()
+    }
+
+    private mutating func takeSupporters(_ list: [ServerID], of server: ServerID) {
+        guard isLeading else { return forwardSupporters(list, of: server) }
+        extensionSupport.merge(list, of: server, members: memberIDs)
+        publishSupporters()
+    }
+
+    private mutating func forwardSupporters(_ list: [ServerID], of server: ServerID) {
+        if peer.followsAviary { drive(.forward(.extensions(of: server, supporters: list))) }
+    }
+
+    private mutating func publishSupporters() {
+        for link in extensionSupport.audience {
+            drive(.answer(.extensions(supporters: extensionSupport.supporters), link))
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import AviaryWire
+import NIOCore
+
+/// One of ClickHouse Keeper's writes, alone or as a part of a multi.
+enum KeeperWrite {
+    case checkNotExists(Path)
+    /// Checks that the node has no children.
+    case checkStat(Path)
+    case createIfNotExists(Path, data: [UInt8], CreateMode)
+    case removeRecursive(Path, limit: Int32)
+    case tryRemove(Path)
+
+    var code: OpCode {
+        switch self {
+        case .checkNotExists: .checkNotExists
+        case .checkStat: .checkStat
+        case .createIfNotExists: .createIfNotExists
+        case .removeRecursive: .removeRecursive
+        case .tryRemove: .tryRemove
+        }
+    }
+
+    func write(to frame: inout ByteBuffer) {
+        switch self {
+        case .checkNotExists(let path), .tryRemove(let path):
+            VersionRequest(path: path, version: -1).write(to: &frame)
+        case .checkStat(let path):
+            VersionRequest(path: path, version: -1).write(to: &frame)
+            // Every field but `numChildren`, which precedes the last one, is -1.
+            frame.writeRepeatingByte(0xff, count: Stat.byteCount - 12)
+            frame.writeMultipleIntegers(Int32(0), Int64(-1))
+        case .createIfNotExists(let path, let data, let mode):
+            CreateRequest(
+                path: path, data: data, acl: ACL.openToAll, flags: mode.rawValue,
+                ttlMilliseconds: nil
+            ).write(to: &frame)
+        case .removeRecursive(let path, let limit):
+            VersionRequest(path: path, version: limit).write(to: &frame)
+        }
+    }
+
+    /// Applies the write to the paths that exist, independently of the server's code.
+    func apply(to paths: inout [Path]) throws(ZooKeeperError) {
+        switch self {
+        case .checkNotExists(let path): if paths.contains(path) { throw .nodeExists }
+        case .checkStat(let path):
+            guard paths.contains(path) else { throw .noNode }
+            if paths.count(where: { $0.isWithin(path) }) > 1 { throw .badVersion }
+        case .createIfNotExists(let path, _, _):
+            guard path.parent == .root || paths.contains(path.parent ?? .root) else {
+                throw .noNode
+            }
+            if !paths.contains(path) { paths.append(path) }
+        case .removeRecursive(let path, let limit):
+            if paths.count(where: { $0.isWithin(path) }) > limit { throw .notEmpty }
+            paths.removeAll { $0.isWithin(path) }
+        case .tryRemove(let path):
+            if paths.count(where: { $0.isWithin(path) }) == 1 { paths.removeAll { $0 == path } }
+        }
+    }
+}

@@ -1,0 +1,68 @@
+import AviaryWire
+import NIOCore
+import Testing
+import Zab
+
+@testable import AviaryCore
+
+/// When an ensemble announces ClickHouse Keeper's extensions.
+struct ExtensionSupportTests {
+    private static let secondLink = LinkID(11)
+
+    private func ids(_ numbers: Int64...) -> [ServerID] { numbers.map { ServerID($0) } }
+
+    @Test func `a leader announces once every member has reported, and despite absences`() {
+        let harness = CoreHarness.leader()
+        harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1)))
+        #expect(harness.saidToLearners() == [.extensions(supporters: ids(1, 3))])
+        #expect(harness.client().featureFlags() == nil)
+        harness.meet(2, over: Self.secondLink)
+        harness.fromLearner(.extensions(of: ServerID(2), supporters: ids(2)), over: Self.secondLink)
+        #expect(harness.saidToLearners().last == .extensions(supporters: ids(1, 2, 3)))
+        harness.fromLearner(.ping(.zero, touched: []), over: Self.secondLink)
+        harness.step(.quorum(.learnerLost(Self.secondLink)))
+        #expect(harness.client().featureFlags() == [0xfe, 0x60])
+    }
+
+    @Test func `a member that returns without support outweighs what others remember`() {
+        let harness = CoreHarness.leader()
+        harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1, 2, 3)))
+        let promised = harness.keeperClient()
+        harness.meet(2, over: Self.secondLink)
+        harness.peers.removeAll()
+        harness.fromLearner(.ping(.zero, touched: []), over: Self.secondLink)
+        harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1, 2, 3)))
+        #expect(harness.saidToLearners(over: Self.secondLink).isEmpty)
+        #expect(harness.core.announcesExtensions == false)
+        #expect(promised.refusal(of: .ensure("/a")) == nil)
+    }
+
+    @Test func `a follower announces only what its leader has confirmed`() {
+        let harness = CoreHarness.follower()
+        #expect(harness.core.announcesExtensions == false)
+        harness.fromLeader(.extensions(supporters: ids(1, 3)))
+        #expect(harness.core.announcesExtensions == false)
+        harness.fromLeader(.extensions(supporters: ids(1, 2, 3)))
+        #expect(harness.core.announcesExtensions == true)
+    }
+
+    @Test func `a leader with the key off stays silent`() {
+        let harness = CoreHarness.leader { $0.keeperExtensions = false }
+        harness.fromLearner(.extensions(of: ServerID(1), supporters: ids(1, 2, 3)))
+        #expect(harness.saidToLearners().isEmpty && harness.core.announcesExtensions == false)
+    }
+
+    @Test func `a multi that an Apache follower forwards cannot hold extensions`() {
+        let harness = CoreHarness.leader()
+        let session = SessionID(0x0100_0000_0000_0001)
+        harness.fromLearner(
+            .request(ForwardedRequest(creating: session, timeoutMilliseconds: 10_000)))
+        let body = Part.multi([Part(.checkNotExists, "/a")]).body
+        for type in [OpCode.multi.rawValue, ForwardedRequest.extendedMultiType] {
+            let request = ForwardedRequest(
+                session: session, cxid: 1, type: type, body: body.readableBytesSpan, identities: [])
+            harness.fromLearner(.request(request))
+        }
+        #expect(harness.appended.map(\.header.type) == [.createSession, .error, .multi])
+    }
+}

@@ -1,0 +1,142 @@
+"""ClickHouse Keeper's extensions: with ClickHouse's own client, and in ensembles whose members differ."""
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import harness
+import peers
+from harness import ensembles, rawclient
+from harness.ensembles import APACHE, AVIARY
+from harness.marks import needs_apache, needs_clickhouse, needs_kazoo, only_aviary
+
+CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE = 502, 503
+ALL_FLAGS = bytes.fromhex("fe60")
+MAP = "CREATE TABLE d.map (k UInt64, v String) ENGINE = KeeperMap('/map') PRIMARY KEY k"
+ROWS = ("INSERT INTO d.map SELECT number, 'v' FROM numbers(500)", "SELECT count() FROM d.map WHERE v = 'v'")
+TRANSACTION = (
+    "CREATE TABLE d.plain (n UInt64) ENGINE = MergeTree ORDER BY n",
+    "BEGIN TRANSACTION",
+    "INSERT INTO d.plain VALUES (1)",
+    "COMMIT",
+    "SELECT count() FROM d.plain",
+)
+
+
+class ClickHouse:
+    """The embedded engine, in a process of its own."""
+
+    def __init__(self, case, server):
+        directory = tempfile.TemporaryDirectory(prefix="aviary-clickhouse-")
+        case.addCleanup(directory.cleanup)
+        self.process = subprocess.Popen(
+            [sys.executable, peers.FOLDER / "clickhouse.py", directory.name, str(server.port)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+            env=dict(os.environ, PYTHONPATH=str(harness.dependencies.CLICKHOUSE_ENGINE)))
+        case.addCleanup(self.process.communicate, timeout=30)
+        self.run("CREATE DATABASE d")
+
+    def run(self, *statements):
+        """The result of the last statement, or the first error."""
+        for statement in statements:
+            print(statement, file=self.process.stdin, flush=True)
+            result = json.loads(self.process.stdout.readline())
+            if result.startswith("error: "):
+                break
+        return result
+
+    def count_requests(self, *statements):
+        """The result, and how many requests the statements took."""
+        counter = "SELECT sum(value) FROM system.events WHERE event = 'ZooKeeperTransactions'"
+        before = int(self.run(counter))
+        return self.run(*statements), int(self.run(counter)) - before
+
+
+def flags(client):
+    reply = client.call(rawclient.GET_DATA, rawclient.watch_record("/keeper/feature_flags"))
+    return reply.body.buffer() if reply.error == rawclient.OK else None
+
+
+def announced(member):
+    client = member.client()
+    try:
+        return flags(client)
+    finally:
+        client.close_session()
+
+
+@only_aviary
+class Extensions(unittest.TestCase):
+    def start(self, server):
+        self.addCleanup(server.stop)
+        return server.start()
+
+    def wait_for_flags(self, members, expected):
+        harness.wait_until(lambda: all(announced(member) == expected for member in members),
+                           what=f"that all members announce {expected}")
+
+    def assert_clickhouse_uses_them(self, server):
+        clickhouse = ClickHouse(self, server)
+        self.assertEqual(clickhouse.run(MAP), "")
+        rows, requests = clickhouse.count_requests(*ROWS)
+        self.assertEqual(rows, "500")
+        self.assertLessEqual(requests, 10)
+        self.assertEqual(clickhouse.run("SELECT count() FROM d.map WHERE k IN (1, 2, 9999)"), "2")
+        self.assertEqual(clickhouse.run(*TRANSACTION), "1")
+        self.assertEqual(clickhouse.run("DROP TABLE d.map SYNC"), "")
+        client = server.client()
+        self.assertEqual(client.call(rawclient.EXISTS, rawclient.watch_record("/maps/map")).error, rawclient.NO_NODE)
+        client.close_session()
+
+    @needs_clickhouse
+    def test_clickhouse_batches_its_reads_and_commits_a_transaction(self):
+        self.assert_clickhouse_uses_them(self.start(harness.Server()))
+
+    @needs_clickhouse
+    def test_with_the_key_off_clickhouse_works_as_on_zookeeper(self):
+        clickhouse = ClickHouse(self, self.start(harness.Server(["keeperExtensions=false"])))
+        rows, requests = clickhouse.count_requests(MAP, *ROWS)
+        self.assertEqual(rows, "500")
+        self.assertGreater(requests, 1000)
+        self.assertIn("Code: 344", clickhouse.run(*TRANSACTION))
+
+    def test_an_ensemble_announces_them_once_it_has_seen_every_member_and_despite_absences(self):
+        ensemble = ensembles.Ensemble([AVIARY] * 4, observers=[4], has_observer_masters=True)
+        self.addCleanup(ensemble.stop)
+        ensemble.start_some(1, 2, 3)
+        self.assertEqual([announced(member) for member in ensemble.running], [None] * 3)
+        ensemble.start_some(4)
+        self.wait_for_flags(ensemble.members, ALL_FLAGS)
+        ensemble[4].kill()
+        leader = ensemble.leader()
+        leader.kill()
+        ensemble.wait_for_leader(other_than=leader)
+        self.assertEqual([announced(member) for member in ensemble.running], [ALL_FLAGS] * 2)
+        leader.spawn()
+        ensemble.wait_until_serving()
+        self.assertEqual(announced(leader), ALL_FLAGS)
+        self.assertEqual(leader.monitored("keeper_extensions"), 1)
+
+    @needs_apache
+    @needs_clickhouse
+    @needs_kazoo
+    def test_an_apache_member_applies_their_transactions_and_ends_the_announcement(self):
+        ensemble = self.start(ensembles.Ensemble([AVIARY] * 3))
+        self.wait_for_flags(ensemble.members, ALL_FLAGS)
+        self.assert_clickhouse_uses_them(ensemble[1])
+        promised = ensemble[2].client(timeout_milliseconds=ensembles.KEPT_MILLISECONDS)
+        self.addCleanup(promised.abandon)
+        self.assertEqual(flags(promised), ALL_FLAGS)
+        ensemble.replace(ensemble[1], APACHE)
+        self.wait_for_flags(ensemble.members, None)
+        for path in ("/a", "/a", "/a/b", "/a/b/c"):
+            self.assertEqual(promised.call(CREATE_IF_NOT_EXISTS, rawclient.create_record(path, b"")).body.text(), path)
+        self.assertEqual(promised.call(REMOVE_RECURSIVE, rawclient.version_record("/a/b", 2)).error, rawclient.OK)
+        self.assertEqual(ensemble.disagreements(), [])
+
+
+if __name__ == "__main__":
+    harness.main()
