@@ -24,7 +24,7 @@ extension Operation {
             request.operations.lazy.compactMap(\.complaint).first
         case .delete, .exists, .getData, .getChildren, .getChildren2, .setData, .getACL, .setACL,
             .sync, .getEphemerals, .getAllChildrenNumber, .checkWatches, .removeWatches,
-            .addWatch:
+            .addWatch, .removeRecursive, .list:
             path.flatMap(complaintAbout)
         case .reconfig, .whoAmI, .auth, .setWatches, .sasl, .ping, .closeSession: nil
         }
@@ -50,6 +50,8 @@ extension Operation {
         case .addWatch(let request): .addWatch(request.mapPath(change))
         case .getEphemerals(let path): .getEphemerals(change(path))
         case .getAllChildrenNumber(let path): .getAllChildrenNumber(change(path))
+        case .removeRecursive(let request): .removeRecursive(request.mapPath(change))
+        case .list(let request): .list(request.mapPath(change))
         // Re-registered watches already use server-side paths.
         case .setWatches: self
         case .reconfig, .whoAmI, .auth, .sasl, .ping, .closeSession: self
@@ -82,6 +84,7 @@ extension VersionRequest: PathRecord {}
 extension SetDataRequest: PathRecord {}
 extension SetACLRequest: PathRecord {}
 extension WatchRequest: PathRecord {}
+extension ListRequest: PathRecord {}
 
 extension MultiRequest {
     fileprivate func mapPaths(_ change: (Path) -> Path) -> MultiRequest {

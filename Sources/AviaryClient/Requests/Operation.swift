@@ -23,6 +23,9 @@ package enum Operation: Hashable, Sendable {
     case getEphemerals(Path)
     case getAllChildrenNumber(Path)
     case whoAmI
+    /// The version is the limit on the number of nodes.
+    case removeRecursive(VersionRequest)
+    case list(ListRequest)
     case auth(AuthPacket)
     case setWatches(SetWatchesRequest)
     case sasl([UInt8])
@@ -50,6 +53,8 @@ package enum Operation: Hashable, Sendable {
         case .getEphemerals: .getEphemerals
         case .getAllChildrenNumber: .getAllChildrenNumber
         case .whoAmI: .whoAmI
+        case .removeRecursive: .removeRecursive
+        case .list(let request): request.opCode
         case .auth: .auth
         case .setWatches(let request): request.persistent == nil ? .setWatches : .setWatches2
         case .sasl: .sasl
@@ -62,7 +67,8 @@ package enum Operation: Hashable, Sendable {
     package func write(to buffer: inout ByteBuffer) {
         switch self {
         case .create(_, let request): request.write(to: &buffer)
-        case .delete(let request): request.write(to: &buffer)
+        case .delete(let request), .removeRecursive(let request): request.write(to: &buffer)
+        case .list(let request): request.write(to: &buffer)
         case .exists(let path, let watch), .getData(let path, let watch),
             .getChildren2(let path, let watch):
             buffer.writeJute(path)
@@ -90,7 +96,8 @@ package enum Operation: Hashable, Sendable {
     package var path: Path? {
         switch self {
         case .create(_, let request): request.path
-        case .delete(let request): request.path
+        case .delete(let request), .removeRecursive(let request): request.path
+        case .list(let request): request.path
         case .exists(let path, _), .getData(let path, _), .getChildren2(let path, _),
             .getChildren(let path), .getACL(let path), .sync(let path), .getEphemerals(let path),
             .getAllChildrenNumber(let path):

@@ -62,6 +62,7 @@ extension ClientSession {
         attempt += 1
         outbox = ByteBuffer()
         probing = nil
+        features = nil
         sasl = nil
         kerberos = nil
         watches.forgetUnderWay()

@@ -80,6 +80,9 @@ extension ClientSession {
                 effects.append(.endWatch(entry.watcher, nil))
             }
             answer(request, header, body, sentAt, at: now)
+        case .features:
+            features = (try? KeeperFeatures(header, &reader)) ?? []
+            answer(request, header, body, sentAt, at: now)
         case .rearming(let persistent): rearmed(persistent)
         case .restoring(let path): if hasAdvanced { rearmed(watches.recursive(at: path)) }
         case .closing: end(.closed)

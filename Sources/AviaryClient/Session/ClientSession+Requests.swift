@@ -22,6 +22,8 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
         case restoring(Path)
         /// A removeWatches request.
         case removing(WatchKind, Path)
+        /// A read of Keeper's feature flags.
+        case features
         case closing
         case sasl
 
@@ -30,6 +32,8 @@ struct SentRequest<Ticket: Sendable, Watcher: Sendable>: Sendable {
                 let kind = WatchKind(rawValue: request.type)
             {
                 self = .removing(kind, request.path)
+            } else if case .getData(let path, _) = operation, path == KeeperFeatures.path {
+                self = .features
             } else {
                 self = .request
             }
@@ -187,6 +191,10 @@ extension ClientSession {
     mutating func send(_ request: Queued, at now: NIODeadline) {
         if case .auth(let packet) = request.operation {
             sendCredential(packet, request, at: now)
+            return
+        }
+        if let feature = request.operation.requiredFeature, features?.contains(feature) != true {
+            effects.append(.fail(request.ticket, .refused(.unimplemented), .notDone, detail: nil))
             return
         }
         xid = xid == .max ? 1 : xid + 1

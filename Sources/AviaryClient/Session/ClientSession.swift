@@ -50,6 +50,8 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     /// its connection.
     var isKnownToQuorum = false
     var isReadOnly = false
+    /// Keeper's extensions that this connection was offered; nil until it has asked.
+    var features: KeeperFeatures?
     /// Whether the last handshake resumed the previous session.
     var wasSameSession = false
 

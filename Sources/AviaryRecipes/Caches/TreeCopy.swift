@@ -160,18 +160,15 @@ struct TreeCopy {
 
 extension TreeCopy {
     private mutating func readAll() async throws(ClientError) -> [CachedNode] {
-        var found: [CachedNode] = []
         var denied: Set<Path> = []
-        var level =
-            extent == .children ? try await zk.childPaths(of: [root], scope: .background) : [root]
-        while !level.isEmpty {
-            let read = try await zk.readNodes(level, scope: .background) { skip($0, into: &denied) }
-            found += read
-            if extent == .children { break }
-            let parents = read.filter { $0.stat.numChildren > 0 }.map(\.path)
-            level = try await zk.childPaths(of: parents, scope: .background) {
+        var found = extent == .children ? [] : try await zk.readNodes([root], scope: .background)
+        var parents = extent == .children ? [root] : found.parents
+        while !parents.isEmpty {
+            let level = try await zk.childNodes(of: parents, scope: .background) {
                 skip($0, into: &denied)
             }
+            found += level
+            parents = extent == .children ? [] : level.parents
         }
         setUnreadable(denied)
         return found
@@ -209,4 +206,9 @@ extension TreeCopy {
         if deniedCount < unreadable.count { events.needsReload = true }
         nextProbe = .now + Self.probeInterval
     }
+}
+
+extension [CachedNode] {
+    /// The paths of the nodes that have children.
+    fileprivate var parents: [Path] { filter { $0.stat.numChildren > 0 }.map(\.path) }
 }

@@ -2,7 +2,7 @@ import AviaryClient
 
 extension ZooKeeper {
     /// The maximum number of pipelined requests.
-    private static let requestsAtOnce = 256
+    static let requestsAtOnce = 256
 
     /// Reads the nodes, skipping those that do not exist.
     ///

@@ -104,7 +104,8 @@ public struct ServiceRegistry: Sendable {
     /// The readable instances of a service, including disabled ones.
     public func instances(of name: String) async throws(ClientError) -> ServiceInstances {
         var denied: Set<Path> = []
-        let nodes = try await zk.readNodes(try await zk.childPaths(of: [base / name])) { path in
+        let nodes = try await zk.childNodes(of: [base / name]) { path in
+            guard path != base / name else { return false }
             denied.insert(path)
             return true
         }

@@ -78,7 +78,7 @@ public struct MemberGroup: Sendable {
     /// The current members in the order in which they joined, or by path where one transaction
     /// created several.
     public func members() async throws -> [Member] {
-        Self.members(try await zk.readNodes(try await zk.childPaths(of: [path])), names)
+        Self.members(try await zk.childNodes(of: [path]), names)
     }
 
     /// Yields the current members, then the updated members after each change.

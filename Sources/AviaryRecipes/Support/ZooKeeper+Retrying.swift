@@ -29,6 +29,13 @@ extension ZooKeeper {
         submit(request, timeout: scope == .request ? nil : .unlimited)
     }
 
+    /// Whether the server offers one of Keeper's extensions. Retries after transient errors.
+    func supports(_ feature: KeeperFeatures, scope: Retry.Scope) async throws(ClientError) -> Bool {
+        try await retrying(scope) { () throws(ClientError) in
+            try await supports(feature, timeout: scope == .request ? nil : .unlimited)
+        }
+    }
+
     /// A variant of `serialized(on:_:)` for a body that can throw any error.
     func exclusively<Value>(on path: Path, _ body: () async throws -> Value) async throws -> Value {
         try await serialized(on: path) { await outcome(of: body) }.get()

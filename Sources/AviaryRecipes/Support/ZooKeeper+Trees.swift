@@ -36,8 +36,12 @@ extension ZooKeeper {
         if try await stats(of: [path])[0] == nil { try await make(path, kind) }
     }
 
-    /// Deletes a node and everything below it, deepest nodes first and not atomically. A missing
-    /// node is not an error. Retries after a lost reply.
+    /// Deletes a node and everything below it. A missing node is not an error. Retries after a lost
+    /// reply.
+    ///
+    /// Aviary and ClickHouse Keeper delete the subtree atomically, if its paths fit into one
+    /// transaction and the client has delete permission on every node. Otherwise the nodes are
+    /// deleted one by one, deepest first.
     ///
     /// - Throws: `.invalidArgument` for the root; `.refused(.notEmpty)` if other clients keep
     ///   creating nodes in the subtree.
@@ -47,6 +51,7 @@ extension ZooKeeper {
                 .invalidArgument, operation: "deleteRecursively", path: path,
                 detail: "the root cannot be deleted; name its children")
         }
+        if try await deleteAtomically(path) { return }
         for pass in 1...Self.maximumDeletePasses {
             try await readRetrying(.sync(), scope: .request)
             var levels = [[path]]
@@ -64,6 +69,20 @@ extension ZooKeeper {
                     throw error
                 }
             }
+        }
+    }
+
+    /// - Returns: false if the server lacks the request, or has refused it.
+    private func deleteAtomically(_ path: Path) async throws(ClientError) -> Bool {
+        do throws(ClientError) {
+            return try await retrying { () throws(ClientError) in
+                guard try await supports(.removeRecursive) else { return false }
+                try await submit(.removeRecursive(path)).value
+                return true
+            }
+        } catch {
+            guard error.refusal != nil else { throw error }
+            return false
         }
     }
 }

@@ -26,6 +26,9 @@ enum TreeWalk {
     static func nodes(
         _ shell: Shell, _ top: Path
     ) async throws(ShellError) -> [(path: Path, stat: Stat)] {
+        if let listed = await listedNodes(shell, top) {
+            return listed.sorted { isBefore($0.path, $1.path) }
+        }
         let paths = try await paths(shell, top)
         var nodes: [(path: Path, stat: Stat)] = []
         var walk = Pipelined(paths) { [client = shell.client] in client.submit(.exists($0)) }
@@ -33,6 +36,36 @@ enum TreeWalk {
             if let stat { nodes.append((path, stat)) }
         }
         return nodes.sorted { isBefore($0.path, $1.path) }
+    }
+
+    /// Reads a subtree with one request for each parent, where the server lists stats.
+    ///
+    /// - Returns: nil after any failure. The plain walk then works, or reports the node at fault.
+    private static func listedNodes(_ shell: Shell, _ top: Path) async -> [(
+        path: Path, stat: Stat
+    )]? {
+        guard (try? await shell.client.supports(.listWithStatAndData)) == true else { return nil }
+        var nodes: [(path: Path, stat: Stat)] = []
+        var parents = [top]
+        do throws(ShellError) {
+            while !parents.isEmpty {
+                var walk = Pipelined(parents) { [client = shell.client] in
+                    client.submit(.listChildren($0, withData: false))
+                }
+                parents = []
+                while let (parent, list) = try await walk.next() {
+                    if nodes.isEmpty { nodes.append((top, list.stat)) }
+                    for (name, stat) in zip(list.names, list.stats) {
+                        let path = parent.child(name.bytes)
+                        nodes.append((path, stat))
+                        if stat.numChildren > 0 { parents.append(path) }
+                    }
+                }
+            }
+        } catch {
+            return nil
+        }
+        return nodes.isEmpty ? nil : nodes
     }
 
     /// Compares by component, so that `/a/b` precedes `/a-b`: a slash sorts before any other byte.

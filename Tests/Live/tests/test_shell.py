@@ -337,6 +337,23 @@ class Trees(ShellCase):
             found = self.shell('find', self.path, *options).split()
             self.assertEqual(found, [self.path + name for name in names], options)
 
+    @unittest.skipIf(harness.is_apache(), 'Apache has it otherwise, or not at all')
+    def test_deleteall_is_one_transaction_unless_the_server_refuses_that(self):
+        client = self.server.client()
+        self.addCleanup(client.close_session)
+        for name, acl in (('open', rawclient.ANYONE), ('kept', [(1, 'world', 'anyone')])):
+            top = f'{self.path}-{name}'
+            client.create(top)
+            for n in range(1100):
+                client.send(rawclient.CREATE, rawclient.create_record(f'{top}/{n}', b'', acl=acl))
+            self.assertEqual({client.receive().error for _ in range(1100)}, {rawclient.OK})
+            client.call(rawclient.EXISTS, rawclient.watch_record(f'{top}/0', True))
+            client.call(rawclient.EXISTS, rawclient.watch_record(f'{top}/999', True))
+            self.assertEqual(self.shell('deleteall', top), '')
+            zxids = {rawclient.Reply(client.frame()).zxid for _ in range(2)}
+            self.assertEqual(len(zxids), 1 if name == 'open' else 2)
+            self.assertEqual(client.call(rawclient.EXISTS, rawclient.watch_record(top)).error, rawclient.NO_NODE)
+
     def test_deleteall_says_how_many_and_deletes_them(self):
         [would] = self.json('deleteall', '--dry-run', self.path)
         self.assertEqual(would['wouldDelete'], 5)

@@ -30,7 +30,9 @@ extension Command {
                 return
             }
         }
-        try await shell.delete(paths, batch: batch ?? 1000)
+        let isDone =
+            batch == nil ? try await shell.deleteAtomically(top, count: paths.count) : false
+        if !isDone { try await shell.delete(paths, batch: batch ?? 1000) }
         if shell.form != .plain || shell.input != nil {
             shell.answer(.text("Deleted \(count)", "message"))
         }
@@ -187,6 +189,22 @@ struct Usage {
 }
 
 extension Shell {
+    private static let deleteFailure = "Failed to delete some node(s) in the subtree!"
+
+    /// Deletes a subtree in one transaction, unless it has grown beyond the count that was shown.
+    ///
+    /// - Returns: false if the server lacks the request, or has refused it.
+    fileprivate func deleteAtomically(_ top: Path, count: Int) async throws(ShellError) -> Bool {
+        do throws(ClientError) {
+            guard try await client.supports(.removeRecursive) else { return false }
+            try await client.submit(.removeRecursive(top, limit: UInt32(clamping: count))).value
+            return true
+        } catch {
+            guard error.refusal != nil else { throw ShellError(Self.deleteFailure) }
+            return false
+        }
+    }
+
     /// Like zkCli.sh, deletes the deepest nodes first, in pipelined multis.
     fileprivate func delete(_ paths: [Path], batch: Int) async throws(ShellError) {
         let reversed = Array(paths.reversed())
@@ -200,7 +218,7 @@ extension Shell {
             if pending.count == 10 { isWhole = await succeeded(pending.removeFirst()) && isWhole }
         }
         for answer in pending { isWhole = await succeeded(answer) && isWhole }
-        if !isWhole { throw ShellError("Failed to delete some node(s) in the subtree!") }
+        if !isWhole { throw ShellError(Self.deleteFailure) }
     }
 
     private func succeeded(_ pending: Pending<MultiResults>) async -> Bool {
