@@ -21,7 +21,7 @@ FAILED = [{'failed': 'it broke'}]
 
 def row(value):
     keys = ('ops_per_s', 'p50_us', 'p99_us', 'p999_us', 'max_us', 'cpu_us_per_op', 'seconds', 'rss_mb', 'gap_ms',
-            'operations', 'reads', 'kib')
+            'operations', 'reads', 'kib', 'cpu_seconds')
     return {key: value for key in keys} | {'session_kept': True, 'lost_writes': 0}
 
 
@@ -49,6 +49,10 @@ def found(unit):
         'ten-million': {'nodes': 1024, 'heap': '8g', 'servers': {
             'aviary': {'empty_mb': 20.0, 'held': 1024, 'rss_mb': 21.0, 'start_seconds': 2.0},
             'apache': {'empty_mb': 80.0, 'held': 512, 'out_of_memory': True}}},
+        'site': {'nodes': 4000, 'mix': each() | {'apache': each(28.0)['apache'], 'old': FAILED}, 'quota': {
+            'aviary': {'without': [dict.fromkeys(('create', 'set', 'delete'), 2.0)],
+                       'with': [{'create': 2.2, 'set': 3.0, 'delete': 2.0}]}}},
+        'site-start': {'1000': {'start': each(), 'join': each() | {'apache': each(14.0)['apache']}}},
         'neighbours': {'nodes': 2000, 'neighbours': {
             'flood-reads': {'aviary': [row(1000) | {'load_ops_per_s': 90}],
                             'apache': [row(4000) | {'load_ops_per_s': 30}]},
@@ -138,6 +142,12 @@ class Page(unittest.TestCase):
         self.assertIn('ephemeral nodes | 5 | 5 | - | - | - | - | - | - | - |', text)
         self.assertIn('Apache failed while the neighbour closes a session with 2,000 ephemeral nodes: it broke.', text)
         self.assertIn('| Aviary | 12.5 | yes | 1 of 3 |', text)
+
+    def test_a_large_site_is_compared_with_every_other_server(self):
+        text = pages.summary(document('site-single'))
+        self.assertIn('| Apache | 56 | 0.25 | 56 |\n| old | - | - | - |', text)
+        self.assertIn('| Aviary | 2, 2.2: 1.1 | 2, 3: 1.5 | 2, 2: 1 |', text)
+        self.assertIn('| join | 1,000 | 14 / 28 | 0.5 |', pages.summary(document('site-start')))
 
     def test_running_out_of_memory_is_a_result(self):
         text = pages.summary(document('ten-million'))

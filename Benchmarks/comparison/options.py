@@ -51,8 +51,8 @@ def parser():
     p.add_argument('--only', metavar='NAMES', help='sections, units or workloads, with commas between')
     p.add_argument('--topology', choices=('single', 'ensemble', 'both'), default='both',
                    help='what needs a server by itself, or several (default: both)')
-    p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start '
-                   'and gaps take at most 3, barriers and ten-million 1')
+    p.add_argument('--rounds', type=int, help='of each measurement (default: 5, with --quick 1); memory, start, '
+                   'site-start and gaps take at most 3, barriers and ten-million 1')
     p.add_argument('--seconds', type=float, help='of load in a round (default: 3, with --quick 0.5)')
     p.add_argument('--quick', action='store_true', help='few points, small trees, one round')
     p.add_argument('--out', metavar='DIRECTORY', help='where benchmarks.md and benchmarks/ go (default: docs, '

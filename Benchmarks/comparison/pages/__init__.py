@@ -8,7 +8,7 @@ import re
 
 from .. import results
 from ..sections import UNITS
-from . import (connections, etcd, failover, gaps, machine, memory, neighbours, overview, paper, reads, start,
+from . import (connections, etcd, failover, gaps, machine, memory, neighbours, overview, paper, reads, site, start,
                ten_million, tls, workloads)
 from .tables import NOT_MEASURED
 
@@ -23,6 +23,9 @@ PARTS = {
     'memory': memory.part,
     'start': start.part,
     'ten-million': ten_million.part,
+    'site-single': site.part,
+    'site-ensemble': site.part,
+    'site-start': site.start,
     'neighbours-single': neighbours.part,
     'neighbours-ensemble': neighbours.part,
     'gaps': gaps.part,

@@ -2,7 +2,8 @@
 
 A module's measure(bench, topology) gives plain data, which JSON can hold; keys are strings.
 """
-from . import connections, etcd, failover, gaps, memory, neighbours, paper, reads, start, ten_million, tls, workloads
+from . import (connections, etcd, failover, gaps, memory, neighbours, paper, reads, site, start, ten_million, tls,
+               workloads)
 
 # name: (section, topology, what measures it)
 UNITS = {
@@ -16,6 +17,9 @@ UNITS = {
     'memory': ('memory', 'single', memory.measure),
     'start': ('start', 'single', start.measure),
     'ten-million': ('ten-million', 'single', ten_million.measure),
+    'site-single': ('site', 'single', site.measure),
+    'site-ensemble': ('site', 'ensemble', site.measure),
+    'site-start': ('site', 'ensemble', site.measure_start),
     'neighbours-single': ('neighbours', 'single', neighbours.measure),
     'neighbours-ensemble': ('neighbours', 'ensemble', neighbours.measure),
     'gaps': ('gaps', 'single', gaps.measure),
