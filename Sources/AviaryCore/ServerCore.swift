@@ -149,7 +149,10 @@ package struct ServerCore: ~Copyable, Sendable {
     mutating func advance(to time: Now) { now = time }
 
     @inline(__always)
-    mutating func leave(_ output: inout StepEffects) { swap(&effects, &output) }
+    mutating func leave(_ output: inout StepEffects) {
+        shrinkListings()
+        swap(&effects, &output)
+    }
 
     // MARK: Events
 

@@ -128,6 +128,8 @@ struct DataTreeModelTests {
         check(tree.snapshot, against: model)
         if let frozen { check(frozen.snapshot, against: frozen.model) }
         #expect(tree.digest == tree.recomputedDigest)
+        let zxids = model.nodes.values.flatMap { [$0.stat.czxid, $0.stat.mzxid, $0.stat.pzxid] }
+        #expect(tree.snapshot.newestVisibleZxid == zxids.max())
         for (path, node) in model.nodes {
             let id = tree.find(Path(Array(path.utf8)))
             #expect(id != nil)

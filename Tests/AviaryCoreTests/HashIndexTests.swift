@@ -26,6 +26,28 @@ struct HashIndexTests {
         }
     }
 
+    @Test(arguments: [0, 100, 8192, 8193])
+    func `an index that is built at once finds every id, and can change`(count: Int) throws {
+        var random = SeededRandom(seed: 7)
+        // Every second hash is repeated.
+        var hashes: [UInt32] = []
+        for number in 0..<count + 100 {
+            let fresh = UInt32(truncatingIfNeeded: random.next())
+            hashes.append(number % 2 == 0 ? fresh : hashes[number - 1])
+        }
+        let first = Array(hashes[..<count])
+        let built = HashIndex(hashes: first, firstID: 0) { _, _ in false }
+        var index = try #require(built)
+        for number in count..<hashes.count { index.insert(hash: hashes[number], UInt32(number)) }
+        index.remove(hash: hashes[0], 0)
+        let missing = hashes.indices.filter { number in
+            index.find(hash: hashes[number]) { $0 == number } == nil
+        }
+        #expect(missing == [0])
+        let withDuplicate = HashIndex(hashes: hashes, firstID: 1) { $0 == 5 && $1 == 6 }
+        #expect(withDuplicate == nil)
+    }
+
     @Test func `a large one is in parts, and gives back its room`() {
         var random = SeededRandom(seed: 5)
         var index = HashIndex()

@@ -54,6 +54,33 @@ struct ReplacementTests {
         #expect(try same(directory.recover().tree.snapshot, received.tree.snapshot))
     }
 
+    /// A sync after each of the 100 pieces would take more operations than the disk allows.
+    @Test func `a received snapshot is synced rarely, and survives a crash once it is installed`()
+        throws
+    {
+        var tree = DataTree(hashSeed: 1, extendedTypes: true)
+        for number in 0..<100 {
+            tree.load(
+                path: Array("/n\(number)".utf8), data: [UInt8](repeating: 7, count: 66_000),
+                acl: ACL.openToAll, stat: StatPersisted())
+        }
+        tree.finishLoading(zxid: Zxid(7))
+        let disk = MemoryDisk()
+        var store = SnapshotStore(files: MemoryFiles(disk: disk), logFiles: MemoryFiles(disk: disk))
+        var log = TransactionLog(
+            files: MemoryFiles(disk: disk), preallocateBytes: 0, sizeLimitBytes: 0, lastZxid: .zero)
+        var reports = 0
+        disk.operationsLeft = 150
+        try log.replace(with: tree.snapshot, in: &store) { _ in reports += 1 }
+        #expect(reports == 100)
+        var random = SeededRandom(seed: 1)
+        disk.crash(&random)
+        var files = MemoryFiles(disk: disk)
+        var logFiles = MemoryFiles(disk: disk)
+        let recovered = try Recovered(&files, &logFiles)
+        #expect(same(recovered.tree.snapshot, tree.snapshot))
+    }
+
     /// The tree that Apache's leader sends may be ahead of its zxid, so its digest would be wrong.
     @Test func `the digest of a received tree is not held against what follows`() throws {
         let history = RandomHistory(seed: 4, count: 60)

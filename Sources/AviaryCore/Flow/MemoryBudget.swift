@@ -1,6 +1,7 @@
 /// Divides a server's memory limit among buffers, the history and the tree. See docs/sizing.md.
 package struct MemoryBudget: Hashable, Sendable {
     private static let maximumHistoryBytes = 32 << 20
+    private static let maximumCacheBytes = 256 << 20
     /// The program, its fixed tables, and the buffers of its disk threads.
     private static let processBytes = 48 << 20
 
@@ -12,6 +13,8 @@ package struct MemoryBudget: Hashable, Sendable {
     package let historyBytes: Int
     /// The size at which the tree stops growing; nil if it never does.
     package let treeBytes: Int?
+    /// The tree's share of the limit, even if it may grow beyond it.
+    private let treeShareBytes: Int
 
     /// - Parameter limitBytes: 0 if it is unknown.
     package init(limitBytes: Int, _ settings: ServerSettings) {
@@ -23,6 +26,7 @@ package struct MemoryBudget: Hashable, Sendable {
         let slack = limit / 8
         let rest =
             limit - bufferBytes - historyBytes - min(limit / 8 * 3, Self.processBytes) - slack
+        treeShareBytes = rest
         treeBytes = limitBytes > 0 && settings.refusesGrowthWhenFull ? rest : nil
     }
 
@@ -35,6 +39,11 @@ package struct MemoryBudget: Hashable, Sendable {
 
     /// Above this many buffered bytes, stalled connections are dropped.
     var pressureBytes: Int { bufferBytes / 2 }
+
+    /// The tree's caches may borrow a quarter of the share that the tree does not use.
+    func cacheBytes(treeBytes: Int) -> Int {
+        min(max(0, treeShareBytes - treeBytes) / 4, Self.maximumCacheBytes)
+    }
 
     /// Above this many buffered bytes, even a client that reads is dropped. Backlogs may borrow half
     /// of the memory that the tree does not use.

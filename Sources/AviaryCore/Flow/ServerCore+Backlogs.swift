@@ -109,7 +109,7 @@ extension ServerCore {
     /// drops the connections that are furthest behind, by size and by time. A single reply is
     /// never a reason.
     mutating func enforceCeiling() {
-        let ceiling = buffers.budget.ceilingBytes(treeBytes: tree.memoryBytes)
+        let ceiling = buffers.budget.ceilingBytes(treeBytes: tree.memoryBytes + tree.cacheBytes)
         guard buffers.usage.total > ceiling, buffers.usage.queued > ceiling / 8 else { return }
         let time = now.monotonicMilliseconds
         let backlogs = connections.all.filter { $0.buffers.pieceCount > 1 }.map {

@@ -21,6 +21,21 @@ extension ServerCore {
         releaseHeld()
     }
 
+    /// The memory that cached listings may take now. A member without clients has none, since it may
+    /// be about to receive a second tree.
+    var listingLimitBytes: Int {
+        guard servesClients else { return 0 }
+        return buffers.budget.cacheBytes(treeBytes: tree.memoryBytes) - tree.parentPaths.byteCount
+    }
+
+    /// Returns the memory that cached listings have borrowed, if it is needed.
+    @inline(__always)
+    mutating func shrinkListings() {
+        if tree.listings.isEmpty { return }
+        let limitBytes = listingLimitBytes
+        tree.listings.shrink(to: limitBytes)
+    }
+
     /// Call when the role has changed.
     mutating func exchangeTreeLimits() {
         learnerTreeLimits = [:]

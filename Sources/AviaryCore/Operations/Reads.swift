@@ -99,9 +99,15 @@ extension ServerCore {
         of id: NodeID, at path: RawSpan, to reply: inout ByteBuffer
     ) {
         let start = reply.writerIndex
-        let numChildren = Int(tree.nodes[id].numChildren)
+        let numChildren = Int(tree.nodes.read(id) { $0.numChildren })
         turnWork += numChildren / Self.nodesPerWork
         tree.writeChildren(of: id, to: &reply)
+        if numChildren >= ListingCache.minimumChildren {
+            let limitBytes = listingLimitBytes
+            tree.listings.note(
+                reply.readableBytesSpan.extracting(last: reply.writerIndex - start - 4), of: id,
+                limitBytes: limitBytes)
+        }
         let lengthBytes = 4 * (1 + numChildren)
         countRead(path, bytes: reply.writerIndex - start - lengthBytes)
     }

@@ -57,7 +57,7 @@ extension WritePreparer {
         }
         try checkAccess(to: before, .write, for: asker, in: tree)
         let length = request.data?.byteCount ?? 0
-        var quota: Path?
+        var quota: QuotaTable.Place?
         if length != before.dataLength {
             quota = quotaRoot(of: request.path, in: tree)
             try checkQuota(

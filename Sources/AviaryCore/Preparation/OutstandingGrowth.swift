@@ -7,28 +7,42 @@ struct OutstandingGrowth: ~Copyable, Sendable {
         var bytes = 0
     }
 
+    private struct Total: Sendable {
+        let root: QuotaTable.Root
+        var growth = QuotaGrowth()
+        var writes = 0
+    }
+
     private var memory = Backlog<(zxid: Zxid, bytes: Int)>()
     private(set) var memoryBytes = 0
-    private var quotas = Backlog<(zxid: Zxid, root: Path, growth: QuotaGrowth)>()
-    private var quotaTotals: [Path: (growth: QuotaGrowth, writes: Int)] = [:]
+    private var quotas = Backlog<(zxid: Zxid, slot: Int, growth: QuotaGrowth)>()
+    /// The quotas that have outstanding writes. They are known by their roots, because a quota may
+    /// be removed and set again meanwhile.
+    private var totals: [Total] = []
+    private var vacant: [Int] = []
+    /// Maps a root to its slot in `totals`.
+    private var index = HashIndex()
 
-    subscript(root: Path) -> QuotaGrowth { quotaTotals[root]?.growth ?? QuotaGrowth() }
+    subscript(root: QuotaTable.Root) -> QuotaGrowth {
+        slot(of: root).map { totals[$0].growth } ?? QuotaGrowth()
+    }
 
     mutating func add(memoryBytes bytes: Int, by zxid: Zxid) {
         memory.append((zxid: zxid, bytes: bytes))
         memoryBytes += bytes
     }
 
-    mutating func add(_ growth: QuotaGrowth, below root: Path, by zxid: Zxid) {
-        quotas.append((zxid: zxid, root: root, growth: growth))
-        count(growth, below: root, times: 1)
+    mutating func add(_ growth: QuotaGrowth, below root: QuotaTable.Root, by zxid: Zxid) {
+        let slot = slot(of: root) ?? addTotal(for: root)
+        quotas.append((zxid: zxid, slot: slot, growth: growth))
+        count(growth, in: slot, times: 1)
     }
 
     /// Drops the writes up to this zxid, which are now in the tree.
     mutating func forget(upTo zxid: Zxid) {
         while let done = memory.popFirst(if: { $0.zxid <= zxid }) { memoryBytes -= done.bytes }
         while let done = quotas.popFirst(if: { $0.zxid <= zxid }) {
-            count(done.growth, below: done.root, times: -1)
+            count(done.growth, in: done.slot, times: -1)
         }
     }
 
@@ -39,16 +53,32 @@ struct OutstandingGrowth: ~Copyable, Sendable {
             memory.removeLast()
         }
         while let last = quotas.last, last.zxid == zxid {
-            count(last.growth, below: last.root, times: -1)
+            count(last.growth, in: last.slot, times: -1)
             quotas.removeLast()
         }
     }
 
-    private mutating func count(_ growth: QuotaGrowth, below root: Path, times factor: Int) {
-        var total = quotaTotals[root] ?? (QuotaGrowth(), 0)
-        total.growth.nodes += factor * growth.nodes
-        total.growth.bytes += factor * growth.bytes
-        total.writes += factor
-        quotaTotals[root] = total.writes == 0 ? nil : total
+    private func slot(of root: QuotaTable.Root) -> Int? {
+        index.find(hash: root.hash) { totals[Int($0)].root.path == root.path }.map { Int($0) }
+    }
+
+    private mutating func addTotal(for root: QuotaTable.Root) -> Int {
+        let slot = vacant.popLast() ?? totals.count
+        if slot == totals.count {
+            totals.append(Total(root: root))
+        } else {
+            totals[slot] = Total(root: root)
+        }
+        index.insert(hash: root.hash, UInt32(slot))
+        return slot
+    }
+
+    private mutating func count(_ growth: QuotaGrowth, in slot: Int, times factor: Int) {
+        totals[slot].growth.nodes += factor * growth.nodes
+        totals[slot].growth.bytes += factor * growth.bytes
+        totals[slot].writes += factor
+        if totals[slot].writes > 0 { return }
+        index.remove(hash: totals[slot].root.hash, UInt32(slot))
+        vacant.append(slot)
     }
 }

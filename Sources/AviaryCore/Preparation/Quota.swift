@@ -17,10 +17,10 @@ package struct QuotaExcess: Hashable, Sendable {
 }
 
 extension WritePreparer {
-    /// The node whose quota covers a path; nil if there is none.
+    /// The quota that covers a path; nil if there is none.
     @inline(__always)
-    func quotaRoot(of path: RawSpan, in tree: borrowing DataTree) -> Path? {
-        tree.quotas.isEmpty ? nil : tree.quotas.root(of: Path([UInt8](copying: path)))
+    func quotaRoot(of path: RawSpan, in tree: borrowing DataTree) -> QuotaTable.Place? {
+        tree.quotas.isEmpty ? nil : tree.quotas.covering(path)
     }
 
     /// Rejects a write that would exceed a hard limit, if quotas are enforced. Any exceeded limit
@@ -29,38 +29,41 @@ extension WritePreparer {
     /// Source: ZooKeeperServer.checkQuota, 3.9.5. Deviation: outstanding writes count too, so
     /// neither a multi nor pipelining gets past a limit.
     mutating func checkQuota(
-        of root: Path?, nodes: Int, bytes: Int, for asker: Asker, in tree: borrowing DataTree
+        of place: QuotaTable.Place?, nodes: Int, bytes: Int, for asker: Asker,
+        in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
-        guard let root, let limitsID = tree.find(QuotaTable.limitsPath(of: root)) else { return }
-        guard let text = tree.data(of: limitsID), let limits = QuotaText(text) else {
-            if settings.enforceQuota { throw .marshallingError }
-            return
-        }
+        guard let place else { return }
+        let numbers = tree.quotas.numbers[place]
+        if case .malformed = numbers.limits, settings.enforceQuota { throw .marshallingError }
         // Without a valid stats node there is no usage to compare.
-        guard let statsID = tree.find(QuotaTable.statsPath(of: root)),
-            let usage = QuotaText(tree.data(of: statsID) ?? [])
-        else { return }
-        // A client may have written any number to the stats node, so the addition may overflow.
+        guard case .valid(let limits) = numbers.limits, let usage = numbers.usage else { return }
+        let root = tree.quotas.roots[place]
         growth.forget(upTo: tree.lastProcessedZxid)
-        let count = usage.count &+ Int64(growth[root].nodes + nodes)
-        let size = usage.bytes &+ Int64(growth[root].bytes + bytes)
-        try refuse(nodes == 0 ? nil : limits.countExcess(of: count, root), for: asker)
-        try refuse(bytes == 0 ? nil : limits.byteExcess(of: size, root), for: asker)
+        let outstanding = growth[root]
+        // A client may have written any number to the stats node, so the addition may overflow.
+        let count = usage.count &+ Int64(outstanding.nodes + nodes)
+        let size = usage.bytes &+ Int64(outstanding.bytes + bytes)
+        if nodes != 0, let excess = limits.countExcess(of: count, root.path) {
+            try refuse(excess, for: asker)
+        }
+        if bytes != 0, let excess = limits.byteExcess(of: size, root.path) {
+            try refuse(excess, for: asker)
+        }
     }
 
     /// Counts an accepted operation until it is applied.
     mutating func noteQuota(
-        of root: Path?, nodes: Int, bytes: Int, by zxid: Zxid, in tree: borrowing DataTree
+        of place: QuotaTable.Place?, nodes: Int, bytes: Int, by zxid: Zxid,
+        in tree: borrowing DataTree
     ) {
-        guard let root else { return }
+        guard let place else { return }
         growth.forget(upTo: tree.lastProcessedZxid)
-        growth.add(OutstandingGrowth.QuotaGrowth(nodes: nodes, bytes: bytes), below: root, by: zxid)
+        growth.add(
+            OutstandingGrowth.QuotaGrowth(nodes: nodes, bytes: bytes),
+            below: tree.quotas.roots[place], by: zxid)
     }
 
-    private mutating func refuse(
-        _ excess: QuotaExcess?, for asker: Asker
-    ) throws(ZooKeeperError) {
-        guard let excess else { return }
+    private mutating func refuse(_ excess: QuotaExcess, for asker: Asker) throws(ZooKeeperError) {
         tell(excess, at: asker.time)
         if settings.enforceQuota && excess.limit.isHard {
             overQuota.append(ByteString(Array(excess.root.topName)))

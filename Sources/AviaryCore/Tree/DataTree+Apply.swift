@@ -321,18 +321,37 @@ extension DataTree {
         path: RawSpan, hash: UInt32, parent: NodeID, data: RawSpan?, acl: [ACL],
         stat: StatPersisted, content known: CRC32? = nil
     ) {
+        let (first, numChildren) =
+            parent == .none ? (.none, 0) : nodes.read(parent) { ($0.firstChild, $0.numChildren) }
+        let id = storeNode(
+            path: path, parent: parent, before: first, data: data, acl: acls.use(acl), stat: stat,
+            content: known ?? NodeDigest.content(path: path, data: data))
+        guard let parentLength = path.parentLength else { return }
+        changeDescendants(from: nodes[parent].changeChildren(by: 1, first: id), by: 1)
+        index.insert(hash: hash, id.rawValue)
+        parentPaths.offer(
+            path.extracting(first: parentLength), of: parent, numChildren: numChildren + 1)
+        if !listings.isEmpty {
+            listings.addChild(path.extracting(droppingFirst: parentLength + 1), to: parent)
+        }
+    }
+
+    /// Adds a node to the table and the totals. The caller updates its ancestors and the index.
+    ///
+    /// - Parameter sibling: the parent's first child so far.
+    mutating func storeNode(
+        path: RawSpan, parent: NodeID, before sibling: NodeID, data: RawSpan?, acl: ACLTable.ID,
+        stat: StatPersisted, content: CRC32
+    ) -> NodeID {
         let nameStart = (path.parentLength ?? -1) + 1
         let isCounted = Self.isCounted(path)
-        let content = known ?? NodeDigest.content(path: path, data: data)
-        let id = nodes.insert(
-            Znode(
-                name: path.extracting(droppingFirst: nameStart), data: data, stat: stat,
-                acl: acls.use(acl), parent: parent, isCounted: isCounted, content: content))
+        var node = Znode(
+            name: path.extracting(droppingFirst: nameStart), data: data, stat: stat, acl: acl,
+            parent: parent, isCounted: isCounted, content: content)
+        node.nextSibling = sibling
+        let id = nodes.insert(consume node)
         precondition(path.isEmpty == (id == .root), "the root is the first node and no other is")
-        if parent != .none {
-            link(id, under: parent)
-            index.insert(hash: hash, id.rawValue)
-        }
+        if sibling != .none { nodes[sibling].previousSibling = id }
         if let owner = stat.owner.session(extendedTypes: extendedTypes) {
             nodes[id].ownerIndex = ephemerals[owner, default: []].appendReturningIndex(id)
             ephemeralCount += 1
@@ -344,6 +363,7 @@ extension DataTree {
         if isCounted { digest &+= NodeDigest.value(content: content, stat: stat) }
         parentPathBytes += nameStart
         approximateDataSize += path.byteCount + (data?.byteCount ?? 0)
+        return id
     }
 
     /// Whether the tree's digest covers a path. Paths below `/zookeeper` are excluded.
@@ -362,7 +382,8 @@ extension DataTree {
         precondition(firstChild == .none, "only a node without children is deleted")
         digest &-= digestValue(of: id)
         approximateDataSize -= path.byteCount + dataLength
-        parentPathBytes -= path.byteCount - nodes.read(id) { $0.nameLength }
+        let nameLength = nodes.read(id) { $0.nameLength }
+        parentPathBytes -= path.byteCount - nameLength
         if let session = owner.session(extendedTypes: extendedTypes) {
             unlist(id, of: session)
             ephemeralCount -= 1
@@ -373,7 +394,7 @@ extension DataTree {
         if !busyParents.isEmpty { busyParents.remove(id) }
         acls.release(acl)
         index.remove(hash: hash, id.rawValue)
-        unlink(id)
+        unlink(id, named: path.extracting(last: nameLength))
         return nodes.remove(id)
     }
 
@@ -399,17 +420,11 @@ extension DataTree {
             while nodes[leaf].firstChild != .none { leaf = nodes[leaf].firstChild }
             let path = path(of: leaf).bytes
             removeNode(leaf, path: path.raw, hash: hasher.hash(path.raw))
+            rereadQuota(ofNode: path.raw)
         }
     }
 
-    private mutating func link(_ id: NodeID, under parent: NodeID) {
-        let first = nodes.read(parent) { $0.firstChild }
-        nodes[id].nextSibling = first
-        if first != .none { nodes[first].previousSibling = id }
-        changeDescendants(from: nodes[parent].changeChildren(by: 1, first: id), by: 1)
-    }
-
-    private mutating func unlink(_ id: NodeID) {
+    private mutating func unlink(_ id: NodeID, named name: RawSpan) {
         let (parent, previous, next) = nodes.read(id) {
             ($0.parent, $0.previousSibling, $0.nextSibling)
         }
@@ -417,6 +432,8 @@ extension DataTree {
         if next != .none { nodes[next].previousSibling = previous }
         let first = previous == .none ? next : nodes.read(parent) { $0.firstChild }
         changeDescendants(from: nodes[parent].changeChildren(by: -1, first: first), by: -1)
+        if first == .none { parentPaths.remove(parent) }
+        if !listings.isEmpty { listings.removeChild(name, from: parent, isLast: first == .none) }
     }
 
     private mutating func changeDescendants(from parent: NodeID, by change: Int32) {

@@ -21,6 +21,14 @@ extension DataTree {
         precondition(reapableCount == count.reapableCount, "containers and TTL nodes are known")
         let keys = Set(acls.keyed.map(\.key))
         precondition(keys == count.aclKeys, "a list is in the table for as long as a node uses it")
+        precondition(parentPaths.count == count.parentPaths, "only parents have a stored path")
+        listings.checkInvariants(nodes)
+        for (place, root) in quotas.roots.enumerated() {
+            precondition(quotas.find(root.path.bytes.raw) == place, "a quota is found by its root")
+            precondition(
+                quotas.numbers[place] == readQuota(of: root.path),
+                "a quota's numbers are those in its nodes")
+        }
     }
 
     private struct Recount {
@@ -29,6 +37,7 @@ extension DataTree {
         var digest: UInt64 = 0
         var ephemerals: [SessionID: Set<NodeID>] = [:]
         var reapableCount = 0
+        var parentPaths = 0
         var aclKeys: Set<Int64> = []
     }
 
@@ -45,6 +54,9 @@ extension DataTree {
             count.reapableCount += 1
         }
         precondition(find(path.raw) == id, "a node is found under its path")
+        if node.numChildren > 0, parentPaths.confirms(path.raw, of: id) == true {
+            count.parentPaths += 1
+        }
         precondition(node.isCounted == Self.isCounted(path.raw), "the digest leaves /zookeeper out")
         if node.isCounted {
             let content = NodeDigest.content(path: path.raw, data: node.data)

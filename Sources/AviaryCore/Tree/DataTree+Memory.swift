@@ -15,6 +15,9 @@ extension DataTree {
             + sessions.count * Self.bytesPerSession
     }
 
+    /// The memory of the caches. Unlike `memoryBytes`, it differs between members.
+    package var cacheBytes: Int { parentPaths.byteCount + listings.byteCount }
+
     /// What one node adds to `memoryBytes`, without its ACL.
     static func memoryBytes(nameLength: Int, dataLength: Int, owner: NodeOwner) -> Int {
         bytesPerNode + nameLength + dataLength + (owner == .none ? 0 : bytesPerOwner)

@@ -15,7 +15,7 @@ extension DataTree {
     /// Source: QuotaMetricsUtils, ZooKeeper 3.9.5.
     package var quotaUse: [QuotaUse] {
         var uses: [QuotaUse] = []
-        for root in quotas.sorted {
+        for root in quotas.roots.map(\.path).sorted() {
             let name = ByteString(Array(root.topName))
             if uses.last?.namespace != name { uses.append(QuotaUse(namespace: name)) }
             let limits = quotaText(at: QuotaTable.limitsPath(of: root))

@@ -21,7 +21,9 @@ package struct DataTree: ~Copyable, Sendable {
     var parentPathBytes = 0
     /// Parents that have used many of their sequence numbers.
     var busyParents: Set<NodeID> = []
-    var quotas = QuotaTable()
+    var quotas: QuotaTable
+    var parentPaths = ParentPaths()
+    var listings = ListingCache()
     /// Write traffic since this server started.
     package internal(set) var writes = NamespaceTraffic()
     /// The timeouts, in milliseconds, of the sessions that live at `lastProcessedZxid`.
@@ -42,6 +44,7 @@ package struct DataTree: ~Copyable, Sendable {
     package init(emptyWithHashSeed hashSeed: UInt64, extendedTypes: Bool) {
         self.hasher = ByteHasher(seed: hashSeed)
         self.extendedTypes = extendedTypes
+        quotas = QuotaTable(hasher)
     }
 
     /// The tree of a server that has never run.
@@ -87,6 +90,11 @@ package struct DataTree: ~Copyable, Sendable {
         var end = path.byteCount
         var id = id
         while id != .root {
+            if end >= ParentPaths.minimumLength,
+                let isEqual = parentPaths.confirms(path.extracting(first: end), of: id)
+            {
+                return isEqual
+            }
             let parent = nodes.read(id) { node -> NodeID? in
                 let start = end - node.nameLength
                 guard start >= 1, path.byte(at: start - 1) == UInt8(ascii: "/"),
@@ -130,8 +138,9 @@ package struct DataTree: ~Copyable, Sendable {
 
     /// The names of the children as a vector, in no particular order. O(children).
     package func writeChildren(of id: NodeID, to reply: inout ByteBuffer) {
-        reply.writeInteger(nodes[id].numChildren)
-        nodes.writeNames(from: nodes[id].firstChild, to: &reply)
+        let (count, first) = nodes.read(id) { ($0.numChildren, $0.firstChild) }
+        reply.writeInteger(count)
+        if !listings.write(of: id, to: &reply) { nodes.writeNames(from: first, to: &reply) }
     }
 
     /// The number of nodes below a node.
@@ -164,7 +173,8 @@ package struct DataTree: ~Copyable, Sendable {
 
     // MARK: Loading a snapshot
 
-    /// Inserts a node from a snapshot; parents must come before their children.
+    /// Inserts a stored node; parents must come before their children. `TreeLoader` is faster for
+    /// a whole snapshot.
     ///
     /// - Parameter path: empty for the root.
     /// - Returns: false if the parent is not there.
@@ -183,6 +193,7 @@ package struct DataTree: ~Copyable, Sendable {
         insertNode(
             path: path, hash: hasher.hash(path), parent: parent, data: data?.raw, acl: acl,
             stat: stat)
+        rereadQuota(ofNode: path)
         return true
     }
 
@@ -232,8 +243,13 @@ package enum ReservedPath {
     package static let handOver: Path = "/zookeeper/config/hand-over"
 
     /// Whether a node is `/zookeeper` or below it.
-    package static func covers(_ path: Path) -> Bool {
-        path == zookeeper || path.bytes.starts(with: prefix)
+    package static func covers(_ path: Path) -> Bool { covers(path.bytes.raw) }
+
+    static func covers(_ path: RawSpan) -> Bool {
+        guard mayCover(path) else { return false }
+        let prefix = prefix
+        return path.extracting(first: prefix.count).isEqual(to: prefix.raw)
+            || path.isEqual(to: prefix.raw.extracting(droppingLast: 1))
     }
 
     /// A fast pre-check that rules out nearly all other paths, and is cheaper than accessing a

@@ -15,7 +15,35 @@ package struct HashIndex: Sendable {
     /// An index with more entries is sharded.
     private static let largestWhole = 8192
 
+    /// What an entry takes, with its share of the free slots.
+    static let bytesPerEntry = 12
+
     package init() {}
+
+    /// Indexes consecutive ids, one shard at a time. Inserting them one by one would miss the
+    /// processor's cache for each, and move each about five times as the shards grow.
+    ///
+    /// - Parameter haveSameKey: called for two ids with the same hash.
+    /// - Returns: nil if two ids have the same key.
+    init?(hashes: [UInt32], firstID: UInt32, haveSameKey: (UInt32, UInt32) -> Bool) {
+        bits = hashes.count > Self.largestWhole ? Self.bitsOfLarge : 0
+        count = hashes.count
+        var sizes = [Int](repeating: 0, count: 1 << Int(bits))
+        for hash in hashes { sizes[part(of: hash)] += 1 }
+        var entries = [[UInt64]](repeating: [], count: sizes.count)
+        for (part, size) in sizes.enumerated() { entries[part].reserveCapacity(size) }
+        for (offset, hash) in hashes.enumerated() {
+            entries[part(of: hash)].append(Part.slot(hash, firstID + UInt32(offset)))
+        }
+        parts = []
+        slotCount = 0
+        for number in entries.indices {
+            let own = exchange(&entries[number], with: [])
+            guard let part = Part(bits: bits, own, haveSameKey) else { return nil }
+            slotCount += part.slots.count
+            parts.append(part)
+        }
+    }
 
     @inline(__always)
     private func part(of hash: UInt32) -> Int { Int((UInt64(hash) &<< bits) &>> 32) }
@@ -72,12 +100,33 @@ private struct Part: Sendable {
         self.bits = bits
     }
 
+    /// A shard that is 70% full; nil if two entries have the same key.
+    init?(bits: UInt64, _ entries: [UInt64], _ haveSameKey: (UInt32, UInt32) -> Bool) {
+        self.bits = bits
+        count = entries.count
+        slots = [UInt64](repeating: 0, count: max(Self.smallestSize, count * 10 / 7 + 1))
+        for entry in entries {
+            var position = home(of: Self.hash(of: entry))
+            while slots[position] != 0 {
+                if Self.hash(of: slots[position]) == Self.hash(of: entry),
+                    haveSameKey(Self.number(of: slots[position]), Self.number(of: entry))
+                {
+                    return nil
+                }
+                position = self.position(after: position)
+            }
+            slots[position] = entry
+        }
+    }
+
     @inline(__always)
     static func slot(_ hash: UInt32, _ number: UInt32) -> UInt64 {
         UInt64(hash) << 32 | UInt64(number + 1)
     }
 
     static func hash(of slot: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: slot >> 32) }
+
+    static func number(of slot: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: slot) &- 1 }
 
     /// A hash's home slot, proportional to its value. Slots are therefore roughly in hash order,
     /// and a resize fills the new array sequentially.
@@ -102,7 +151,7 @@ private struct Part: Sendable {
         while true {
             let slot = slots[position]
             if slot == 0 { return nil }
-            let number = UInt32(truncatingIfNeeded: slot) &- 1
+            let number = Self.number(of: slot)
             if Self.hash(of: slot) == hash && matches(number) { return number }
             position = self.position(after: position)
         }
@@ -164,7 +213,7 @@ private struct Part: Sendable {
 
 /// A keyed hash of bytes; the seed keeps clients from choosing paths that collide.
 package struct ByteHasher: Sendable {
-    private let seed: UInt64
+    let seed: UInt64
 
     package init(seed: UInt64) {
         self.seed = seed | 1

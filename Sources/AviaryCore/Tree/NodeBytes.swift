@@ -100,6 +100,12 @@ struct NodeBytes: Sendable {
             start: start + tag.byteCount, count: nameLength + dataLength)
     }
 
+    /// Writes the data as a jute buffer, preserving null.
+    @inline(__always)
+    func writeData(to fields: inout JuteFields) {
+        if dataIsNull { fields.write(Int32(-1)) } else { fields.write(data) }
+    }
+
     mutating func setData(_ data: RawSpan?) {
         // Most new values are as long as the old one, so overwriting in place saves an allocation.
         if let data, data.byteCount == dataLength, unsafe isKnownUniquelyReferenced(&storage) {

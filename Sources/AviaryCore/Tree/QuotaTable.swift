@@ -1,27 +1,97 @@
 import AviaryWire
 
-/// The paths that have a quota, that is a `zookeeper_limits` node below `/zookeeper/quota`.
+/// The paths that have a quota, that is a `zookeeper_limits` node below `/zookeeper/quota`, with
+/// the numbers in their nodes.
 struct QuotaTable: Sendable {
     static let limitsName = [UInt8]("zookeeper_limits".utf8)
     static let statsName = [UInt8]("zookeeper_stats".utf8)
 
-    private var roots: Set<Path> = []
+    /// A quota's place in the table, valid until a quota is removed.
+    typealias Place = Int
 
-    var isEmpty: Bool { roots.isEmpty }
+    /// The parsed content of a quota's two nodes.
+    struct Numbers: Hashable, Sendable {
+        enum Limits: Hashable, Sendable {
+            case missing
+            case malformed
+            case valid(QuotaText)
+        }
 
-    /// The quota roots, sorted.
-    var sorted: [Path] { roots.sorted() }
+        var limits = Limits.missing
+        /// Nil if the stats node is missing or malformed.
+        var usage: QuotaUsage?
+        var statsNode = NodeID.none
+        /// Whether the stats node has exactly the text of `usage`. A client may write any other.
+        var isPrinted = false
+    }
 
-    mutating func add(_ root: Path) { roots.insert(root) }
-    mutating func remove(_ root: Path) { roots.remove(root) }
+    struct Root: Sendable {
+        let path: Path
+        let hash: UInt32
+    }
 
-    /// The deepest quota root at or above a path.
-    func root(of path: Path) -> Path? {
-        if roots.isEmpty { return nil }
-        var candidate: Path? = path
-        while let path = candidate, path != .root {
-            if roots.contains(path) { return path }
-            candidate = path.parent
+    private(set) var roots: [Root] = []
+    /// In the order of `roots`.
+    var numbers: [Numbers] = []
+    /// Maps a root's path to its place.
+    private var index = HashIndex()
+    /// The lengths of the roots' paths, longest first: only these prefixes of a path are looked up.
+    private var lengths: [(length: Int, count: Int)] = []
+    private let hasher: ByteHasher
+
+    init(_ hasher: ByteHasher) {
+        self.hasher = hasher
+    }
+
+    var isEmpty: Bool { index.count == 0 }
+
+    mutating func add(_ root: Path) {
+        if find(root.bytes.raw) != nil { return }
+        let hash = hasher.hash(root.bytes.raw)
+        index.insert(hash: hash, UInt32(roots.count))
+        roots.append(Root(path: root, hash: hash))
+        numbers.append(Numbers())
+        count(1, ofLength: root.bytes.count)
+    }
+
+    mutating func remove(_ root: Path) {
+        guard let place = find(root.bytes.raw) else { return }
+        let last = roots.count - 1
+        index.remove(hash: roots[place].hash, UInt32(place))
+        if place != last {
+            index.remove(hash: roots[last].hash, UInt32(last))
+            index.insert(hash: roots[last].hash, UInt32(place))
+            roots.swapAt(place, last)
+            numbers.swapAt(place, last)
+        }
+        roots.removeLast()
+        numbers.removeLast()
+        count(-1, ofLength: root.bytes.count)
+    }
+
+    private mutating func count(_ change: Int, ofLength length: Int) {
+        let place = lengths.firstIndex { $0.length <= length } ?? lengths.count
+        if place == lengths.count || lengths[place].length != length {
+            lengths.insert((length: length, count: 0), at: place)
+        }
+        lengths[place].count += change
+        if lengths[place].count == 0 { lengths.remove(at: place) }
+    }
+
+    /// The quota of exactly this path.
+    func find(_ root: RawSpan) -> Place? {
+        let place = index.find(hash: hasher.hash(root)) { place in
+            let known = roots[Int(place)].path.bytes
+            return known.raw.isEqual(to: root)
+        }
+        return place.map { Int($0) }
+    }
+
+    /// The deepest quota at or above a path. The tree's root has none.
+    func covering(_ path: RawSpan) -> Place? {
+        for (length, _) in lengths where length > 1 && length <= path.byteCount {
+            if length < path.byteCount, path.byte(at: length) != UInt8(ascii: "/") { continue }
+            if let place = find(path.extracting(first: length)) { return place }
         }
         return nil
     }
@@ -43,95 +113,5 @@ struct QuotaTable: Sendable {
 
     static func limitsPath(of root: Path) -> Path {
         Path(ReservedPath.quota.bytes + root.bytes).child(limitsName)
-    }
-}
-
-// MARK: - Usage accounting
-
-extension DataTree {
-    /// Accounts for a created node.
-    mutating func countQuota(ofCreated path: RawSpan, bytes: Int) {
-        if Self.isQuotaNode(path) {
-            noteQuotaNode(created: Path([UInt8](copying: path)))
-        } else {
-            countQuota(at: path, nodes: 1, bytes: bytes)
-        }
-    }
-
-    /// Accounts for a deleted node.
-    mutating func countQuota(ofDeleted path: RawSpan, bytes: Int) {
-        if Self.isQuotaNode(path) {
-            noteQuotaNode(deleted: Path([UInt8](copying: path)))
-        } else {
-            countQuota(at: path, nodes: -1, bytes: -bytes)
-        }
-    }
-
-    /// Whether a path is below `/zookeeper/quota`.
-    private static func isQuotaNode(_ path: RawSpan) -> Bool {
-        guard ReservedPath.mayCover(path) else { return false }
-        let prefix = ReservedPath.quota.bytes
-        return path.byteCount > prefix.count
-            && path.extracting(first: prefix.count).isEqual(to: prefix.raw)
-    }
-
-    /// Accounts for a node that was created, deleted or resized.
-    mutating func countQuota(at path: RawSpan, nodes countChange: Int64, bytes bytesChange: Int) {
-        if quotas.isEmpty { return }
-        let path = Path([UInt8](copying: path))
-        if ReservedPath.covers(path) { return }
-        guard let root = quotas.root(of: path),
-            let id = find(QuotaTable.statsPath(of: root)),
-            var usage = QuotaText(data(of: id) ?? [])
-        else { return }
-        // A client may have written any number to the stats node, so the addition may overflow.
-        usage.count &+= countChange
-        usage.bytes &+= Int64(bytesChange)
-        setQuotaUsage(usage, of: id)
-    }
-
-    /// A created quota node starts the counting.
-    private mutating func noteQuotaNode(created path: Path) {
-        if let root = QuotaTable.root(named: QuotaTable.limitsName, at: path) { quotas.add(root) }
-        if QuotaTable.root(named: QuotaTable.statsName, at: path) != nil {
-            recountQuota(statsPath: path)
-        }
-    }
-
-    private mutating func noteQuotaNode(deleted path: Path) {
-        if let root = QuotaTable.root(named: QuotaTable.limitsName, at: path) {
-            quotas.remove(root)
-        }
-    }
-
-    /// Finds the quotas of a loaded tree, and recomputes their usage.
-    package mutating func recountQuotas() {
-        guard let top = find(ReservedPath.quota) else { return }
-        var found: [NodeID] = []
-        forEachDescendant(of: top) { found.append($0) }
-        for id in found { noteQuotaNode(created: path(of: id)) }
-    }
-
-    private mutating func recountQuota(statsPath: Path) {
-        guard let root = QuotaTable.root(named: QuotaTable.statsName, at: statsPath),
-            let statsID = find(statsPath)
-        else { return }
-        var usage = QuotaText(count: 0, bytes: 0)
-        if let id = find(root) {
-            usage = QuotaText(count: 1, bytes: Int64(nodes[id].dataLength))
-            forEachDescendant(of: id) { descendant in
-                usage.count += 1
-                usage.bytes += Int64(nodes[descendant].dataLength)
-            }
-        }
-        setQuotaUsage(usage, of: statsID)
-    }
-
-    /// Changes only the node's data. The version and time stay the same, no watch fires, and the
-    /// digest does not cover the node.
-    private mutating func setQuotaUsage(_ usage: QuotaText, of id: NodeID) {
-        approximateDataSize -= nodes[id].dataLength
-        nodes[id].setData(usage.usage.raw)
-        approximateDataSize += nodes[id].dataLength
     }
 }

@@ -8,8 +8,11 @@ extension TreeSnapshot {
     /// The highest zxid that any node's stat shows.
     package var newestVisibleZxid: Zxid {
         var newest = Zxid.zero
-        forEachNode { _, node in
-            newest = max(newest, max(node.stat.czxid, max(node.stat.mzxid, node.stat.pzxid)))
+        for number in 0..<nodes.end {
+            let id = NodeID(UInt32(truncatingIfNeeded: number))
+            let (stat, isVacant) = nodes.read(id) { ($0.stat, $0.parent == .none) }
+            if isVacant && id != .root { continue }
+            newest = max(newest, max(stat.czxid, max(stat.mzxid, stat.pzxid)))
         }
         return newest
     }

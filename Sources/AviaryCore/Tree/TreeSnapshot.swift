@@ -37,7 +37,7 @@ package struct TreeSnapshot: Sendable {
     ) throws(Failure) {
         var cursor = self.cursor
         repeat {
-            try body(cursor.path, node(cursor.id))
+            try body([UInt8](copying: cursor.place.path), node(cursor.id))
         } while cursor.advance()
     }
 
@@ -49,7 +49,9 @@ package struct TreeSnapshot: Sendable {
         private let nodes: NodeTable
         fileprivate var id = NodeID.root
         /// The current node's path; empty for the root.
-        fileprivate var path: [UInt8] = []
+        fileprivate var place = PathBuffer()
+        /// The length of its parent's path.
+        private var parentLength = 0
         private var isAtEnd = false
 
         fileprivate init(nodes: NodeTable) {
@@ -58,25 +60,31 @@ package struct TreeSnapshot: Sendable {
 
         /// Goes to the next node; false if there is none.
         fileprivate mutating func advance() -> Bool {
-            if nodes[id].firstChild != .none {
-                id = nodes[id].firstChild
+            var (next, sibling) = nodes.read(id) { ($0.firstChild, $0.nextSibling) }
+            if next != .none {
+                parentLength = place.path.byteCount
+                let slash = Path.root.bytes
+                place.replace(from: parentLength, with: slash.raw)
             } else {
-                while id != .root && nodes[id].nextSibling == .none {
-                    path.removeLast(nodes[id].nameLength + 1)
-                    id = nodes[id].parent
+                while sibling == .none {
+                    if id == .root { return false }
+                    id = nodes.read(id) { $0.parent }
+                    sibling = nodes.read(id) { $0.nextSibling }
+                    parentLength -= nodes.read(id) { $0.nameLength } + 1
                 }
-                if id == .root { return false }
-                path.removeLast(nodes[id].nameLength + 1)
-                id = nodes[id].nextSibling
+                next = sibling
             }
-            nodes.appendName(of: id, to: &path)
+            id = next
+            // Read only this field: doing more inside `read` would copy the whole node.
+            let bytes = nodes.read(next) { $0.bytes }
+            place.replace(from: parentLength + 1, with: bytes.name)
             return true
         }
 
         private static var aclKeyByteCount: Int { 8 }
 
-        private func recordByteCount(of node: borrowing Znode) -> Int {
-            JuteFields.byteCount(of: path.raw) + node.dataFieldByteCount + Self.aclKeyByteCount
+        private func recordByteCount(dataLength: Int) -> Int {
+            JuteFields.byteCount(of: place.path) + 4 + dataLength + Self.aclKeyByteCount
                 + StatPersisted.byteCount
         }
 
@@ -85,7 +93,7 @@ package struct TreeSnapshot: Sendable {
             var walk = self
             var count = 0
             while !walk.isAtEnd {
-                count += nodes.read(walk.id) { walk.recordByteCount(of: $0) }
+                count += walk.recordByteCount(dataLength: nodes.read(walk.id) { $0.dataLength })
                 walk.isAtEnd = !walk.advance()
             }
             return count
@@ -97,18 +105,22 @@ package struct TreeSnapshot: Sendable {
         /// - Returns: false when all nodes are written.
         package mutating func writeNext(to buffer: inout ByteBuffer, atLeast count: Int) -> Bool {
             while !isAtEnd {
-                nodes.read(id) { node in
-                    buffer.writeFields(byteCount: recordByteCount(of: node)) { fields in
-                        fields.write(path.raw)
-                        node.writeData(to: &fields)
-                        fields.write(node.acl.snapshotKey)
-                        node.stat.write(to: &fields)
-                    }
-                }
+                writeRecord(to: &buffer)
                 isAtEnd = !advance()
                 if buffer.readableBytes >= count { return true }
             }
             return false
+        }
+
+        private func writeRecord(to buffer: inout ByteBuffer) {
+            let (stat, acl) = nodes.read(id) { ($0.stat, $0.acl) }
+            let bytes = nodes.read(id) { $0.bytes }
+            buffer.writeFields(byteCount: recordByteCount(dataLength: bytes.dataLength)) { fields in
+                fields.write(place.path)
+                bytes.writeData(to: &fields)
+                fields.write(acl.snapshotKey)
+                stat.write(to: &fields)
+            }
         }
     }
 

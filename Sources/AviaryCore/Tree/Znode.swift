@@ -11,6 +11,9 @@ package struct NodeID: Hashable, Comparable, Sendable {
     package static let root = NodeID(0)
     static let none = NodeID(.max)
 
+    /// A hash that no other id has, so that a `HashIndex` need not compare keys.
+    var uniqueHash: UInt32 { rawValue &* 0x9E37_79B1 }
+
     package static func < (left: NodeID, right: NodeID) -> Bool { left.rawValue < right.rawValue }
 }
 
@@ -91,10 +94,7 @@ struct Znode: Sendable {
     /// The number of bytes that `writeData` writes.
     var dataFieldByteCount: Int { 4 + dataLength }
 
-    /// Writes the data as a jute buffer, preserving null.
-    func writeData(to fields: inout JuteFields) {
-        if dataIsNull { fields.write(Int32(-1)) } else { fields.write(data) }
-    }
+    func writeData(to fields: inout JuteFields) { bytes.writeData(to: &fields) }
 
     /// Sets only the data. For nodes that the digest does not cover.
     mutating func setData(_ data: RawSpan?) { bytes.setData(data) }
@@ -193,6 +193,15 @@ struct Znode: Sendable {
     var ownerIndex: Int {
         get { Int(extras[0].ownerIndex) }
         set { extras[0].ownerIndex = UInt32(newValue) }
+    }
+
+    /// Records all children of a loaded node at once.
+    mutating func setChildren(first: NodeID, count: Int32, descendants: Int32) {
+        changeExtras {
+            $0.numChildren = count
+            $0.descendantCount = descendants
+            $0.firstChild = first
+        }
     }
 
     /// Records an added or removed child; `first` is the new first child.

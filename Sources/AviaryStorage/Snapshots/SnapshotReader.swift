@@ -41,9 +41,10 @@ struct SnapshotReader: Sendable {
     mutating func read<Files: FileSystem & ~Copyable>(
         into tree: inout DataTree, from files: borrowing Files
     ) throws(StorageError) -> Trailer {
-        var loader = SnapshotLoader()
-        var trailer = try walk(files) { loader.load($0, into: &tree) }
-        guard loader.hasRoot else { throw damage(files, "has no root") }
+        var loader = SnapshotLoader(refusesDuplicates: false)
+        try walkTables(files) { loader.load($0, into: &tree) }
+        var trailer = try walkNodes(files) { loader.load($0, from: $1, into: &tree) }
+        if let wrong = loader.finish(&tree) { throw damage(files, wrong) }
         trailer.nodesWithoutList = loader.nodesWithoutList
         return trailer
     }
@@ -54,13 +55,14 @@ struct SnapshotReader: Sendable {
     mutating func survey<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files
     ) throws(StorageError) -> Trailer {
-        try walk(files) { _ in nil }
+        try walkTables(files) { _ in }
+        return try walkNodes(files) { _, _ in nil }
     }
 
-    /// - Parameter body: receives each record, and returns an error description or nil.
-    private mutating func walk<Files: FileSystem & ~Copyable>(
-        _ files: borrowing Files, _ body: (SnapshotRecord) -> String?
-    ) throws(StorageError) -> Trailer {
+    /// Reads everything before the nodes.
+    private mutating func walkTables<Files: FileSystem & ~Copyable>(
+        _ files: borrowing Files, _ body: (SnapshotRecord) -> Void
+    ) throws(StorageError) {
         let magic = try record(files) { reader throws(WireError) in
             let magic = try reader.readInt()
             try reader.skip(SnapshotFormat.headerByteCount - 4)
@@ -69,27 +71,56 @@ struct SnapshotReader: Sendable {
         guard magic == SnapshotFormat.magic else {
             throw damage(files, "has no valid snapshot header")
         }
-        var trailer = Trailer()
         try walkTable(files, SnapshotRecord.session(from:), body)
         try walkTable(files, SnapshotRecord.list(from:), body)
-        while let node = try record(files, SnapshotRecord.node(from:)) {
-            if case .node(let node) = node { trailer.reach = max(trailer.reach, node.newestZxid) }
-            if let wrong = body(node) { throw damage(files, wrong) }
+    }
+
+    /// Reads the nodes and everything after them.
+    ///
+    /// - Parameter body: receives each node, and returns an error description or nil.
+    private mutating func walkNodes<Files: FileSystem & ~Copyable>(
+        _ files: borrowing Files, _ body: (SnapshotNode, borrowing JuteReader) -> String?
+    ) throws(StorageError) -> Trailer {
+        var trailer = Trailer()
+        var wrong: String?
+        while true {
+            do throws(WireError) {
+                wrong = try walkWindow(&trailer.reach, body)
+                break
+            } catch {
+                try widen(files, after: error)
+            }
         }
+        if let wrong { throw damage(files, wrong) }
         try checkSeal(files)
         try readDigest(files, into: &trailer)
         return trailer
     }
 
+    /// Reads nodes in place, until the last one or an error of `body`.
+    ///
+    /// - Throws: at the first node that is corrupt, or does not end in the window.
+    private mutating func walkWindow(
+        _ reach: inout Zxid, _ body: (SnapshotNode, borrowing JuteReader) -> String?
+    ) throws(WireError) -> String? {
+        let (bytes, start) = (window.bytes, offset)
+        var reader = JuteReader(bytes.raw.extracting(droppingFirst: start - window.start))
+        while true {
+            let next = try SnapshotNode(from: &reader)
+            offset = start + reader.position
+            guard let node = next else { return nil }
+            reach = max(reach, node.newestZxid)
+            if let wrong = body(node, reader) { return wrong }
+        }
+    }
+
     /// Reads a count followed by that many records.
     private mutating func walkTable<Files: FileSystem & ~Copyable>(
         _ files: borrowing Files, _ decode: (inout JuteReader) throws(WireError) -> SnapshotRecord,
-        _ body: (SnapshotRecord) -> String?
+        _ body: (SnapshotRecord) -> Void
     ) throws(StorageError) {
         let count = try record(files) { reader throws(WireError) in try reader.readInt() }
-        for _ in 0..<max(0, count) {
-            if let wrong = body(try record(files, decode)) { throw damage(files, wrong) }
-        }
+        for _ in 0..<max(0, count) { body(try record(files, decode)) }
     }
 
     /// Reads the digest section if the file is long enough to have one, and then the last zxid if

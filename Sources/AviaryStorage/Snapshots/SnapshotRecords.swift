@@ -1,13 +1,12 @@
 import AviaryCore
 import AviaryWire
 
-/// A snapshot record, the same in a file and in the stream to a learner.
+/// A record that precedes the nodes, the same in a file and in the stream to a learner.
 ///
 /// Source: SerializeUtils.deserializeSnapshot and DataTree.deserialize, ZooKeeper 3.9.5.
 enum SnapshotRecord {
     case session(SessionID, timeoutMilliseconds: Int32)
     case list(key: Int64, [ACL])
-    case node(SnapshotNode)
 
     static func session(from reader: inout JuteReader) throws(WireError) -> SnapshotRecord {
         let id = SessionID(try reader.readLong())
@@ -18,26 +17,21 @@ enum SnapshotRecord {
         let key = try reader.readLong()
         return .list(key: key, try ACL.readList(from: &reader) ?? [])
     }
-
-    /// Reads a node record; nil at the end-of-nodes marker.
-    static func node(from reader: inout JuteReader) throws(WireError) -> SnapshotRecord? {
-        try SnapshotNode(from: &reader).map { .node($0) }
-    }
 }
 
-/// A node as a snapshot stores it.
+/// A node as a snapshot stores it. Path and data are ranges of the reader's bytes.
 struct SnapshotNode {
-    let path: [UInt8]
-    let data: [UInt8]?
+    let path: Range<Int>
+    let data: Range<Int>?
     let aclKey: Int64
     let stat: StatPersisted
 
     /// Nil for the path `/`, which ends the nodes.
     init?(from reader: inout JuteReader) throws(WireError) {
-        guard let path = try reader.readBuffer() else { throw .unexpectedNull }
-        if path == Path.root.bytes { return nil }
+        let path = try reader.readPresentRange()
+        if reader.span(path).isRoot { return nil }
         self.path = path
-        data = try reader.readBuffer()
+        data = try reader.readRange()
         aclKey = try reader.readLong()
         stat = try StatPersisted(from: &reader)
     }
@@ -52,33 +46,45 @@ struct SnapshotLoader: Sendable {
     private var lists: [Int64: [ACL]] = [:]
     /// Nodes that name an access control list which the snapshot does not hold.
     private(set) var nodesWithoutList = 0
-    private(set) var hasRoot = false
+    private var hasRoot = false
+    private var nodes: TreeLoader
 
     private static let openToAllKey: Int64 = -1
     /// The ACL for a node whose own ACL is missing. After a fuzzy snapshot, log replay sets the
     /// real ACL; otherwise only a superuser can access the node.
     private static let closedToAll = [ACL([], "world", "anyone")]
 
-    /// - Returns: nil, or an error description, in which case the tree is unusable.
-    mutating func load(_ record: SnapshotRecord, into tree: inout DataTree) -> String? {
+    init(refusesDuplicates: Bool) {
+        nodes = TreeLoader(refusesDuplicates: refusesDuplicates)
+    }
+
+    mutating func load(_ record: SnapshotRecord, into tree: inout DataTree) {
         switch record {
-        case .session(let id, let timeout):
-            tree.load(session: id, timeoutMilliseconds: timeout)
-            return nil
-        case .list(let key, let list):
-            lists[key] = list
-            return nil
-        case .node(let node): return load(node, into: &tree)
+        case .session(let id, let timeout): tree.load(session: id, timeoutMilliseconds: timeout)
+        case .list(let key, let list): lists[key] = list
         }
     }
 
-    private mutating func load(_ node: SnapshotNode, into tree: inout DataTree) -> String? {
+    /// - Returns: nil, or an error description, in which case the tree is unusable.
+    mutating func load(
+        _ node: SnapshotNode, from reader: borrowing JuteReader, into tree: inout DataTree
+    ) -> String? {
         // The tree requires the root to come first, and only once.
         guard node.path.isEmpty != hasRoot else { return "has a misplaced root" }
         hasRoot = true
-        let isLoaded = tree.load(
-            path: node.path, data: node.data, acl: list(node.aclKey), stat: node.stat)
-        return isLoaded ? nil : "has a node before its parent"
+        let acl = list(node.aclKey)
+        let flaw = nodes.add(
+            path: reader.span(node.path), data: reader.span(node.data), acl: acl, stat: node.stat,
+            to: &tree)
+        return flaw?.words
+    }
+
+    /// Call after the last node.
+    ///
+    /// - Returns: nil, or an error description, in which case the tree is unusable.
+    mutating func finish(_ tree: inout DataTree) -> String? {
+        guard hasRoot else { return "has no root" }
+        return nodes.finish(&tree)?.words
     }
 
     private mutating func list(_ key: Int64) -> [ACL] {
@@ -86,5 +92,14 @@ struct SnapshotLoader: Sendable {
         if let list = lists[key] { return list }
         nodesWithoutList += 1
         return Self.closedToAll
+    }
+}
+
+extension TreeLoader.Flaw {
+    fileprivate var words: String {
+        switch self {
+        case .missingParent: "has a node before its parent"
+        case .duplicate: "has a node twice"
+        }
     }
 }

@@ -8,7 +8,7 @@ package import NIOCore
 /// records must form a valid tree. Source: Learner.syncWithLeader, ZooKeeper 3.9.5.
 package struct SnapshotStreamReader: ~Copyable, Sendable {
     private var tree: DataTree
-    private var loader = SnapshotLoader()
+    private var loader = SnapshotLoader(refusesDuplicates: true)
     private var stage = Stage.sessionCount
     /// The longest path, data, scheme or identity, in bytes.
     private let maximumLength: Int
@@ -47,8 +47,8 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
     /// Consumes all complete records, and leaves a trailing partial one in the buffer.
     ///
     /// - Returns: true once the signature has been read. Later bytes are left in the buffer.
-    /// - Throws: `corrupt` as soon as the stream proves invalid. The link and this reader are then
-    ///   unusable.
+    /// - Throws: `corrupt` as soon as the stream proves invalid; for a duplicate node, at the latest
+    ///   after the last node. The link and this reader are then unusable.
     package mutating func take(_ bytes: inout ByteBuffer) throws(StorageError) -> Bool {
         while stage != .whole {
             let count: Int
@@ -96,20 +96,20 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
             if count < 0 { damage = "has a negative number of sessions" }
             stage = count > 0 ? .sessions(left: count) : .listCount
         case .sessions(let left):
-            load(try SnapshotRecord.session(from: &reader))
+            loader.load(try SnapshotRecord.session(from: &reader), into: &tree)
             stage = left > 1 ? .sessions(left: left - 1) : .listCount
         case .listCount:
             let count = try reader.readInt()
             if count < 0 { damage = "has a negative number of access control lists" }
             stage = count > 0 ? .lists(left: count) : .nodes
         case .lists(let left):
-            load(try SnapshotRecord.list(from: &reader))
+            loader.load(try SnapshotRecord.list(from: &reader), into: &tree)
             stage = left > 1 ? .lists(left: left - 1) : .nodes
         case .nodes:
             if let node = try SnapshotNode(from: &reader) {
-                load(node)
+                load(node, from: reader)
             } else {
-                if !loader.hasRoot { damage = "has no root" }
+                damage = loader.finish(&tree)
                 stage = .signature
             }
         case .signature:
@@ -123,22 +123,21 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
         return reader.position
     }
 
-    private mutating func load(_ record: SnapshotRecord) {
-        damage = loader.load(record, into: &tree)
+    /// The stream has no checksum, so each node is validated before it is loaded.
+    private mutating func load(_ node: SnapshotNode, from reader: borrowing JuteReader) {
+        if max(node.path.count, node.data?.count ?? 0) > maximumLength {
+            damage = "has a node that is too long"
+        } else if Self.lacksName(reader.span(node.path)) {
+            damage = "has a node without a name"
+        } else {
+            damage = loader.load(node, from: reader, into: &tree)
+        }
     }
 
-    /// The stream has no checksum, so each node is validated before it is loaded.
-    private mutating func load(_ node: SnapshotNode) {
-        let path = node.path
-        if max(path.count, node.data?.count ?? 0) > maximumLength {
-            damage = "has a node that is too long"
-        } else if path.last == Self.slash || path.starts(with: [Self.slash, Self.slash]) {
-            damage = "has a node without a name"
-        } else if !path.isEmpty && tree.find(path.raw) != nil {
-            damage = "has a node twice"
-        } else {
-            load(.node(node))
-        }
+    private static func lacksName(_ path: RawSpan) -> Bool {
+        guard path.byteCount > 1 else { return false }
+        return path.byte(at: path.byteCount - 1) == slash
+            || path.byte(at: 0) == slash && path.byte(at: 1) == slash
     }
 
     private static let slash = UInt8(ascii: "/")

@@ -32,6 +32,10 @@ struct SnapshotWriter<Files: FileSystem & ~Copyable>: ~Copyable {
     /// otherwise wait for the snapshot's block allocation.
     private static var reserveByteCount: Int { 8 << 20 }
     private var reserved = 0
+    /// The bytes of a received snapshot that are synced at a time. The log waits for the whole
+    /// snapshot anyway, so this only has to keep the progress reports regular.
+    private static var receivedSyncByteCount: Int { 4 << 20 }
+    private var synced = 0
 
     init(file: String, _ compression: SnapshotCompression, isReceived: Bool = false) {
         self.file = file
@@ -55,7 +59,10 @@ struct SnapshotWriter<Files: FileSystem & ~Copyable>: ~Copyable {
                 try files.extend(file, to: reserved)
             }
             try write(piece, to: &files, isLast: false)
-            try files.sync(file)
+            if !isReceived || byteCount - synced >= Self.receivedSyncByteCount {
+                try files.sync(file)
+                synced = byteCount
+            }
             try didWrite(byteCount - before)
             piece.clear()
         }

@@ -1,0 +1,81 @@
+import AviaryWire
+import NIOCore
+
+/// The names of a node's children as a reply has them: the newest first, each after its length.
+struct Listing: Sendable {
+    /// The names are at the end, with room for new ones before them.
+    private var storage: [UInt8]
+    private var start: Int
+    /// The bytes that deletes have searched and moved since the listing was last used.
+    private var searchedBytes = 0
+
+    /// Searching a listing this many times costs about as much as building it again.
+    private static let maximumSearches = 8
+
+    /// - Parameter room: the free bytes that are needed now.
+    init(_ names: RawSpan, room: Int = 0) {
+        start = room + Self.byteCount(for: names) - names.byteCount
+        storage = []
+        storage.reserveCapacity(start + names.byteCount)
+        storage.append(contentsOf: repeatElement(0, count: start))
+        storage.append(names)
+    }
+
+    /// The size of a new listing of these names.
+    static func byteCount(for names: RawSpan) -> Int { names.byteCount + names.byteCount / 16 }
+
+    var byteCount: Int { storage.count }
+
+    /// False once the listing is mostly empty, or has cost more to patch than its next use saves.
+    var isWorthKeeping: Bool {
+        start <= storage.count / 2 && searchedBytes <= Self.maximumSearches * storage.count
+    }
+
+    func write(to reply: inout ByteBuffer) {
+        let all = storage.raw
+        reply.writeBytes(all.extracting(droppingFirst: start))
+    }
+
+    mutating func noteUse() { searchedBytes = 0 }
+
+    mutating func prepend(_ name: RawSpan) {
+        let size = JuteFields.byteCount(of: name)
+        if size > start {
+            let old = storage
+            self = Listing(old.raw.extracting(droppingFirst: start), room: size)
+        }
+        start -= size
+        let offset = start
+        unsafe storage.withUnsafeMutableBytes { all in
+            unsafe all.storeBytes(
+                of: Int32(name.byteCount).bigEndian, toByteOffset: offset, as: Int32.self)
+            let place = unsafe UnsafeMutableRawBufferPointer(rebasing: all[(offset + 4)...])
+            unsafe name.withUnsafeBytes { unsafe place.copyMemory(from: $0) }
+        }
+    }
+
+    /// O(newer names).
+    ///
+    /// - Precondition: the name is listed.
+    mutating func remove(_ name: RawSpan) {
+        let newer = start..<offset(of: name)
+        start += JuteFields.byteCount(of: name)
+        searchedBytes += newer.count
+        let offset = start
+        unsafe storage.withUnsafeMutableBytes { all in
+            let place = unsafe UnsafeMutableRawBufferPointer(rebasing: all[offset...])
+            unsafe place.copyMemory(from: UnsafeRawBufferPointer(rebasing: all[newer]))
+        }
+    }
+
+    private func offset(of name: RawSpan) -> Int {
+        let all = storage.raw
+        var offset = start
+        while true {
+            let length = unsafe all.unsafeLoadUnaligned(fromByteOffset: offset, as: Int32.self)
+            let end = offset + 4 + Int(length.bigEndian)
+            if all.extracting(offset + 4..<end).isEqual(to: name) { return offset }
+            offset = end
+        }
+    }
+}

@@ -1,0 +1,142 @@
+package import AviaryWire
+
+/// Fills an empty tree with the nodes of a snapshot.
+///
+/// Aviary and Apache both write nodes depth first, so a node's parent is the previous node or one of
+/// its ancestors, and needs no look-up. Each parent is updated once, and the index is built at the
+/// end. From the first node in any other order, the loader falls back to `DataTree.load`.
+package struct TreeLoader: Sendable {
+    /// Why the nodes form no tree. The tree is then unusable.
+    package enum Flaw: Hashable, Sendable {
+        case missingParent
+        case duplicate
+    }
+
+    private struct Ancestor: Sendable {
+        let id: NodeID
+        let pathLength: Int
+        var firstChild = NodeID.none
+        var numChildren: Int32 = 0
+    }
+
+    private let refusesDuplicates: Bool
+    /// The root first, and the previous node last.
+    private var ancestors: [Ancestor] = []
+    private var previous = PathBuffer()
+    /// The hashes of all paths but the root's, in the order of the nodes' ids.
+    private var hashes: [UInt32] = []
+    /// Neighbours usually share an ACL, which is then not hashed again.
+    private var previousACL = (list: ACL.openToAll, id: ACLTable.ID.openToAll)
+    private var isIndexed = false
+
+    /// - Parameter refusesDuplicates: if false, a repeated path becomes a second node, and the
+    ///   first one gets the children of both.
+    package init(refusesDuplicates: Bool) {
+        self.refusesDuplicates = refusesDuplicates
+    }
+
+    /// Adds a node. The tree must not be used until `finish`, which may be the first to notice a
+    /// duplicate.
+    ///
+    /// - Parameter path: empty for the root, which comes first and only once.
+    package mutating func add(
+        path: RawSpan, data: RawSpan?, acl: [ACL], stat: StatPersisted, to tree: inout DataTree
+    ) -> Flaw? {
+        if !isIndexed, climb(toParentOf: path, in: &tree) {
+            append(path: path, data: data, acl: use(acl, in: &tree), stat: stat, to: &tree)
+            return nil
+        }
+        if let flaw = finish(&tree) { return flaw }
+        if refusesDuplicates, tree.find(path) != nil { return .duplicate }
+        let isLoaded = tree.load(
+            path: [UInt8](copying: path), data: [UInt8](copying: data), acl: acl, stat: stat)
+        return isLoaded ? nil : .missingParent
+    }
+
+    /// Completes the tree. O(nodes).
+    package mutating func finish(_ tree: inout DataTree) -> Flaw? {
+        if isIndexed { return nil }
+        isIndexed = true
+        while !ancestors.isEmpty { leaveAncestor(in: &tree) }
+        if let index = Self.index(of: tree.nodes, exchange(&hashes, with: [])) {
+            tree.index = index
+        } else if refusesDuplicates {
+            return .duplicate
+        } else {
+            tree = Self.reloaded(tree)
+        }
+        return nil
+    }
+
+    /// - Returns: whether the last ancestor is now the node's parent, or the node is the root.
+    private mutating func climb(toParentOf path: RawSpan, in tree: inout DataTree) -> Bool {
+        guard let length = path.parentLength else { return path.isEmpty }
+        while let last = ancestors.last, last.pathLength > length { leaveAncestor(in: &tree) }
+        guard ancestors.last?.pathLength == length else { return false }
+        return previous.path.extracting(first: length).isEqual(to: path.extracting(first: length))
+    }
+
+    private mutating func append(
+        path: RawSpan, data: RawSpan?, acl: ACLTable.ID, stat: StatPersisted,
+        to tree: inout DataTree
+    ) {
+        let parent = ancestors.last ?? Ancestor(id: .none, pathLength: 0)
+        let id = tree.storeNode(
+            path: path, parent: parent.id, before: parent.firstChild, data: data, acl: acl,
+            stat: stat, content: NodeDigest.content(path: path, data: data))
+        if id != .root {
+            hashes.append(tree.hasher.hash(path))
+            precondition(Int(id.rawValue) == hashes.count, "the tree was empty")
+            ancestors[ancestors.count - 1] = Ancestor(
+                id: parent.id, pathLength: parent.pathLength, firstChild: id,
+                numChildren: parent.numChildren + 1)
+        }
+        previous.replace(
+            from: parent.pathLength, with: path.extracting(droppingFirst: parent.pathLength))
+        ancestors.append(Ancestor(id: id, pathLength: path.byteCount))
+    }
+
+    private mutating func leaveAncestor(in tree: inout DataTree) {
+        let node = ancestors.removeLast()
+        if node.numChildren == 0 { return }
+        // Every later node is a descendant.
+        let descendants = Int32(tree.nodeCount - Int(node.id.rawValue) - 1)
+        tree.nodes[node.id].setChildren(
+            first: node.firstChild, count: node.numChildren, descendants: descendants)
+        tree.parentPaths.offer(
+            previous.path.extracting(first: node.pathLength), of: node.id,
+            numChildren: node.numChildren)
+    }
+
+    private mutating func use(_ acl: [ACL], in tree: inout DataTree) -> ACLTable.ID {
+        if acl == previousACL.list {
+            tree.acls.useAgain(previousACL.id)
+        } else {
+            previousACL = (list: acl, id: tree.acls.use(acl))
+        }
+        return previousACL.id
+    }
+
+    /// Nil if two nodes have the same path.
+    private static func index(of nodes: NodeTable, _ hashes: [UInt32]) -> HashIndex? {
+        HashIndex(hashes: hashes, firstID: 1) { first, second in
+            let (first, second) = (NodeID(first), NodeID(second))
+            return nodes[first].name.isEqual(to: nodes[second].name)
+                && nodes.path(of: first) == nodes.path(of: second)
+        }
+    }
+
+    /// The tree that results from looking up each node's parent by its path.
+    private static func reloaded(_ tree: borrowing DataTree) -> DataTree {
+        var result = DataTree(
+            emptyWithHashSeed: tree.hasher.seed, extendedTypes: tree.extendedTypes)
+        result.sessions = tree.sessions
+        for number in 0..<tree.nodeCount {
+            let id = NodeID(UInt32(number))
+            result.load(
+                path: id == .root ? [] : tree.path(of: id).bytes, data: tree.data(of: id),
+                acl: tree.acl(of: id), stat: tree.persistedStat(of: id))
+        }
+        return result
+    }
+}
