@@ -208,6 +208,15 @@ struct FastLeaderElectionTests {
         #expect(bench.election.state == .following)
     }
 
+    @Test func `a leader that has since begun to look is not joined`() {
+        var bench = looking()
+        bench.receive(heard(.leading, leader: 3, round: 7, epoch: 2), from: 3)
+        bench.receive(heard(leader: 3, round: 8, epoch: 2), from: 3)
+        bench.receive(heard(.following, leader: 3, round: 7, epoch: 2), from: 1)
+        #expect(bench.election.state == .looking)
+        #expect(bench.election.round == 8)
+    }
+
     @Test func `a dead leader is not joined`() {
         var bench = looking()
         bench.receive(heard(.following, leader: 3, round: 1), from: 1)
@@ -265,6 +274,18 @@ struct FastLeaderElectionTests {
                 == [FastLeaderElection.Effect](
                     repeating: .send(answer, to: ServerID(9)), count: 2))
         #expect(bench.election.vote.leader == ServerID(2))
+    }
+
+    /// Two members that a reconfiguration has demoted would answer each other forever.
+    @Test func `a non-voter that has a leader gets no answer`() {
+        var bench = looking()
+        bench.receive(heard(leader: 3), from: 3)
+        bench.step(.deadlinePassed, at: 1000)
+        bench.effects.removeAll()
+        bench.receive(heard(.observing, leader: 3), from: 9)
+        #expect(bench.effects.isEmpty)
+        bench.receive(heard(leader: 3), from: 9)
+        #expect(bench.effects == [.send(heard(.following, leader: 3), to: ServerID(9))])
     }
 
     @Test func `a vote for one that cannot vote is passed over`() {

@@ -138,6 +138,19 @@ struct LogSummaryTests {
         #expect(late.lastCommitted == nil)
     }
 
+    /// Every voter that had epoch 2 has lost its disk. An observer has the only copy, and has lost its lineage.
+    @Test func `an epoch with transactions cannot be skipped by one of Aviary's leaders`() {
+        let observer = LogSummary(logEndingWith: zxid(2, 7), in: 2)
+        let leader = LogSummary(lineage: lineage, last: zxid(4, 5), committed: zxid(4, 5))
+        #expect(!leader.covers(observer))
+        #expect(leader.covers(LogSummary(logEndingWith: zxid(2, 0), in: 2)))
+        // This leader was down during epoch 2, and then followed an Apache leader.
+        let late = LogSummary(
+            lineage: Self.lineage((1, 11, .zero), (3, 0, zxid(1, 9)), (4, 44, zxid(1, 9))),
+            last: zxid(4, 5), committed: zxid(4, 5))
+        #expect(late.covers(observer))
+    }
+
     /// The later epoch was begun by a member whose disk was rolled back.
     @Test func `a better log that lacks a committed transaction is a conflict`() {
         var late = LogSummary(

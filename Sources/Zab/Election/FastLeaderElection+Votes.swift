@@ -12,6 +12,7 @@ extension FastLeaderElection {
         let cast = CastVote(
             vote: Vote(heard), electionEpoch: heard.electionEpoch, state: heard.state,
             version: heard.version)
+        if heard.state == .looking { established.removeVote(of: sender) }
         switch verdict(on: heard, from: sender, at: now) {
         case .counts: break
         case .notAVoter, .conflict, .obsolete: return

@@ -114,7 +114,8 @@ package struct FastLeaderElection: Hashable, Sendable {
         switch event {
         case .received(let heard, let sender):
             guard membership.verifier.voters.contains(sender) else {
-                return answerNonVoter(sender, at: now, into: &effects)
+                if heard.state == .looking { answerNonVoter(sender, at: now, into: &effects) }
+                return
             }
             peers.record(heard, from: sender)
             reportConflict(with: sender, heard, into: &effects)
@@ -189,8 +190,8 @@ package struct FastLeaderElection: Hashable, Sendable {
         }
     }
 
-    /// Answers a notification from a non-voter. Two LOOKING servers would answer each other
-    /// forever, so until a leader is elected each non-voter gets one answer per interval.
+    /// Answers a LOOKING non-voter. Two LOOKING servers would answer each other forever, so until a
+    /// leader is elected each non-voter gets one answer per interval.
     private mutating func answerNonVoter(
         _ sender: ServerID, at now: Instant, into effects: inout [Effect]
     ) {

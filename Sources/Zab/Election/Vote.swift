@@ -66,6 +66,8 @@ struct VoteTally: Hashable, Sendable {
         }
     }
 
+    mutating func removeVote(of server: ServerID) { entries.removeAll { $0.server == server } }
+
     func servers(agreeingWith cast: CastVote) -> [ServerID] {
         entries.filter { cast.agrees(with: $0.cast) }.map(\.server)
     }

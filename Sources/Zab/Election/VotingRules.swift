@@ -103,12 +103,12 @@ extension FastLeaderElection {
 
     /// Whether this voter must run for leader although it is only in the proposed configuration. It
     /// may be ahead of all current voters, and so unable to follow any. It runs if a quorum of both
-    /// configurations has the proposal, and so can elect it.
+    /// configurations may have logged the proposal; rule 6 lets no other candidate ignore it then.
     private var mustLeadAsProposedVoter: Bool {
         guard let version = membership.proposed?.version, hasFailedToFollow else { return false }
         let verifier = membership.verifier
         let informed = verifier.voters.filter {
-            !peers.unreachable.contains($0) && peers.summaries[$0]?.last ?? .zero >= version
+            !peers.unreachable.contains($0) && peers.summaries[$0]?.mayHaveLogged(version) == true
         }
         return verifier.isQuorum(informed + [settings.server])
             && informed.allSatisfy {

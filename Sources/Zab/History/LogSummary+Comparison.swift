@@ -66,6 +66,9 @@ extension LogSummary {
     /// Whether the server has a transaction, or has served.
     var hasData: Bool { max(last, committed) > .zero }
 
+    /// Whether the log reaches `zxid`, or may have before the server lost data.
+    func mayHaveLogged(_ zxid: Zxid) -> Bool { standing != .complete || last >= zxid }
+
     var isNew: Bool { status?.isNew ?? !hasData }
 
     /// The last epoch that the server has entered.
@@ -113,8 +116,10 @@ extension LogSummary {
     /// Whether this history contains the transaction `zxid`, or its epoch if the counter is 0. Also
     /// true if too little is known to rule that out.
     ///
-    /// - Parameter nonce: the nonce of the zxid's epoch; 0 if it is not known.
-    func holds(_ zxid: Zxid, nonce: UInt64) -> Bool {
+    /// - Parameters:
+    ///   - nonce: the nonce of the zxid's epoch; 0 if it is not known.
+    ///   - hasTransactions: whether that epoch is known to have transactions.
+    func holds(_ zxid: Zxid, nonce: UInt64, hasTransactions: Bool = false) -> Bool {
         if zxid <= .zero { return true }
         let epochs = lineage.epochs
         guard let index = epochs.firstIndex(where: { $0.number >= Int64(zxid.epoch) }) else {
@@ -122,8 +127,10 @@ extension LogSummary {
         }
         let epoch = epochs[index]
         guard epoch.number == Int64(zxid.epoch) else {
-            // An Apache leader's epoch without transactions, which this history has skipped.
-            if zxid.beginsEpoch, nonce == 0, index > 0 { return true }
+            // An Apache leader's epoch may have been skipped. But a quorum has entered an epoch with
+            // transactions, so the next leader knows it, and one of Aviary's records it.
+            let maySkip = !hasTransactions || epoch.nonce == 0
+            if zxid.beginsEpoch, nonce == 0, index > 0, maySkip { return true }
             let isForgotten =
                 index == 0 ? epoch.base > .zero : index == 1 && epochs.count == Lineage.maximumCount
             return isForgotten && (zxid.counter == 0 || zxid <= epoch.base)
@@ -141,7 +148,9 @@ extension LogSummary {
         // A server without transactions loses none, whatever epochs it has been in.
         if other.last <= .zero { return true }
         let committed = other.lastCommitted ?? other.committed
-        return holds(committed, nonce: other.lineage.nonce(of: committed.epoch))
+        return holds(
+            committed, nonce: other.lineage.nonce(of: committed.epoch),
+            hasTransactions: other.last.epoch == committed.epoch && !other.last.beginsEpoch)
             && !lineage.contradicts(other.lineage, upTo: other.committed.epoch)
     }
 

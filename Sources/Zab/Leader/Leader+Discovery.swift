@@ -93,9 +93,7 @@ extension Leader {
         _ durable: borrowing DurableState, by voters: [(id: ServerID, summary: LogSummary?)]
     ) -> Bool {
         guard let version = durable.membership.proposed?.version else { return false }
-        let lacking = voters.filter {
-            $0.summary.map { $0.standing == .complete && $0.last < version } == true
-        }
+        let lacking = voters.filter { $0.summary?.mayHaveLogged(version) == false }
         let verifier = durable.membership.verifier
         return !verifier.isQuorum(
             verifier.voters.filter { id in !lacking.contains { $0.id == id } })
