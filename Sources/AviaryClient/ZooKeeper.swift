@@ -153,7 +153,7 @@ public final class ZooKeeper: Sendable {
     package var isClosing: Bool { driver.isClosing.load(ordering: .acquiring) }
 
     /// The session's current state.
-    public var state: SessionState { driver.state.withLock { $0.toldState } }
+    public var state: SessionState { driver.state.withLock { $0.reportedState } }
 
     /// The current state, followed by each state change.
     public var states: SessionStates { SessionStates(driver: driver) }

@@ -73,7 +73,7 @@ package struct EncryptionConfiguration: Sendable, Hashable {
     /// Why members could not authenticate to each other; nil if they can, or need not.
     ///
     /// Source: QuorumPeerConfig.parseProperties, ZooKeeper 3.9.5, and DIGEST-MD5 in SecurityUtils.
-    func mistakeInMemberSASL(jaasFile: String?, readFile: TextFileReader) -> String? {
+    func memberSASLProblem(jaasFile: String?, readFile: TextFileReader) -> String? {
         let prefix = "quorum.auth."
         let keys = memberSASL
         guard keys.isEnabled else {
@@ -212,7 +212,7 @@ extension ServerConfiguration {
         if keys.enabledProtocols == nil && side == .members { versions.insert(.tls12) }
         if versions.isEmpty {
             let key = keys.enabledProtocols == nil ? "protocol" : "enabledProtocols"
-            throw mistake(
+            throw configurationError(
                 side, key, list, "names no version that is still safe; write TLSv1.3,TLSv1.2")
         }
         return versions
@@ -225,7 +225,7 @@ extension ServerConfiguration {
         let known = list.split(separator: ",").map { String($0).trimmed }
             .filter(TLSSettings.knownSuites.contains)
         if known.isEmpty {
-            throw mistake(
+            throw configurationError(
                 side, "ciphersuites", list,
                 "names no suite that Aviary has; leave the line out, or write "
                     + "some of \(TLSSettings.knownSuites.sorted().joined(separator: ","))")
@@ -233,7 +233,7 @@ extension ServerConfiguration {
         return known
     }
 
-    private func mistake(
+    private func configurationError(
         _ side: TLSSide, _ key: String, _ value: String, _ reason: String
     ) -> ConfigurationError {
         ConfigurationError(

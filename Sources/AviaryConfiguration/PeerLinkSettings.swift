@@ -29,7 +29,7 @@ package struct PeerLinkSettings: Hashable, Sendable {
     package var observerMasterPort = 0
 
     /// The maximum number of unidentified connections per port.
-    package var maximumStrangers = 256
+    package var maximumUnidentified = 256
     /// The maximum number of non-members with an election connection.
     package var maximumOutsiders = 32
     /// The maximum number of learner connections.

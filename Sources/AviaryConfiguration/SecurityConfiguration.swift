@@ -59,7 +59,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     /// Why the required schemes cannot be used; nil if they can.
     ///
     /// Source: AuthenticationHelper.validateConfiguredProviders, ZooKeeper 3.9.5.
-    var mistakeInRequiredSchemes: String? {
+    var requiredSchemesProblem: String? {
         if sessionRequireClientSASLAuth {
             if hasSASL || providers.contains(.sasl) { return nil }
             return "sessionRequireClientSASLAuth=true, and there are no users; \(Self.saslAdvice)"
@@ -86,7 +86,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
     }
 
     /// Why nobody could log in as the superuser; nil if the hash is well-formed.
-    var mistakeInSuperDigest: String? {
+    var superDigestProblem: String? {
         guard let superDigest else { return nil }
         let hash = superDigest.exposed.split(separator: ":", maxSplits: 1).dropFirst().first ?? ""
         if Base64.decode(String(hash))?.count == digestAlgorithm.byteCount { return nil }

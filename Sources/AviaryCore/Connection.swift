@@ -204,7 +204,7 @@ package struct FormerConnection: Sendable {
 /// The connections, by slot.
 struct ConnectionTable: Sendable {
     private var slots: ContiguousArray<Connection> = []
-    private var vacancies = Vacancies()
+    private var freeList = FreeList()
     private var lastGeneration: UInt32 = 0
     private(set) var count = 0
     /// The number of connections from each address.
@@ -227,7 +227,7 @@ struct ConnectionTable: Sendable {
         count += 1
         countsByHost[remote.host, default: 0] += 1
         lastGeneration &+= 1
-        if let slot = vacancies.take(below: slots.count) {
+        if let slot = freeList.take(below: slots.count) {
             let id = ConnectionID(slot: slot, generation: lastGeneration)
             slots[Int(slot)] = Connection(id: id, remote: remote, at: now)
             return id
@@ -246,13 +246,13 @@ struct ConnectionTable: Sendable {
         count -= 1
         let left = count(from: remote.host) - 1
         countsByHost[remote.host] = left == 0 ? nil : left
-        countsByHost.giveBackRoom()
+        countsByHost.releaseSpareCapacity()
     }
 
     mutating func vacate(_ slot: UInt32) {
         slots[Int(slot)].phase = .vacant
         slots.cutEnd { $0.phase == .vacant }
-        vacancies.add(slot, below: slots.count)
+        freeList.add(slot, below: slots.count)
     }
 
     func contains(_ id: ConnectionID) -> Bool {

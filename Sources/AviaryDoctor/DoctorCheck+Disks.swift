@@ -151,7 +151,7 @@ extension DoctorCheck {
             })
     }
 
-    private static let mostBehind: Int64 = 1000
+    private static let maximumLag: Int64 = 1000
 
     private static let behind = DoctorCheck("behind", comparesMembers: true) { facts in
         // By the second sample, the others should have what the leader had at the first.
@@ -160,7 +160,7 @@ extension DoctorCheck {
             facts.serving.compactMap { member in
                 guard let own = member.now.zxid, own.epoch == leader.epoch else { return nil }
                 let lag = leader.rawValue - own.rawValue
-                guard lag > mostBehind else { return nil }
+                guard lag > maximumLag else { return nil }
                 return (
                     .soon, "\(member.name) is \(lag) transactions behind.",
                     "Check its disk and link. Clients there read the past; let them sync."

@@ -68,10 +68,12 @@ extension DoctorCheck {
         )
     }
 
-    private static let mostWatches = 500_000.0
+    private static let maximumWatches = 500_000.0
 
     private static let watches = ofValues("watches") { member, _ in
-        guard let count = member.now.value("watch_count"), count > mostWatches else { return nil }
+        guard let count = member.now.value("watch_count"), count > maximumWatches else {
+            return nil
+        }
         return (
             .note, "\(member.name) holds \(count.whole) watches.",
             "Watch a parent recursively instead of each child; look for watches that are set again in a loop."
@@ -89,12 +91,12 @@ extension DoctorCheck {
                     return nil
                 }
                 let counts = Dictionary(grouping: member.now.connections ?? [], by: \.address)
-                guard let most = counts.max(by: { $0.value.count < $1.value.count }),
-                    most.value.count * 5 >= limit * 4
+                guard let busiest = counts.max(by: { $0.value.count < $1.value.count }),
+                    busiest.value.count * 5 >= limit * 4
                 else { return nil }
                 return (
                     .soon,
-                    "\(most.key) has \(most.value.count) of \(limit) connections to \(member.name); the next are "
+                    "\(busiest.key) has \(busiest.value.count) of \(limit) connections to \(member.name); the next are "
                         + "refused.",
                     "Check it for leaked sessions first. Behind a proxy all clients are one address: raise "
                         + "maxClientCnxns."
@@ -102,7 +104,7 @@ extension DoctorCheck {
             })
     }
 
-    private static let mostIdle = 20
+    private static let maximumIdle = 20
     private static let idleMilliseconds: Int64 = 600_000
 
     private static let leaks = DoctorCheck("leaks") { facts in
@@ -128,12 +130,12 @@ extension DoctorCheck {
                         && !owners.contains(session)
                 }
                 let counts = Dictionary(grouping: idle, by: \.address)
-                guard let most = counts.max(by: { $0.value.count < $1.value.count }),
-                    most.value.count - possibleOwners >= mostIdle
+                guard let busiest = counts.max(by: { $0.value.count < $1.value.count }),
+                    busiest.value.count - possibleOwners >= maximumIdle
                 else { return nil }
                 return (
                     .note,
-                    "\(most.key) holds \(most.value.count - possibleOwners) sessions with \(member.name) that do nothing and own "
+                    "\(busiest.key) holds \(busiest.value.count - possibleOwners) sessions with \(member.name) that do nothing and own "
                         + "nothing.",
                     "A client is made for each request, and never closed. Keep one for each process."
                 )
@@ -145,12 +147,12 @@ extension DoctorCheck {
             member.now.server["Connections"].flatMap { Int($0) }.map { (member.name, $0) }
         }
         let sum = counts.reduce(0) { $0 + $1.1 }
-        guard counts.count > 1, sum >= 100, let most = counts.max(by: { $0.1 < $1.1 }),
-            most.1 * 5 >= sum * 3, most.1 * counts.count >= sum * 2
+        guard counts.count > 1, sum >= 100, let busiest = counts.max(by: { $0.1 < $1.1 }),
+            busiest.1 * 5 >= sum * 3, busiest.1 * counts.count >= sum * 2
         else { return .nothing }
         return .all([
             (
-                .note, "\(most.0) has \(most.1) of \(sum) connections.",
+                .note, "\(busiest.0) has \(busiest.1) of \(sum) connections.",
                 "Name all members in the clients' connect string, and restart clients in turn."
             )
         ])
@@ -170,10 +172,11 @@ extension DoctorCheck {
 
     private static let descriptors = ofValues("descriptors") { member, _ in
         guard let open = member.now.value("open_file_descriptor_count"),
-            let most = member.now.value("max_file_descriptor_count"), most > 0, open > 0.85 * most
+            let limit = member.now.value("max_file_descriptor_count"), limit > 0,
+            open > 0.85 * limit
         else { return nil }
         return (
-            .soon, "\(member.name) uses \(open.whole) of \(most.whole) file descriptors.",
+            .soon, "\(member.name) uses \(open.whole) of \(limit.whole) file descriptors.",
             "Raise LimitNOFILE in its unit, or ulimit -n; check clients for leaked connections."
         )
     }

@@ -278,14 +278,15 @@ extension DoctorCheck {
                 $0.list.version == one.list.version && $0.list.hasSameVotes(as: one.list)
             }.map { $0.name }
         }
-        guard let most = alike.max(by: { $0.count < $1.count }), most.count < lists.count else {
+        guard let majority = alike.max(by: { $0.count < $1.count }), majority.count < lists.count
+        else {
             return nil
         }
-        let others = lists.map { $0.name }.filter { !most.contains($0) }
-        return (others.joined(separator: ", "), most[0])
+        let others = lists.map { $0.name }.filter { !majority.contains($0) }
+        return (others.joined(separator: ", "), majority[0])
     }
 
-    private static let longestClockOffset: Int64 = 500
+    private static let maximumClockOffset: Int64 = 500
 
     private static let clocks = DoctorCheck("clocks") { facts in
         let known = facts.members.compactMap { member in
@@ -293,7 +294,7 @@ extension DoctorCheck {
         }
         if known.isEmpty { return .lacking("cons") }
         return .all(
-            known.filter { abs($0.1) > longestClockOffset }.map { name, offset in
+            known.filter { abs($0.1) > maximumClockOffset }.map { name, offset in
                 (
                     .soon,
                     "\(name)'s clock is \(abs(offset)) ms \(offset < 0 ? "behind" : "ahead").",

@@ -7,8 +7,8 @@ extension Server {
     /// Stops like a killed process: connections are reset, and writes not yet passed to the log
     /// thread are lost.
     package func kill() async {
-        host.stop()
-        await host.resetConnections()
+        driver.stop()
+        await driver.resetConnections()
         await stop()
     }
 
@@ -16,33 +16,33 @@ extension Server {
     ///
     /// - Returns: false if there is no such session, or this server may not expire it.
     package func expire(_ session: SessionID) -> Bool {
-        host.enter { core, effects, now in core.expire(session, at: now, into: &effects) }
+        driver.enter { core, effects, now in core.expire(session, at: now, into: &effects) }
     }
 
     /// Closes the connection that a session has here; the session lives on.
     ///
     /// - Returns: whether the session had a connection here.
     package func cutOff(_ session: SessionID) -> Bool {
-        host.enter { core, effects, _ in core.cutOff(session, into: &effects) }
+        driver.enter { core, effects, _ in core.cutOff(session, into: &effects) }
     }
 
     /// Blocks these sessions from connecting here, replacing the previous set.
     package func bar(_ sessions: Set<SessionID>) {
-        host.enter { core, _, _ in core.barred = sessions }
+        driver.enter { core, _, _ in core.barred = sessions }
     }
 
     /// Whether the server knows of the session. A learner knows only its own clients' sessions.
     package func hasSession(_ session: SessionID) -> Bool {
-        host.enter { core, _, _ in core.hasSession(session) }
+        driver.enter { core, _, _ in core.hasSession(session) }
     }
 
     /// Whether the server is the leader; a standalone server always is.
-    package var isLeading: Bool { host.enter { core, _, _ in core.role == .leading } }
+    package var isLeading: Bool { driver.enter { core, _, _ in core.role == .leading } }
 
     /// Whether clients that write are served.
     package var isServing: Bool {
-        host.enter { core, _, _ in core.servesClients && !core.isReadOnly }
+        driver.enter { core, _, _ in core.servesClients && !core.isReadOnly }
     }
 
-    package var lastZxid: Zxid { host.enter { core, _, _ in core.tree.lastProcessedZxid } }
+    package var lastZxid: Zxid { driver.enter { core, _, _ in core.tree.lastProcessedZxid } }
 }

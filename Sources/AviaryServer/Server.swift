@@ -14,7 +14,7 @@ package struct Server: Sendable {
     private let clients: ClientPorts
     private let socket: ClientSocket?
     private let group: MultiThreadedEventLoopGroup
-    let host: Host
+    let driver: ServerDriver
     let words: FourLetterWords
     private let admin: (any AdminService)?
     private let memberSASL: MemberSASL?
@@ -59,40 +59,40 @@ package struct Server: Sendable {
             configuration, statistics: data.statistics, logger: logger
         ) { failed(LaunchError(message: $0.message, exitCode: 1)) }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: loopCount)
-        let host = Host(
+        let driver = ServerDriver(
             core: core, loops: Array(group.makeIterator()).map { $0 as any EventLoop }, disk: disk,
             logger: logger, reports: configuration.clientReports, auditLog: auditLog,
             failed: failed)
-        host.refreshMemoryLimit()
+        driver.refreshMemoryLimit()
         let words = FourLetterWords(
             whitelist: configuration.answeredWords,
-            Monitor(host, ConfigurationText(configuration, [tls?.context, memberTLS?.context])))
+            Monitor(driver, ConfigurationText(configuration, [tls?.context, memberTLS?.context])))
         let loop = group.next()
-        let clients = ClientPorts(configuration, tls, on: group, host, words, logger)
+        let clients = ClientPorts(configuration, tls, on: group, driver, words, logger)
         do throws(LaunchError) {
-            try await host.join(configuration, memberTLS, memberSASL, disk, clients)
+            try await driver.join(configuration, memberTLS, memberSASL, disk, clients)
         } catch {
-            await end(host, disk, group, logger)
+            await end(driver, disk, group, logger)
             throw error
         }
-        host.loops[0].execute { host.links.value?.answerStatusRequests(with: words) }
-        host.enter { core, effects, now in
+        driver.loops[0].execute { driver.links.value?.answerStatusRequests(with: words) }
+        driver.enter { core, effects, now in
             core.step(.started, at: now, into: &effects)
             if replayed > 0 { core.orderSnapshot(into: &effects) }
         }
-        lookAfter(host, disk, on: loop)
-        reloadCertificates(tls, memberTLS, configuration, host, on: loop, logger)
+        lookAfter(driver, disk, on: loop)
+        reloadCertificates(tls, memberTLS, configuration, driver, on: loop, logger)
         do throws(LaunchError) {
             await InitialTreeWriter(words.monitor, on: loop, logger)?.start()
             let socket = try await clients.open()
             let admin = try await adminService?.start(words.monitor, clients: tls?.context, logger)
             auditLog?.write(server: "serverStart", result: "success")
             return Server(
-                clients: clients, socket: socket, group: group, host: host, words: words,
+                clients: clients, socket: socket, group: group, driver: driver, words: words,
                 admin: admin, memberSASL: memberSASL, auditLog: auditLog, disk: disk,
                 logger: logger)
         } catch {
-            await end(host, disk, group, logger)
+            await end(driver, disk, group, logger)
             throw error
         }
     }
@@ -130,29 +130,29 @@ package struct Server: Sendable {
 
     /// Schedules the server's periodic housekeeping.
     private static func lookAfter(
-        _ host: Host, _ disk: DiskThreads, on loop: any EventLoop
+        _ driver: ServerDriver, _ disk: DiskThreads, on loop: any EventLoop
     ) {
-        MemoryWarning.start(on: loop, host)
+        MemoryWarning.start(on: loop, driver)
         let interval = TimeAmount.seconds(Memory.intervalSeconds)
         loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
             disk.tidyMemory()
-            disk.lookAtHealth(of: host)
-            host.reportHeldBack()
+            disk.lookAtHealth(of: driver)
+            driver.reportHeldBack()
         }
         loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
-            host.reportMissingVoters()
+            driver.reportMissingVoters()
         }
     }
 
     private static func reloadCertificates(
         _ tls: ClientPortTLS?, _ memberTLS: MemberTLS?, _ configuration: ServerConfiguration,
-        _ host: Host, on loop: any EventLoop, _ logger: Logger
+        _ driver: ServerDriver, on loop: any EventLoop, _ logger: Logger
     ) {
         tls?.context.lookAfter(CertificateChecks(configuration, .clients), on: loop, logger)
         memberTLS?.context.lookAfter(
             CertificateChecks(configuration, .members, clients: tls?.context),
             trial: memberTLS?.isSpoken == true
-                ? HandshakeTrial(host: host, own: configuration.core.server, loop: loop) : nil,
+                ? HandshakeTrial(driver: driver, own: configuration.core.server, loop: loop) : nil,
             on: loop, logger)
     }
 
@@ -190,7 +190,7 @@ package struct Server: Sendable {
     /// Closes the port and every connection; the sessions live on in the data.
     package func stop() async {
         auditLog?.write(server: "serverStop", result: "invoked")
-        host.stop()
+        driver.stop()
         await admin?.stop()
         await clients.close()
         do {
@@ -198,18 +198,19 @@ package struct Server: Sendable {
         } catch {
             logger.debug("closing the socket failed", metadata: ["error": "\(error)"])
         }
-        await Self.end(host, disk, group, logger)
+        await Self.end(driver, disk, group, logger)
         await auditLog?.close()
     }
 
     private static func end(
-        _ host: Host, _ disk: DiskThreads, _ group: MultiThreadedEventLoopGroup, _ logger: Logger
+        _ driver: ServerDriver, _ disk: DiskThreads, _ group: MultiThreadedEventLoopGroup,
+        _ logger: Logger
     ) async {
-        host.stop()
-        await host.part()
+        driver.stop()
+        await driver.part()
         do {
             // The disk threads report to the event loops, so they must stop first.
-            try await disk.stop(committed: host.enter { core, _, _ in core.commitPoint })
+            try await disk.stop(committed: driver.enter { core, _, _ in core.commitPoint })
             try await group.shutdownGracefully()
         } catch {
             logger.debug("stopping threads failed", metadata: ["error": "\(error)"])

@@ -14,7 +14,7 @@ package final class Simulator {
     var random: SeededRandom
     var incarnations: SeededRandom
     var now: Int64 = 0
-    var agenda = Agenda<Happening>()
+    var agenda = Agenda<SimulationEvent>()
     var journal: Journal
     let members: [SimulatedMember]
     var clients: [SimulatedClient] = []
@@ -35,7 +35,7 @@ package final class Simulator {
     /// The history ids that members have stored. An interrupted founding leaves an unused one.
     var historyIDs: Set<UInt64> = []
     var statistics = SimulationStatistics()
-    private(set) var happenings = 0
+    private(set) var eventCount = 0
 
     /// The phases of a run.
     enum Ending: Hashable {
@@ -49,7 +49,7 @@ package final class Simulator {
     }
 
     /// A run with more events than this counts as a livelock.
-    private static let maximumHappenings = 3_000_000
+    private static let maximumEvents = 3_000_000
 
     /// - Parameters:
     ///   - scenario: settings and faults that are fixed instead of random.
@@ -85,17 +85,17 @@ package final class Simulator {
         incarnations = rare
         journal = Journal(limit: journalLines, sink: sink)
         faultsEnd = max(Int64(knobs.faultTicks) * knobs.tick, (script.last?.at ?? 0) + knobs.tick)
-        var told = knobs
-        if sabotage == .overflowsEpochs { told.endOfEpoch = .max }
-        if sabotage == .writesWithoutWindow { told.writeWindowBytes = 1 << 30 }
-        if sabotage == .proposesAllForwarded { told.learnerWindowBytes = 1 << 30 }
-        members = (0..<knobs.members).map { [told] index in
+        var memberKnobs = knobs
+        if sabotage == .overflowsEpochs { memberKnobs.endOfEpoch = .max }
+        if sabotage == .writesWithoutWindow { memberKnobs.writeWindowBytes = 1 << 30 }
+        if sabotage == .proposesAllForwarded { memberKnobs.learnerWindowBytes = 1 << 30 }
+        members = (0..<knobs.members).map { [memberKnobs] index in
             let drift = knobs.clockDrift
             let clock = SimulatedClock(
                 offset: uptime + Int64(random.below(1_000_000_000)),
                 wallOffset: 1_800_000_000_000_000 + Int64(random.below(10_000_000)),
                 drift: Int64(random.below(2 * drift + 1) - drift))
-            return SimulatedMember(index, told, clock: clock, diskSeed: random.next())
+            return SimulatedMember(index, memberKnobs, clock: clock, diskSeed: random.next())
         }
         network = Network(nodes: knobs.members + knobs.clients, members: knobs.members)
         checker = ProtocolChecker(knobs)
@@ -114,7 +114,7 @@ package final class Simulator {
         }
         for index in clients.indices { schedule(.client(index), in: upTo(4 * knobs.tick)) }
         for (index, fault) in script.enumerated() { schedule(.scripted(index), at: fault.at) }
-        schedule(.mischief, at: script.isEmpty ? 5 * knobs.tick : faultsEnd)
+        schedule(.injectFault, at: script.isEmpty ? 5 * knobs.tick : faultsEnd)
         schedule(.inspect, in: knobs.tick)
         if knobs.realTimeouts { schedule(.probe, in: 0) }
         while violation == nil, ending != .done, agenda.firstTime != nil { advance() }
@@ -126,11 +126,11 @@ package final class Simulator {
         guard let (time, next) = agenda.next() else { return }
         now = max(now, time)
         checker.now = now
-        happenings += 1
+        eventCount += 1
         journal.mix(now)
         journal.mix(next.code)
-        happen(next)
-        if happenings > Self.maximumHappenings {
+        performOrQueue(next)
+        if eventCount > Self.maximumEvents {
             fail(.liveness, "it goes on for ever without getting anywhere")
         }
     }
@@ -138,7 +138,7 @@ package final class Simulator {
     package var violation: Violation? { checker.violation ?? contract.violation }
 
     private var outcome: SimulationOutcome {
-        statistics[.happenings] = happenings
+        statistics[.happenings] = eventCount
         statistics[.simulatedMilliseconds] = Int(now / 1000)
         statistics[.localSessionsUpgraded] = checker.history.model.upgraded
         statistics[.commits] = checker.history.entries.count
@@ -149,12 +149,12 @@ package final class Simulator {
 
     // MARK: Time and randomness
 
-    func schedule(_ happening: Happening, in delay: Int64) {
-        agenda.add(happening, at: now + max(0, delay))
+    func schedule(_ event: SimulationEvent, in delay: Int64) {
+        agenda.add(event, at: now + max(0, delay))
     }
 
-    func schedule(_ happening: Happening, at time: Int64) {
-        agenda.add(happening, at: max(now, time))
+    func schedule(_ event: SimulationEvent, at time: Int64) {
+        agenda.add(event, at: max(now, time))
     }
 
     func upTo(_ limit: Int64) -> Int64 { Int64(random.below(max(1, Int(limit)))) }
@@ -170,21 +170,21 @@ package final class Simulator {
     // MARK: Events
 
     /// A paused or busy member's events are queued until it resumes.
-    private func happen(_ happening: Happening) {
-        if let node = happening.node, node < members.count,
+    private func performOrQueue(_ event: SimulationEvent) {
+        if let node = event.node, node < members.count,
             members[node].isStopped(at: now) || !members[node].backlog.isEmpty
         {
-            if case .start = happening {
+            if case .start = event {
             } else {
-                members[node].backlog.append(happening)
+                members[node].backlog.append(event)
                 return
             }
         }
-        perform(happening)
+        perform(event)
     }
 
-    func perform(_ happening: Happening) {
-        switch happening {
+    func perform(_ event: SimulationEvent) {
+        switch event {
         case .start(let index): start(index)
         case .resume(let index): resume(index)
         case .timer(let index, let life, let due):
@@ -192,8 +192,8 @@ package final class Simulator {
         case .disk(let index, let life): if let server = live(index, life) { workDisk(server) }
         case .snapshots(let index, let life):
             if let server = live(index, life) { workSnapshots(server) }
-        case .told(let report, let index, let life):
-            if let server = live(index, life) { tell(report, to: server) }
+        case .diskReport(let report, let index, let life):
+            if let server = live(index, life) { deliverDiskReport(report, to: server) }
         case .listen(let index, let life):
             if let server = live(index, life), server.listensAt.map({ $0 <= now }) ?? false {
                 listen(server)
@@ -210,7 +210,7 @@ package final class Simulator {
             if let server = live(index, life) { emptyOutbox(of: connection, server) }
         case .arriveMore(let wire): takeMore(wire)
         case .client(let index): act(clients[index])
-        case .mischief: makeMischief()
+        case .injectFault: injectRandomFault()
         case .scripted(let number): carryOut(script[number].fault)
         case .inspect: inspect()
         case .probe: probeAvailability()

@@ -26,9 +26,9 @@ package enum LocalTime {
 
     private static func text(_ milliseconds: Int64, _ format: String) -> String {
         guard var parts = unsafe parts(milliseconds) else { return "\(milliseconds) ms" }
-        var room = [CChar](repeating: 0, count: 96)
-        let count = unsafe strftime(&room, room.count, format, &parts)
-        return String(decoding: room[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        var storage = [CChar](repeating: 0, count: 96)
+        let count = unsafe strftime(&storage, storage.count, format, &parts)
+        return String(decoding: storage[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
     private static func parts(_ milliseconds: Int64) -> tm? {

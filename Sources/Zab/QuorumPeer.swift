@@ -9,7 +9,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     fileprivate enum Part: Hashable, Sendable {
         /// Until the peer starts.
         case idle
-        /// Until the election is decided. Why the last role ended is in `lastResignation`.
+        /// Until the election is decided. Why the last role ended is in `lastStepDownReason`.
         case looking
         /// Until the leader steps down.
         case leading
@@ -39,7 +39,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     fileprivate var phase = Phase(.idle)
     package private(set) var role = Role.looking
     /// Why this server last stopped leading or following.
-    package private(set) var lastResignation: Resignation?
+    package private(set) var lastStepDownReason: Resignation?
     /// An epoch that the next epoch must exceed. A voter reported it after this server had already
     /// chosen a lower epoch.
     private var epochToPass: Int64 = 0
@@ -140,7 +140,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// Whether the others have a leader whose history conflicts with this server's.
     package var isExcluded: Bool {
         // A damaged member shows no log in its votes, so it learns of a conflict only from the leader.
-        guard case .committedMissing = lastResignation, role == .looking, waiting == nil
+        guard case .committedMissing = lastStepDownReason, role == .looking, waiting == nil
         else { return election.isExcluded }
         return true
     }
@@ -227,7 +227,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
         election.hasFailedToFollow = failures > 0
         let successor = handOver.take()?.successor ?? settings.server
         let hasSteppedBack =
-            lastResignation == .diskStalled || lastResignation == .handOverRequested
+            lastStepDownReason == .diskStalled || lastStepDownReason == .handOverRequested
             || successor != settings.server
         election.start(
             lastZxid: durable.persisted, currentEpoch: durable.historyEpoch,
@@ -329,11 +329,11 @@ package struct QuorumPeer: ~Copyable, Sendable {
             noteServing(at: now)
             election.confirm(epoch: phase.epoch)
         }
-        if let reason = phase.resignation {
+        if let reason = phase.stepDownReason {
             if let link = phase.learner?.link { effects.append(.disconnectLeader(link)) }
             leave(reason, at: now, into: &effects)
         } else if phase.part == .leaving, durable.isQuiet {
-            goOn(at: now, into: &effects)
+            findLeader(at: now, into: &effects)
         }
     }
 
@@ -349,7 +349,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     }
 
     /// Looks for a leader, unless a reconfiguration has named one.
-    private mutating func goOn(at now: Instant, into effects: inout [Effect]) {
+    private mutating func findLeader(at now: Instant, into effects: inout [Effect]) {
         guard let leader = appointed.take() else { return look(at: now, into: &effects) }
         beginLooking(at: now)
         election.own = durable.summary
@@ -362,7 +362,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     private mutating func leave(
         _ reason: Resignation, at now: Instant, into effects: inout [Effect]
     ) {
-        lastResignation = reason
+        lastStepDownReason = reason
         effects.append(.report(.resigned(reason)))
         // No heartbeat will record the commit point now, and a restart must not forget why a leader
         // was refused.
@@ -394,7 +394,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
             effects.append(.changed(.looking))
         }
         phase = Phase(.leaving)
-        if durable.isQuiet { goOn(at: now, into: &effects) }
+        if durable.isQuiet { findLeader(at: now, into: &effects) }
     }
 }
 
@@ -422,8 +422,8 @@ extension QuorumPeer.Phase {
 
     fileprivate var epoch: Int64 { leader?.epoch ?? learner?.epoch ?? 0 }
 
-    fileprivate var resignation: QuorumPeer.Resignation? {
-        leader?.resignation ?? learner?.resignation ?? nil
+    fileprivate var stepDownReason: QuorumPeer.Resignation? {
+        leader?.stepDownReason ?? learner?.stepDownReason ?? nil
     }
 
     fileprivate var deadline: Instant? { leader?.deadline ?? learner?.deadline ?? nil }
@@ -488,7 +488,7 @@ extension Leader {
         case .digestMismatch: if lastCommitted > epochZxid { hasMismatch = true }
         case .answer(let message, let link): answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
-        case .vote(let vote, let sender): heard(vote, from: sender, at: now, durable)
+        case .vote(let vote, let sender): receiveVote(vote, from: sender, at: now, durable)
         case .voterLost(let server): voterLost(server, at: now, durable)
         case .voterFound(let server): voterFound(server)
         case .started, .propose, .truncated, .snapshotReceived,
@@ -538,9 +538,9 @@ extension Learner {
         case .answer(let message, let link):
             observerMaster?.answer(message, to: link, into: &effects)
         case .deadlinePassed: deadlinePassed(at: now, &durable, into: &effects)
-        case .vote(let vote, let sender): heard(vote, from: sender, at: now, durable)
-        case .voterLost(let server): if server == leader { isLeaderHeard = false }
-        case .voterFound(let server): if server == leader { isLeaderHeard = true }
+        case .vote(let vote, let sender): receiveVote(vote, from: sender, at: now, durable)
+        case .voterLost(let server): if server == leader { isLeaderReachable = false }
+        case .voterFound(let server): if server == leader { isLeaderReachable = true }
         case .started, .propose, .answerSync, .confirmLeadership, .handOverRequested,
             .learnerSending, .resumed:
             break

@@ -55,7 +55,7 @@ import Testing
         let idle = ConsoleLogins.idleMilliseconds
         #expect(logins.login(first, at: idle - 1)?.user == "bob")
         #expect(logins.login(first, at: idle) == nil)
-        for number in 1...ConsoleLogins.mostLogins {
+        for number in 1...ConsoleLogins.maximumLogins {
             _ = logins.add("other \(number)", [], at: Int64(number))
         }
         #expect(logins.login(first, at: 1) == nil)
@@ -88,7 +88,7 @@ import Testing
     @Test func `strangers' logins do not end one that is good for something`() {
         let logins = ConsoleLogins()
         let token = logins.add("operator", [], isProven: true, at: 0)
-        for number in 1...2 * ConsoleLogins.mostLogins {
+        for number in 1...2 * ConsoleLogins.maximumLogins {
             _ = logins.add("user \(number)", [], at: 1)
         }
         #expect(logins.login(token, at: 1)?.user == "operator")

@@ -17,7 +17,7 @@ import Testing
         let principals = try table[0].dropFirst().map { try #require(KerberosPrincipal($0)) }
         for row in table.dropFirst() {
             guard !row.contains("invalid") else {
-                #expect(throws: AuthToLocalRules.Mistake.self) { try AuthToLocalRules(row[0]) }
+                #expect(throws: AuthToLocalRules.ParseError.self) { try AuthToLocalRules(row[0]) }
                 continue
             }
             let rules = try AuthToLocalRules(row[0])

@@ -146,10 +146,10 @@ struct BacklogTests {
         _ = held.create("/a", value)
         slow.report(unsent: 250_000, hasProgressed: true)
         #expect(held.get("/a") == nil)
-        for isHeard in [true, false, true] {
+        for hasNewInput in [true, false, true] {
             harness.advance(milliseconds: 3000)
-            held.report(isHeard: isHeard)
-            #expect(held.replies().map(\.xid) == (isHeard ? [SpecialXid.ping] : []))
+            held.report(hasNewInput: hasNewInput)
+            #expect(held.replies().map(\.xid) == (hasNewInput ? [SpecialXid.ping] : []))
         }
     }
 
@@ -188,7 +188,7 @@ struct BacklogTests {
         for _ in 0..<3 {
             var ping = client.frame(.ping, xid: SpecialXid.ping)
             harness.core.receive(
-                &ping, on: client.id, isHeard: false, at: harness.now, into: &harness.effects)
+                &ping, on: client.id, hasNewInput: false, at: harness.now, into: &harness.effects)
             harness.advance(milliseconds: 4000)
         }
         #expect(harness.core.sessionCount == 0)
@@ -202,7 +202,7 @@ struct BacklogTests {
         readBehindAWrite(client)
         for _ in 0..<5 {
             harness.advance(milliseconds: 5000)
-            client.report(unsent: 1000, isHeard: true)
+            client.report(unsent: 1000, hasNewInput: true)
         }
         #expect(harness.core.connections[client.id.slot].phase == .established)
         for _ in 0..<3 {

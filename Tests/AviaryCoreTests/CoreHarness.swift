@@ -254,12 +254,14 @@ final class TestClient {
 
     /// What a driver reports while this client's socket is unwritable.
     @discardableResult
-    func report(input: Int = 0, unsent: Int = 0, hasProgressed: Bool = false, isHeard: Bool = false)
+    func report(
+        input: Int = 0, unsent: Int = 0, hasProgressed: Bool = false, hasNewInput: Bool = false
+    )
         -> Int?
     {
         var report = BacklogReport()
         (report.inputBytes, report.unsentBytes) = (input, unsent)
-        (report.hasProgressed, report.isHeard) = (hasProgressed, isHeard)
+        (report.hasProgressed, report.hasNewInput) = (hasProgressed, hasNewInput)
         return harness.core.report(report, of: id, at: harness.now, into: &harness.effects)
     }
 

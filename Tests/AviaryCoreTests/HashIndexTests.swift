@@ -69,6 +69,6 @@ struct HashIndexTests {
         }
         #expect(index.count == 500)
         #expect(hashes.indices.allSatisfy { isIn($0) == ($0 % 100 == 0) })
-        #expect(index.slotCount * MemoryLayout<UInt64>.stride <= 2 * Room.bytesKept)
+        #expect(index.slotCount * MemoryLayout<UInt64>.stride <= 2 * Capacity.bytesKept)
     }
 }

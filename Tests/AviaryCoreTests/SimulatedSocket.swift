@@ -22,7 +22,7 @@ final class SimulatedSocket {
     private var readAheadLimit: Int? = BacklogReport.ownInputBytes
     private var probeAt = Int64.max
     private var (readsAhead, isCharged, hasUnseenInput) = (false, false, false)
-    private var (isHeard, hasHeldRead, hasProgressed, wasWritable) = (false, false, false, true)
+    private var (hasNewInput, hasHeldRead, hasProgressed, wasWritable) = (false, false, false, true)
     /// When the driver last told the core that the client is alive.
     private(set) var heardAt: Int64
     /// Why and when the server closed the connection.
@@ -63,7 +63,7 @@ final class SimulatedSocket {
         let isReading = closed == nil && !hasHeldRead && inbound.readableBytes > 0
         if isReading {
             if readAheadLimit != nil { pending.writeBuffer(&inbound) }
-            (inbound, isHeard) = (ByteBuffer(), true)
+            (inbound, hasNewInput) = (ByteBuffer(), true)
         }
         if isReading, !isWritable || readsAhead {
             hasUnseenInput = true
@@ -86,11 +86,11 @@ final class SimulatedSocket {
     }
 
     private func takeTurn() {
-        let isAlive = exchange(&isHeard, with: false) || hasHeldRead
+        let isAlive = exchange(&hasNewInput, with: false) || hasHeldRead
         if isAlive { heardAt = time }
         hasUnseenInput = false
         harness.core.receive(
-            &pending, on: id, isHeard: isAlive, at: harness.now, into: &harness.effects)
+            &pending, on: id, hasNewInput: isAlive, at: harness.now, into: &harness.effects)
         if pending.readableBytes == 0 { pending = ByteBuffer() }
         takeOutbox()
     }
@@ -115,8 +115,8 @@ final class SimulatedSocket {
         report.inputBytes = pending.readableBytes
         report.unsentBytes = isWritable ? 0 : unsentBytes
         report.hasProgressed = exchange(&hasProgressed, with: false)
-        report.isHeard = exchange(&isHeard, with: false)
-        if report.isHeard { heardAt = time }
+        report.hasNewInput = exchange(&hasNewInput, with: false)
+        if report.hasNewInput { heardAt = time }
         isCharged = report.unsentBytes > 0 || readAheadBytes > 0
         readAheadLimit = harness.core.report(
             report, of: id, at: harness.now, into: &harness.effects)

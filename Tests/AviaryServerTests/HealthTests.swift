@@ -9,7 +9,7 @@ import Testing
         var news: [Int64] = []
         for second: Int64 in 0..<25 {
             if health.failed(at: second * 1000) { news.append(second) }
-            if health.isToldNow { told.append(second) }
+            if health.isReportDue { told.append(second) }
         }
         #expect(news == [0])
         #expect(told == [0, 10, 20])

@@ -44,7 +44,7 @@ struct ReleaseTests {
             #expect(found == expected)
         }
         try await withServer(configuration) { server in
-            let count = server.host.enter { core, _, _ in core.tree.nodeCount }
+            let count = server.driver.enter { core, _, _ in core.tree.nodeCount }
             #expect(count > 100)
         }
     }

@@ -16,7 +16,7 @@ struct ProtocolCheckerTests {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0)
         checker.applied(upTo: a1, by: 0)
-        checker.resigned(0)
+        checker.roleEnded(0)
         checker.established(2, by: 1)
         checker.write(b1, by: 1)
         for member in 0..<3 { checker.serves(member, true) }
@@ -35,7 +35,7 @@ struct ProtocolCheckerTests {
 
     @Test func `two lead an epoch one after the other`() {
         var checker = ProtocolChecker.ofThree()
-        checker.resigned(0)
+        checker.roleEnded(0)
         checker.established(1, by: 1)
         #expect(checker.violation?.invariant == .leadership2)
     }
@@ -73,7 +73,7 @@ struct ProtocolCheckerTests {
     @Test func `a server delivers what the others have left behind`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0])
-        checker.resigned(0)
+        checker.roleEnded(0)
         checker.established(2, by: 1)
         checker.write(b1, by: 1, to: [1, 2])
         checker.applied(upTo: b1, by: 1)
@@ -103,7 +103,7 @@ struct ProtocolCheckerTests {
     @Test func `a server passes over the end of an epoch`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0, 1])
-        checker.resigned(0)
+        checker.roleEnded(0)
         checker.established(2, by: 1)
         checker.write(b1, by: 1)
         checker.applied(upTo: b1, by: 1)
@@ -114,7 +114,7 @@ struct ProtocolCheckerTests {
     @Test func `a server delivers the past after the present`() {
         var checker = ProtocolChecker.ofThree()
         checker.write(a1, by: 0, to: [0])
-        checker.resigned(0)
+        checker.roleEnded(0)
         checker.established(2, by: 1)
         checker.write(b1, by: 1, to: [1, 2])
         checker.log(a1, on: [2])

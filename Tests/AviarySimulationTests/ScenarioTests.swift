@@ -43,10 +43,10 @@ struct ScenarioTests {
     @Test(arguments: files)
     func `a scenario finds the mistake that it is about`(file: String) throws {
         let scenario = try Self.scenario(file)
-        guard let mistake = scenario.breaks else { return }
+        guard let bug = scenario.breaks else { return }
         #expect(
             scenario.seeds.contains { seed in
-                let run = Simulator(seed: seed, scenario: scenario, sabotage: mistake).run()
+                let run = Simulator(seed: seed, scenario: scenario, sabotage: bug).run()
                 return run.violation != nil
             })
     }
@@ -58,7 +58,7 @@ struct ScenarioTests {
         "breaks everything",
     ])
     func `a line that is not understood is named`(line: String) {
-        #expect(throws: Scenario.Mistake(line: 2, message: "\"\(line)\" is not understood")) {
+        #expect(throws: Scenario.ParseError(line: 2, message: "\"\(line)\" is not understood")) {
             try Scenario("# Guards nothing.\n\(line)\n")
         }
     }

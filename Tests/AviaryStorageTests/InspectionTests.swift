@@ -25,12 +25,12 @@ struct InspectionTests {
         let contents = names.map { directory[$0] }
         var recovery = Recovery(.tests)
         let files = ReadOnlyFiles(try directory.files())
-        let rehearsed = try recovery.rehearse(snapshots: files, logs: files).snapshot
+        let loaded = try recovery.dryRun(snapshots: files, logs: files).snapshot
         #expect(directory.names == names)
         #expect(names.map { directory[$0] } == contents)
         let isTorn = name.hasPrefix("03") || name.hasPrefix("12")
         #expect(recovery.repairs.contains { $0.action != .shorten } == isTorn)
-        #expect(same(rehearsed, try directory.recover().tree.snapshot))
+        #expect(same(loaded, try directory.recover().tree.snapshot))
     }
 
     @Test func `files that are only read refuse every change`() throws {

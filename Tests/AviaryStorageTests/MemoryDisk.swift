@@ -39,7 +39,7 @@ final class MemoryDisk {
 
     static let crash = StorageError(.failed, "the test pulled the plug")
     static let fault = StorageError(.failed, "the test broke the disk")
-    private static let full = StorageError(.failed, fault.message, isOutOfRoom: true)
+    private static let full = StorageError(.failed, fault.message, isOutOfSpace: true)
 
     func crash(_ random: inout SeededRandom) {
         let history = [durableNames] + nameChanges

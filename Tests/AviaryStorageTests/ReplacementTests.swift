@@ -189,7 +189,7 @@ struct ReplacementTests {
         var recovery = Recovery(Recovery.Settings(hashSeed: 42))
         #expect {
             let files = try directory.files()
-            _ = try recovery.rehearse(snapshots: files, logs: try directory.files())
+            _ = try recovery.dryRun(snapshots: files, logs: try directory.files())
         } throws: { error in
             (error as? StorageError)?.file == "replacement"
         }

@@ -13,7 +13,7 @@ final class Trial: @unchecked Sendable {
     private static let timeLimit: Int64 = 600_000_000
 
     let recipe: Recipe
-    let mistake: Mistake?
+    let bug: InjectedBug?
     let memberCount: Int
     let world: World
     let ensemble: SimulatedEnsemble
@@ -29,9 +29,9 @@ final class Trial: @unchecked Sendable {
     var faultsLeft = 0
     var repliesToLose = 0
 
-    init(_ recipe: Recipe, seed: UInt64, mistake: Mistake?, isTraced: Bool) {
+    init(_ recipe: Recipe, seed: UInt64, bug: InjectedBug?, isTraced: Bool) {
         self.recipe = recipe
-        self.mistake = mistake
+        self.bug = bug
         self.isTraced = isTraced
         world = World(seed: seed)
         memberCount = 2 + world.timeline.random.below(4)
@@ -39,7 +39,7 @@ final class Trial: @unchecked Sendable {
     }
 
     var losesSessions: Bool {
-        recipe.faults == .expiry && (mistake == nil || mistake == .trustsSession)
+        recipe.faults == .expiry && (bug == nil || bug == .trustsSession)
     }
 
     /// Runs until all members are done, and nothing of theirs is left.
@@ -201,7 +201,7 @@ final class Trial: @unchecked Sendable {
 
     private func connect(_ number: Int, to server: Int, _ loop: SimulatedLoop) -> Cable {
         let cable = Cable(ensemble.connect(client: number, to: server), loop)
-        cable.losesEvents = mistake == .losesEvents
+        cable.losesEvents = bug == .losesEvents
         cable.losesReply = { [weak self] code in self?.losesReply(to: code, of: number) ?? false }
         cables[number] = cable
         return cable

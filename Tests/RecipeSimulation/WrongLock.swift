@@ -5,15 +5,15 @@ import AviaryRecipes
 /// another mistake is to be found.
 struct WrongLock: Sendable {
     private let zk: ZooKeeper
-    private let mistake: Mistake
+    private let bug: InjectedBug
     private let held = Trial.path / "held"
 
     /// Nil if the mistake is not a lock's.
-    init?(_ zk: ZooKeeper, _ mistake: Mistake?) {
-        let mistakes: [Mistake?] = [.looksOnce, .hasNoLine, .leavesNode, .trustsSession]
-        guard let mistake, mistakes.contains(mistake) else { return nil }
+    init?(_ zk: ZooKeeper, _ bug: InjectedBug?) {
+        let bugs: [InjectedBug?] = [.looksOnce, .hasNoLine, .leavesNode, .trustsSession]
+        guard let bug, bugs.contains(bug) else { return nil }
         self.zk = zk
-        self.mistake = mistake
+        self.bug = bug
     }
 
     func withLock(
@@ -26,17 +26,17 @@ struct WrongLock: Sendable {
         let place = try await zk.createProtected(
             Trial.path / "place-", mode: .ephemeralSequential)
         do {
-            if mistake == .hasNoLine {
+            if bug == .hasNoLine {
                 try await grab(before: end)
             } else {
                 try await waitForTurn(place.path.lastComponent, before: end)
             }
         } catch {
-            if mistake != .leavesNode { try await zk.deleteGuaranteed(place.path) }
+            if bug != .leavesNode { try await zk.deleteGuaranteed(place.path) }
             throw error
         }
         try await body(place.stat.czxid.rawValue)
-        if mistake == .hasNoLine { try await zk.deleteGuaranteed(held) }
+        if bug == .hasNoLine { try await zk.deleteGuaranteed(held) }
         try await zk.deleteGuaranteed(place.path)
     }
 
@@ -49,7 +49,7 @@ struct WrongLock: Sendable {
             let found = try await zk.withRetries { try await zk.existsAndWatch(other) }
             if found.value == nil { continue }
             try await wait(for: found.watch, before: end)
-            if mistake == .looksOnce { return }
+            if bug == .looksOnce { return }
         }
     }
 

@@ -5,7 +5,7 @@ let usage = """
     usage: RecipeSimulation [RECIPE] [--seed NUMBER] [--count NUMBER] [--mistake MISTAKE] [--trace]
     Runs recipes in a world where a seed decides everything: all of them, or one.
       recipes:  \(Recipe.all.map(\.name).joined(separator: ", "))
-      mistakes: \(Mistake.allCases.map(\.rawValue).joined(separator: ", "))
+      mistakes: \(InjectedBug.allCases.map(\.rawValue).joined(separator: ", "))
     Exit status: 0 nothing was violated; 1 something was; 2 wrong use.
 
     """
@@ -25,7 +25,7 @@ func leave(_ text: String) -> Never {
 var recipes = Recipe.all
 var first: UInt64 = 1
 var count: UInt64 = 1
-var mistake: Mistake?
+var bug: InjectedBug?
 var isTraced = false
 var words = CommandLine.arguments.dropFirst()
 while let word = words.popFirst() {
@@ -35,8 +35,8 @@ while let word = words.popFirst() {
         guard let number = words.popFirst().flatMap(UInt64.init) else { leave(usage) }
         if word == "--seed" { first = number } else { count = number }
     case "--mistake":
-        mistake = words.popFirst().flatMap(Mistake.init)
-        if mistake == nil { leave(usage) }
+        bug = words.popFirst().flatMap(InjectedBug.init)
+        if bug == nil { leave(usage) }
     default:
         recipes = Recipe.all.filter { $0.name == word }
         if recipes.isEmpty { leave(usage) }
@@ -50,7 +50,7 @@ for recipe in recipes {
     var seeds: UInt64 = 0
     var counts: [String: Int] = [:]
     for seed in first..<first + count {
-        let trial = Trial(recipe, seed: seed, mistake: mistake, isTraced: isTraced)
+        let trial = Trial(recipe, seed: seed, bug: bug, isTraced: isTraced)
         trial.run()
         seeds += 1
         simulated += trial.world.timeline.now

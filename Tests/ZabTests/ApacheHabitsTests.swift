@@ -33,7 +33,7 @@ struct ApacheHabitsTests {
         let next = proposal(zxid(2, 6))
         #expect(bench.fromLeader(.proposal(next)) == [.append(next)])
         #expect(bench.fromLeader(.commit(zxid(2, 4), count: 3)) == [])
-        #expect(bench.peer.lastResignation == nil)
+        #expect(bench.peer.lastStepDownReason == nil)
     }
 
     @Test func `after a gap in its history a learner asks for a snapshot`() {
@@ -92,7 +92,7 @@ struct ApacheHabitsTests {
             let refusal = QuorumPeer.Conflict(
                 other: ServerID(3), committed: zxid(2, 2), theirs: zxid(2, 1))
             #expect(
-                bench.peer.lastResignation
+                bench.peer.lastStepDownReason
                     == (attempt < 7 ? .leaderLost : .committedMissing(refusal)))
         }
     }

@@ -73,7 +73,7 @@ struct FoundingTests {
         bench.hear(1, .empty)
         bench.win(as: 3, with: [2: .empty])
         bench.hear(1, .empty)
-        #expect(bench.peer.lastResignation == nil)
+        #expect(bench.peer.lastStepDownReason == nil)
         bench.introduce(2, .empty)
         bench.introduce(1, .empty)
         #expect(bench.invited == [2, 1])

@@ -93,7 +93,7 @@ struct HistoryTests {
             .leaderInfo(zxid(7, 0), protocolVersion: 0x1_0000, summary: other))
         #expect(effects == [.disconnectLeader(LinkID(1))])
         #expect(
-            bench.peer.lastResignation
+            bench.peer.lastStepDownReason
                 == .committedMissing(
                     .init(other: ServerID(2), committed: zxid(5, 7), theirs: zxid(6, 4))))
     }

@@ -53,9 +53,9 @@ struct LeaderTests {
     @Test func `a leader whose voters have turned to another does not wait for initLimit`() {
         var bench = elected()
         bench.step(.vote(wish(2), from: ServerID(2)))
-        #expect(bench.peer.lastResignation == nil)
+        #expect(bench.peer.lastStepDownReason == nil)
         #expect(bench.step(.vote(wish(2), from: ServerID(1))).contains(.disconnectLearners))
-        #expect(bench.peer.lastResignation == .notWanted)
+        #expect(bench.peer.lastStepDownReason == .notWanted)
     }
 
     @Test func `a voter that has turned back, or is here already, counts`() {
@@ -63,10 +63,10 @@ struct LeaderTests {
         bench.step(.vote(wish(2), from: ServerID(2)))
         bench.step(.vote(wish(3), from: ServerID(2)))
         bench.step(.vote(wish(2), from: ServerID(1)))
-        #expect(bench.peer.lastResignation == nil)
+        #expect(bench.peer.lastStepDownReason == nil)
         _ = bench.meet(1, link: 10)
         bench.step(.vote(wish(2), from: ServerID(2)))
-        #expect(bench.peer.lastResignation == nil)
+        #expect(bench.peer.lastStepDownReason == nil)
     }
 
     @Test func `a wish of an earlier election does not end a leadership`() {
@@ -74,7 +74,7 @@ struct LeaderTests {
         for voter: Int64 in [1, 2] {
             bench.step(.vote(wish(2, round: 0), from: ServerID(voter)))
         }
-        #expect(bench.peer.lastResignation == nil)
+        #expect(bench.peer.lastStepDownReason == nil)
     }
 
     @Test func `an epoch is found, agreed upon and entered, each step safe before the next`() {
@@ -116,7 +116,7 @@ struct LeaderTests {
         #expect(
             bench.fromLearner(.followerInfo(info, accepted: zxid(3, 0)), link: 11)
                 == [.disconnectLearners, .changed(.looking)])
-        #expect(bench.peer.lastResignation == .voterAhead(ServerID(2), epoch: 3))
+        #expect(bench.peer.lastStepDownReason == .voterAhead(ServerID(2), epoch: 3))
         // Even if that learner is late again, it finds an epoch that it can follow in.
         for case .vote(let vote, _) in bench.effects.suffix(1) {
             bench.step(.vote(vote, from: ServerID(1)))
@@ -363,7 +363,7 @@ struct LeaderTests {
         }
         #expect(effects.contains(.sendToLearner(.digestMismatch, one)) == (differing == 1))
         #expect(!effects.contains(.sendToLearner(.digestMismatch, LinkID(11))))
-        #expect(bench.peer.lastResignation == (differing == 1 ? nil : .digestMismatch))
+        #expect(bench.peer.lastStepDownReason == (differing == 1 ? nil : .digestMismatch))
     }
 
     @Test func `what a learner asks for is handed to the core`() {
@@ -381,7 +381,7 @@ struct LeaderTests {
         var bench = leading()
         let last = Proposal(zxid: zxid(2, 0xffff_ffff), bytes: ByteBuffer())
         #expect(bench.step(.propose(last)) == [.disconnectLearners, .changed(.looking)])
-        #expect(bench.peer.lastResignation == .zxidsUsedUp)
+        #expect(bench.peer.lastStepDownReason == .zxidsUsedUp)
     }
 
     @Test func `a leader without a quorum steps down`() {
@@ -389,7 +389,7 @@ struct LeaderTests {
         bench.step(.learnerLost(one))
         let effects = bench.pass(50) + bench.pass(50)
         #expect(effects == [.disconnectLearners, .changed(.looking)])
-        #expect(bench.peer.lastResignation == .noQuorum)
+        #expect(bench.peer.lastStepDownReason == .noQuorum)
         var lonely = elected()
         #expect(lonely.pass(1000) == [.disconnectLearners])
     }

@@ -69,7 +69,7 @@ struct LearnerTests {
         let proposals = [1, 3, 2].map { proposal(zxid(2, $0)) }
         let effects = bench.step(.receivedFromLeader(proposals.map { .proposal($0) }, link))
         #expect(
-            bench.peer.lastResignation == .unexpected("proposal 0x200000003 after 0x200000001"))
+            bench.peer.lastStepDownReason == .unexpected("proposal 0x200000003 after 0x200000001"))
         #expect(
             effects == [.append(proposals[0]), .disconnectLeader(link), .changed(.looking)])
     }
@@ -90,7 +90,7 @@ struct LearnerTests {
         bench.step(.leaderLost(link))
         #expect(bench.pass(100) == [.connect(to: ServerID(3), LinkID(2))])
         bench.step(.leaderLost(LinkID(2)))
-        #expect(bench.peer.lastResignation == .leaderLost)
+        #expect(bench.peer.lastStepDownReason == .leaderLost)
     }
 
     /// Guards ZOOKEEPER-4643 and 4646 too: each promise is on disk before it is made.
@@ -140,7 +140,7 @@ struct LearnerTests {
         bench.step(.leaderConnected(link))
         let effects = bench.fromLeader(.leaderInfo(zxid(0, 0), protocolVersion: 0x1_0000))
         #expect(effects == [.disconnectLeader(link)])
-        #expect(bench.peer.lastResignation == .epochPassed(1))
+        #expect(bench.peer.lastStepDownReason == .epochPassed(1))
     }
 
     @Test func `H.26, H.46: nothing is said before the leader lets this server serve`() {
@@ -178,7 +178,7 @@ struct LearnerTests {
         let effects = bench.fromLeader(.proposal(proposal(zxid(2, 3))))
         #expect(effects == [.disconnectLeader(link), .changed(.looking)])
         #expect(
-            bench.peer.lastResignation == .unexpected("proposal 0x200000003 after 0x200000001"))
+            bench.peer.lastStepDownReason == .unexpected("proposal 0x200000003 after 0x200000001"))
     }
 
     @Test func `H.27: a commit of something else than the oldest proposal ends the following`() {
@@ -187,7 +187,7 @@ struct LearnerTests {
         _ = bench.fromLeader(.proposal(proposal(zxid(2, 1))))
         _ = bench.fromLeader(.commit(zxid(2, 2)))
         #expect(
-            bench.peer.lastResignation
+            bench.peer.lastStepDownReason
                 == .unexpected("commit of 0x200000002 in place of 0x200000001"))
     }
 
@@ -328,7 +328,7 @@ struct LearnerTests {
         }
         bench.time += 100
         #expect(bench.step(.leaderLost(LinkID(10))) == [.disconnectLeader(LinkID(10))])
-        #expect(bench.peer.lastResignation == .leaderLost)
+        #expect(bench.peer.lastStepDownReason == .leaderLost)
     }
 
     @Test func `a leader that looks for another itself is not waited for`() {
@@ -338,7 +338,7 @@ struct LearnerTests {
             state: .looking, leader: ServerID(2), zxid: zxid(1, 3), electionEpoch: 1, peerEpoch: 1,
             configuration: nil)
         bench.step(.vote(vote, from: ServerID(3)))
-        #expect(bench.peer.lastResignation == .leaderLost)
+        #expect(bench.peer.lastStepDownReason == .leaderLost)
     }
 
     @Test func `a leader that does not listen and cannot be heard is tried some times`() {
@@ -349,7 +349,7 @@ struct LearnerTests {
             #expect(bench.pass(100) == [.connect(to: ServerID(3), LinkID(attempt))])
         }
         #expect(bench.step(.leaderLost(LinkID(5))) == [.disconnectLeader(LinkID(5))])
-        #expect(bench.peer.lastResignation == .leaderLost)
+        #expect(bench.peer.lastStepDownReason == .leaderLost)
     }
 
     @Test func `a silent leader is left`() {

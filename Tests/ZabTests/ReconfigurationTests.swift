@@ -118,7 +118,7 @@ struct ReconfigurationTests {
         let effects = bench.fromLeader(.commitAndActivate(change.zxid, leader: ServerID(1)))
         #expect(effects.contains(.commit(upTo: change.zxid)))
         #expect(effects.contains(.listen))
-        #expect(bench.peer.lastResignation == .reconfigured(leader: ServerID(1)))
+        #expect(bench.peer.lastStepDownReason == .reconfigured(leader: ServerID(1)))
     }
 
     @Test func `a follower that stays with its leader notices nothing`() {

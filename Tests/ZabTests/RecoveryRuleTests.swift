@@ -145,7 +145,7 @@ struct RecoveryRuleTests {
         bench.step(.learnerLost(LinkID(2)))
         bench.introduce(1, .empty)
         _ = bench.pass(100)
-        #expect(bench.peer.lastResignation == .noQuorum)
+        #expect(bench.peer.lastStepDownReason == .noQuorum)
     }
 
     // MARK: Rule 4: promises count together

@@ -18,12 +18,12 @@ extension SimulatedEnsemble {
         }
     }
 
-    func makeMischief() {
+    func injectRandomFault() {
         if now >= faultsEnd {
             for index in members.indices { schedule(.start(index), in: 1) }
             return
         }
-        schedule(.mischief, in: Int64(20 + random.below(mischiefGap)))
+        schedule(.injectFault, in: Int64(20 + random.below(faultGap)))
         let index = random.below(members.count)
         let other = random.below(members.count)
         switch random.below(5) {
@@ -46,12 +46,12 @@ extension SimulatedEnsemble {
         where connections[id].leader == index || connections[id].learner == index {
             breakOff(id)
         }
-        schedule(.start(index), in: Int64(10 + random.below(4 * mischiefGap)))
+        schedule(.start(index), in: Int64(10 + random.below(4 * faultGap)))
     }
 
     /// Nothing passes for a while; connections break at once, or stall.
     func cut(_ one: Int, _ other: Int) {
-        let end = min(now + Int64(20 + random.below(4 * mischiefGap)), faultsEnd)
+        let end = min(now + Int64(20 + random.below(4 * faultGap)), faultsEnd)
         cutUntil[one][other] = max(cutUntil[one][other], end)
         cutUntil[other][one] = max(cutUntil[other][one], end)
         let stalls = random.oneIn(2)

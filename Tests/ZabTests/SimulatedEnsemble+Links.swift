@@ -51,12 +51,12 @@ extension SimulatedEnsemble {
         agenda.add(.toLeader(message, id), at: at)
     }
 
-    func transmit(_ happening: Happening, on link: LinkID) {
+    func transmit(_ event: SimulationEvent, on link: LinkID) {
         let id = Int(link.rawValue)
         guard connections[id].isOpen else { return }
         let at = max(connections[id].toLearnerAt, now + Int64(random.below(linkDelay)))
         connections[id].toLearnerAt = at
-        agenda.add(happening, at: at)
+        agenda.add(event, at: at)
     }
 
     func close(_ id: Int, byLeader: Bool) {

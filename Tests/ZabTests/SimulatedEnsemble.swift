@@ -8,7 +8,7 @@ import struct AviarySimulation.Agenda
 /// Members, links and time, drawn from one seed. Links keep their order, stall and break; members
 /// crash with what their disks had not done; nothing else goes wrong.
 final class SimulatedEnsemble {
-    indirect enum Happening {
+    indirect enum SimulationEvent {
         case vote(Notification, from: Int, to: Int)
         case opened(Int)
         case refused(Int)
@@ -21,7 +21,7 @@ final class SimulatedEnsemble {
         case disk(Int, life: Int)
         case timer(Int, life: Int)
         case start(Int)
-        case mischief
+        case injectFault
         case propose
     }
 
@@ -43,14 +43,14 @@ final class SimulatedEnsemble {
     let acknowledgesEarly: Bool
     var random: SeededRandom
     var now: Int64 = 0
-    var agenda = Agenda<Happening>()
+    var agenda = Agenda<SimulationEvent>()
     var connections: [Connection] = []
     var votesAt: [[Int64]]
     /// Until when nothing passes between two members.
     var cutUntil: [[Int64]]
     var faultsEnd: Int64 = 0
     /// How much happens, and how slowly: drawn for each seed.
-    let mischiefGap: Int
+    let faultGap: Int
     let linkDelay: Int
     let diskDelay: Int
     var lastValue: Int64 = 0
@@ -60,7 +60,7 @@ final class SimulatedEnsemble {
     init(seed: UInt64, acknowledgesEarly: Bool = false) {
         random = SeededRandom(seed: seed)
         self.acknowledgesEarly = acknowledgesEarly
-        mischiefGap = [40, 150, 450][random.below(3)]
+        faultGap = [40, 150, 450][random.below(3)]
         linkDelay = [3, 10, 60][random.below(3)]
         diskDelay = [3, 8, 40][random.below(3)]
         let voters = random.oneIn(3) ? 5 : 3
@@ -95,21 +95,21 @@ final class SimulatedEnsemble {
     func run(faultsFor duration: Int64, thenFor calm: Int64) {
         faultsEnd = duration
         for index in members.indices { schedule(.start(index), in: Int64(random.below(50))) }
-        schedule(.mischief, in: 200)
+        schedule(.injectFault, in: 200)
         schedule(.propose, in: 100)
         while let (time, next) = agenda.next(), time <= duration + calm {
             now = time
-            happen(next)
+            perform(next)
             if checker.violation != nil { return }
         }
     }
 
-    func schedule(_ happening: Happening, in delay: Int64) {
-        agenda.add(happening, at: now + max(0, delay))
+    func schedule(_ event: SimulationEvent, in delay: Int64) {
+        agenda.add(event, at: now + max(0, delay))
     }
 
-    func happen(_ happening: Happening) {
-        switch happening {
+    func perform(_ event: SimulationEvent) {
+        switch event {
         case .vote(let notification, let from, let to):
             if cutUntil[from][to] > now { return }
             step(to, .vote(notification, from: members[from].id))
@@ -148,7 +148,7 @@ final class SimulatedEnsemble {
             guard !members[index].isUp else { return }
             members[index].start(historyLength: random.below(12))
             step(index, .started)
-        case .mischief: makeMischief()
+        case .injectFault: injectRandomFault()
         case .propose: proposeSomething()
         }
     }

@@ -57,10 +57,10 @@ struct StalledLeaderTests {
         var bench = awaitingCommit()
         ping(&bench, for: 1500)
         hearLooking(2, &bench)
-        #expect(bench.peer.lastResignation == nil)
+        #expect(bench.peer.lastStepDownReason == nil)
         ping(&bench, for: 250)
         hearLooking(2, &bench)
-        #expect(bench.peer.lastResignation == .leaderStalled)
+        #expect(bench.peer.lastStepDownReason == .leaderStalled)
     }
 
     @Test
@@ -68,7 +68,7 @@ struct StalledLeaderTests {
         var bench = synchronized()
         ping(&bench, for: 1500)
         hearLooking(2, &bench)
-        #expect(bench.peer.lastResignation == .leaderStalled)
+        #expect(bench.peer.lastStepDownReason == .leaderStalled)
     }
 
     @Test func `a follower stays while its commit and its echoes wait in a backlog`() {
@@ -176,7 +176,7 @@ struct StalledLeaderTests {
         }
         #expect(bench.peer.role == .leading)
         _ = bench.pass(600)
-        #expect(bench.peer.lastResignation == .noQuorum)
+        #expect(bench.peer.lastStepDownReason == .noQuorum)
     }
 
     /// Server 2 is heard and has a stalled disk. Server 1 hears the leader, and is not heard.

@@ -59,7 +59,7 @@ struct TimeoutTests {
         _ = bench.pass(wait - 1)
         #expect(bench.peer.role == .following(ServerID(3)))
         _ = bench.pass(1)
-        #expect(bench.peer.lastResignation == .leaderSilent)
+        #expect(bench.peer.lastStepDownReason == .leaderSilent)
     }
 
     @Test func `new histories keep zxids exact as doubles, and old ones never go back`() {

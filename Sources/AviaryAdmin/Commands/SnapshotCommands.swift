@@ -14,10 +14,10 @@ import Synchronization
 /// can reach the port is an administrator, unless the ACL of `/` was changed.
 final class SnapshotCommands: Sendable {
     /// Each download pins a snapshot of the tree in memory while it is sent.
-    static let mostDownloads = 2
+    static let maximumDownloads = 2
     /// How long to wait for a snapshot to reach the disk, in milliseconds. Bounded by how long
     /// browsers and curl tolerate an idle connection.
-    private static let longestWait: Int64 = 20_000
+    private static let maximumWait: Int64 = 20_000
     private static let lookInterval = TimeAmount.milliseconds(100)
 
     let monitor: Monitor
@@ -108,7 +108,7 @@ final class SnapshotCommands: Sendable {
         late: @escaping @Sendable () -> AdminResponse
     ) -> EventLoopFuture<AdminResponse> {
         let promise = loop.makePromise(of: AdminResponse.self)
-        let end = Clock.now.monotonicMilliseconds + Self.longestWait
+        let end = Clock.now.monotonicMilliseconds + Self.maximumWait
         look(until: end, loop, promise, answer, late: late)
         return promise.futureResult
     }

@@ -15,7 +15,7 @@ final class SnapshotDownload {
     }
 
     /// Sends the next chunk and schedules the rest. Closes the connection after the last chunk.
-    func goOn() {
+    func sendNext() {
         var piece = ByteBuffer()
         piece.reserveCapacity(Self.pieceByteCount + 4096)
         let isMore = content.writeNext(to: &piece, atLeast: Self.pieceByteCount)
@@ -30,7 +30,7 @@ final class SnapshotDownload {
             // Yield to other connections. An immediate task would run before their sockets are
             // polled.
             self.channel.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(20)) {
-                self.goOn()
+                self.sendNext()
             }
         }
     }

@@ -14,7 +14,7 @@ import Zab
 /// comparison runs at a time, on a thread that no client depends on. The page polls until its
 /// result is ready.
 final class Comparisons: Sendable {
-    private struct Question: Hashable, Sendable {
+    private struct Query: Hashable, Sendable {
         /// A zxid such as `0x1f`, or a time.
         let from: String
         /// The point to compare with; empty for the current tree.
@@ -24,12 +24,12 @@ final class Comparisons: Sendable {
     private struct State {
         var isBusy = false
         /// Each result is returned once. `at` is in monotonic milliseconds.
-        var answers: [(question: Question, answer: AdminResponse, at: Int64)] = []
+        var answers: [(query: Query, answer: AdminResponse, at: Int64)] = []
     }
 
     /// How long a result is kept. A page polls again immediately, and later the same query may have
     /// a different result.
-    private static let longestWait: Int64 = 10_000
+    private static let maximumWait: Int64 = 10_000
     /// The size limit of a compared tree. Up to two trees are loaded at once, so larger trees would
     /// take memory that clients need.
     private static let maximumTreeBytes = 96 << 20
@@ -43,26 +43,26 @@ final class Comparisons: Sendable {
     }
 
     func compareMoments(_ request: AdminRequest) -> AdminResponse {
-        let question = Question(from: request.value("from") ?? "", to: request.value("to") ?? "")
+        let query = Query(from: request.value("from") ?? "", to: request.value("to") ?? "")
         let now = Clock.now.monotonicMilliseconds
         let (answer, isNext) = state.withLock { state -> (AdminResponse?, Bool) in
-            state.answers.removeAll { now - $0.at > Self.longestWait }
-            if let index = state.answers.firstIndex(where: { $0.question == question }) {
+            state.answers.removeAll { now - $0.at > Self.maximumWait }
+            if let index = state.answers.firstIndex(where: { $0.query == query }) {
                 return (state.answers.remove(at: index).answer, false)
             }
             defer { state.isBusy = true }
             return (nil, !state.isBusy)
         }
         if let answer { return answer }
-        if isNext { NIOThreadPool.singleton.submit { _ in self.work(on: question) } }
+        if isNext { NIOThreadPool.singleton.submit { _ in self.work(on: query) } }
         return .json(.object([("isReady", .bool(false))]))
     }
 
-    private func work(on question: Question) {
-        let answer = Self.answer { () throws(StorageError) in try compare(question) }
+    private func work(on query: Query) {
+        let answer = Self.answer { () throws(StorageError) in try compare(query) }
         state.withLock { state in
             state.isBusy = false
-            state.answers.append((question, answer, Clock.now.monotonicMilliseconds))
+            state.answers.append((query, answer, Clock.now.monotonicMilliseconds))
         }
     }
 
@@ -100,13 +100,13 @@ final class Comparisons: Sendable {
 
     // MARK: Trees
 
-    private func compare(_ question: Question) throws(StorageError) -> JSON {
+    private func compare(_ query: Query) throws(StorageError) -> JSON {
         try checkSize()
-        let first = try tree(at: try Self.target(question.from))
+        let first = try tree(at: try Self.target(query.from))
         let second =
-            question.to.isEmpty
+            query.to.isEmpty
             ? monitor.read { $0.tree.snapshot }
-            : try tree(at: try Self.target(question.to))
+            : try tree(at: try Self.target(query.to))
         return differences(of: first, at: first.zxid, and: second)
     }
 
@@ -194,8 +194,8 @@ private struct DifferenceList {
         let hasOtherACL: Bool
     }
 
-    private static let mostItems = 300
-    private static let longestData = 4 << 10
+    private static let maximumItems = 300
+    private static let maximumDataBytes = 4 << 10
 
     private var items: [Item] = []
     private var counts: [Kind: Int] = [:]
@@ -214,7 +214,7 @@ private struct DifferenceList {
         if isAlike && list == otherList { return }
         let kind: Kind = one == nil ? .added : other == nil ? .removed : .changed
         counts[kind, default: 0] += 1
-        guard items.count < Self.mostItems else { return }
+        guard items.count < Self.maximumItems else { return }
         items.append(
             Item(
                 kind: kind, path: path, before: one, after: other,
@@ -238,6 +238,6 @@ private struct DifferenceList {
     /// A prefix of the node's data; null if the node or its data is absent.
     private static func data(of node: TreeSnapshot.Node?) -> JSON {
         guard let data = node?.data else { return .null }
-        return .string("\(Base64.encode(Array(data.prefix(longestData))))")
+        return .string("\(Base64.encode(Array(data.prefix(maximumDataBytes))))")
     }
 }

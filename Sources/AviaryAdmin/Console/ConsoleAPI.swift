@@ -15,8 +15,8 @@ import Zab
 /// unauthenticated ZooKeeper client at the same address could read.
 struct ConsoleAPI: Sendable {
     /// Longer data is truncated; use a client to read all of it.
-    private static let longestData = 64 << 10
-    private static let longestPage = 500
+    private static let maximumDataBytes = 64 << 10
+    private static let maximumPageSize = 500
 
     let monitor: Monitor
     private let lists = ChildLists()
@@ -111,7 +111,7 @@ struct ConsoleAPI: Sendable {
         let all = lists.names(of: parent, at: path, in: tree)
         let match = ByteString(request.value("match") ?? "")
         let after = request.value("after").map { ByteString($0) }
-        let limit = min(Self.longestPage, request.value("limit").flatMap { Int($0) } ?? 200)
+        let limit = min(Self.maximumPageSize, request.value("limit").flatMap { Int($0) } ?? 200)
         let named = match.bytes.isEmpty ? all : all.filter { $0.name.contains(match) }
         let start =
             after.map { last in named.partitioningIndex { $0.name > last } }
@@ -158,8 +158,8 @@ struct ConsoleAPI: Sendable {
         var members: [(key: String, value: JSON)] = [
             ("path", .string("\(path)")), ("isNull", .bool(node.data == nil)),
             ("bytes", .number(data.count)),
-            ("data", .string("\(Base64.encode(Array(data.prefix(longestData))))")),
-            ("isCut", .bool(data.count > longestData)), ("czxid", .string("\(stat.czxid)")),
+            ("data", .string("\(Base64.encode(Array(data.prefix(maximumDataBytes))))")),
+            ("isCut", .bool(data.count > maximumDataBytes)), ("czxid", .string("\(stat.czxid)")),
             ("mzxid", .string("\(stat.mzxid)")), ("pzxid", .string("\(stat.pzxid)")),
             ("created", .integer(stat.ctime)), ("changed", .integer(stat.mtime)),
             ("version", .number(stat.version)), ("childrenVersion", .number(stat.cversion)),
@@ -311,12 +311,14 @@ struct ConsoleAPI: Sendable {
                     sessions: $0.watchers.map(\.session)
                 )
             }
-        let most = watches.sorted { ($1.sessions.count, $0.path) < ($0.sessions.count, $1.path) }
+        let mostWatched = watches.sorted {
+            ($1.sessions.count, $0.path) < ($0.sessions.count, $1.path)
+        }
         let kinds: [(WatchModes, String)] = [
             (.data, "data"), (.child, "children"), (.persistent, "persistent"),
             (.persistentRecursive, "recursive"),
         ]
-        let paths = most.prefix(Self.longestPage).map { path, modes, sessions in
+        let paths = mostWatched.prefix(Self.maximumPageSize).map { path, modes, sessions in
             JSON.object([
                 ("path", .string("\(path)")), ("count", .number(sessions.count)),
                 ("kinds", .texts(kinds.filter { modes.contains($0.0) }.map(\.1))),
@@ -336,7 +338,7 @@ private final class ChildLists: Sendable {
         let names: [(name: ByteString, id: NodeID)]
     }
 
-    private static let mostLists = 8
+    private static let maximumLists = 8
     private let kept = Mutex<[List]>([])
 
     func names(
@@ -352,7 +354,7 @@ private final class ChildLists: Sendable {
         let names = tree.childNames(of: parent)
         kept.withLock { lists in
             lists.removeAll { $0.path == path }
-            if lists.count >= Self.mostLists { lists.removeFirst() }
+            if lists.count >= Self.maximumLists { lists.removeFirst() }
             lists.append(
                 List(path: path, changedAt: stat.pzxid, version: stat.cversion, names: names))
         }

@@ -37,7 +37,7 @@ final class ConsoleLogins: Sendable {
     /// The login limit, which exceeds any server's number of operators. At the limit, a new login
     /// evicts another: unproven logins first, then the logins of the user with the most logins,
     /// then the least recently used.
-    static let mostLogins = 100
+    static let maximumLogins = 100
     static let idleMilliseconds: Int64 = 3_600_000
     static let unlockedMilliseconds: Int64 = 600_000
     private static let tokenByteCount = 32
@@ -56,7 +56,7 @@ final class ConsoleLogins: Sendable {
             let rank = { (login: Login) in
                 (login.standing, -counts[login.user, default: 0], login.usedAt)
             }
-            if logins.count >= Self.mostLogins,
+            if logins.count >= Self.maximumLogins,
                 let oldest = logins.min(by: { rank($0.value) < rank($1.value) })
             {
                 logins[oldest.key] = nil

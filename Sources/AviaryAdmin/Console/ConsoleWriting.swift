@@ -9,7 +9,7 @@ import NIOHTTP1
 /// take the same path as any client's requests.
 struct ConsoleWriting: Sendable {
     /// Larger subtrees must be deleted with `aviary shell`, which works in batches.
-    private static let mostDeleted = 10_000
+    private static let maximumDeleted = 10_000
 
     let monitor: Monitor
 
@@ -46,12 +46,12 @@ struct ConsoleWriting: Sendable {
         /// Parses one entry per line, as in `world:anyone:r`; nil if the list is empty or
         /// malformed.
         var acl: [ACL]? {
-            var hasMistake = false
+            var hasInvalidEntry = false
             let lines = (body.acl ?? "").split(whereSeparator: \.isNewline)
             let list = lines.compactMap { line in
-                ACLText.entry(line) { _ in hasMistake = true }
+                ACLText.entry(line) { _ in hasInvalidEntry = true }
             }
-            return hasMistake || list.isEmpty ? nil : list
+            return hasInvalidEntry || list.isEmpty ? nil : list
         }
     }
 
@@ -100,10 +100,10 @@ struct ConsoleWriting: Sendable {
     private func paths(below path: Path, _ principal: AdminPrincipal) -> Result<[Path], Refusal> {
         do throws(ZooKeeperError) {
             let branch = try monitor.branch(at: path, for: principal)
-            guard let paths = try branch.paths(limit: Self.mostDeleted) else {
+            guard let paths = try branch.paths(limit: Self.maximumDeleted) else {
                 return .failure(
                     Refusal(
-                        "There are more than \(Self.mostDeleted) nodes below this one. Delete them with: "
+                        "There are more than \(Self.maximumDeleted) nodes below this one. Delete them with: "
                             + "aviary shell deleteall \(path)"))
             }
             return .success(paths)

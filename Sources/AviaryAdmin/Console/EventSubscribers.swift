@@ -8,9 +8,9 @@ import Synchronization
 /// The browsers that receive live console updates through server-sent events.
 final class EventSubscribers: TreeObserver {
     /// The maximum number of concurrent streams. Browsers open one per tab.
-    private static let mostStreams = 32
+    private static let maximumStreams = 32
     /// The maximum number of distinct changes per message; further changes are only counted.
-    private static let mostChanges = 200
+    private static let maximumChanges = 200
     /// A change with a longer path is only counted.
     private static let maximumPathBytes = 4096
     private static let gathering = TimeAmount.milliseconds(100)
@@ -79,7 +79,7 @@ final class EventSubscribers: TreeObserver {
         let id = ObjectIdentifier(channel)
         let subscriber = Subscriber(channel: channel, currentAccess: access, access: access())
         let (isAdmitted, isFirst) = state.withLock { state in
-            if state.subscribers.count >= Self.mostStreams { return (false, false) }
+            if state.subscribers.count >= Self.maximumStreams { return (false, false) }
             state.subscribers[id] = subscriber
             return (true, state.subscribers.count == 1)
         }
@@ -142,7 +142,7 @@ final class EventSubscribers: TreeObserver {
             } else if let index = state.indices[change] {
                 state.changes[index].last = zxid
                 state.changes[index].count += 1
-            } else if state.changes.count < Self.mostChanges,
+            } else if state.changes.count < Self.maximumChanges,
                 path.bytes.count <= Self.maximumPathBytes
             {
                 state.indices[change] = state.changes.count
@@ -164,7 +164,7 @@ final class EventSubscribers: TreeObserver {
         let leftOut = monitor.renewObservedChanges()
         let (subscribers, changes) = state.withLock { state in
             defer {
-                let isFull = leftOut > 0 || state.changes.count == Self.mostChanges
+                let isFull = leftOut > 0 || state.changes.count == Self.maximumChanges
                 state.gathering = isFull ? Self.longGathering : Self.gathering
                 state.changes = []
                 state.indices = [:]

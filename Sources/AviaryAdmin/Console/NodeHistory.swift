@@ -11,8 +11,8 @@ struct NodeHistory {
     }
 
     /// No further log file is opened once this many bytes have been read.
-    private static let mostBytes = 64 << 20
-    private static let mostChanges = 100
+    private static let maximumBytes = 64 << 20
+    private static let maximumChanges = 100
 
     private(set) var changes: [(kind: Kind, header: TxnHeader)] = []
     /// Whether all available logs were read.
@@ -21,7 +21,7 @@ struct NodeHistory {
     /// - Parameter directory: the log directory.
     init(of path: Path, in directory: String) throws(StorageError) {
         let files = try PosixFiles(reading: directory)
-        var left = Self.mostBytes
+        var left = Self.maximumBytes
         for name in try LogFile.names(in: files).reversed() {
             guard left > 0 else {
                 isWhole = false
@@ -36,14 +36,16 @@ struct NodeHistory {
                 for kind in Self.kinds(in: record.entry.txn, of: path) {
                     found.append((kind, header))
                 }
-                if found.count > 4 * Self.mostChanges { found = found.suffix(Self.mostChanges + 1) }
+                if found.count > 4 * Self.maximumChanges {
+                    found = found.suffix(Self.maximumChanges + 1)
+                }
             }
             left -= end
             changes += found.reversed()
-            if changes.count > Self.mostChanges { break }
+            if changes.count > Self.maximumChanges { break }
         }
-        isWhole = isWhole && changes.count <= Self.mostChanges
-        changes = Array(changes.prefix(Self.mostChanges))
+        isWhole = isWhole && changes.count <= Self.maximumChanges
+        changes = Array(changes.prefix(Self.maximumChanges))
     }
 
     private static func kinds(in txn: Txn, of path: Path) -> [Kind] {

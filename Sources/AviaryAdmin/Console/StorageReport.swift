@@ -9,7 +9,7 @@ import Zab
 /// The console's Storage page: disk latency, and the stored files.
 struct StorageReport {
     /// How many of the newest files are listed; the others are only counted.
-    private static let mostFiles = 100
+    private static let maximumFiles = 100
     /// The number of histogram buckets, with upper bounds of 1 ms, 2 ms, 4 ms and so on.
     private static let barCount = 14
 
@@ -79,7 +79,7 @@ struct StorageReport {
             keeping: purges ? kept - 1 : kept)
         let bytes = { (files: [StoredFile]) in JSON.number(files.reduce(0) { $0 + $1.size }) }
         let purged = all.filter(\.isPurged)
-        let list = all.reversed().prefix(Self.mostFiles).map { file -> JSON in
+        let list = all.reversed().prefix(Self.maximumFiles).map { file -> JSON in
             .object([
                 ("kind", .string(file.kind.rawValue)), ("name", .string(file.name)),
                 ("bytes", .number(file.size)), ("isPurged", .bool(file.isPurged)),

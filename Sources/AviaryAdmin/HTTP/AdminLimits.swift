@@ -14,7 +14,7 @@ final class AdminLimits {
     private static let smallBytes = 512 << 10
 
     let timeout: TimeAmount
-    let downloads = ConnectionCount(limit: SnapshotCommands.mostDownloads)
+    let downloads = ConnectionCount(limit: SnapshotCommands.maximumDownloads)
     private let worker: NIOThreadPool
     /// The open connections, ordered by last request, oldest first.
     private var connections: [AdminHandler] = []

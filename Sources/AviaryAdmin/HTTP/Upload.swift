@@ -7,7 +7,7 @@ import Synchronization
 final class Upload: Sendable {
     /// The upload limit, which is larger than any snapshot, even of a tree that fills a large
     /// machine's memory.
-    private static let mostBytes = 64 << 30
+    private static let maximumBytes = 64 << 30
 
     private struct State: ~Copyable, Sendable {
         var files: PosixFiles
@@ -61,7 +61,7 @@ final class Upload: Sendable {
         state.withLock { state in
             if state.error != nil { return }
             do throws(StorageError) {
-                if state.size + bytes.readableBytes > Self.mostBytes {
+                if state.size + bytes.readableBytes > Self.maximumBytes {
                     throw StorageError(.failed, "the snapshot is too large")
                 }
                 try state.files.write(

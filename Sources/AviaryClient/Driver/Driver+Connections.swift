@@ -127,8 +127,8 @@ extension Driver {
         let queue = StateSubscription.makeQueue()
         let number = state.withLock { state in
             state.nextObserver += 1
-            queue.offer(state.toldState)
-            if state.toldState.isFinal {
+            queue.offer(state.reportedState)
+            if state.reportedState.isFinal {
                 queue.finish()
             } else {
                 state.observers[state.nextObserver] = queue
@@ -143,9 +143,9 @@ extension Driver {
         queue?.finish()
     }
 
-    func tell(_ new: SessionState) {
+    func publishState(_ new: SessionState) {
         let (queues, session, server) = state.withLock { state in
-            state.toldState = new
+            state.reportedState = new
             return (
                 Array(state.observers.values), state.session.sessionID,
                 state.session.connectedHost
@@ -190,7 +190,7 @@ extension Driver {
 
     /// Why the session ended; nil until the final state has been published.
     var ending: ClientError.Code? {
-        state.withLock { $0.toldState.isFinal ? $0.session.ending : nil }
+        state.withLock { $0.reportedState.isFinal ? $0.session.ending : nil }
     }
 
     var endingDetail: String? { state.withLock { $0.session.endingDetail } }
@@ -199,8 +199,8 @@ extension Driver {
     func untilEnded() async {
         let waiter = Handover<Void>()
         let isOver = state.withLock { state in
-            if !state.toldState.isFinal { state.waitersForEnd.append(waiter) }
-            return state.toldState.isFinal
+            if !state.reportedState.isFinal { state.waitersForEnd.append(waiter) }
+            return state.reportedState.isFinal
         }
         if !isOver { await waiter.value }
     }
@@ -214,7 +214,7 @@ extension Driver {
 
     /// The grace period for a server that refuses connections, because scripts connect right after
     /// starting a server.
-    private static let longestStart = TimeAmount.seconds(2)
+    private static let maximumStartTime = TimeAmount.seconds(2)
 
     /// Fails the fail-fast waiters once no server can be expected to come up.
     func releaseImpatient() {
@@ -236,7 +236,7 @@ extension Driver {
         let limit = state.withLock { state in
             if givesUp {
                 state.impatient.append(subscription.queue)
-                state.impatientFrom = .now() + Self.longestStart
+                state.impatientFrom = .now() + Self.maximumStartTime
             }
             return timeout ?? state.session.firstConnectionTimeout
         }

@@ -27,7 +27,7 @@ final class Driver: Sendable {
         var timer: Scheduled<Void>?
         var timerDeadline: NIODeadline?
         /// The latest state published to observers.
-        var toldState = SessionState.connecting
+        var reportedState = SessionState.connecting
         var observers: [UInt64: EventQueue<SessionState>] = [:]
         var nextObserver: UInt64 = 0
         var waitersForEnd: [Handover<Void>] = []
@@ -278,7 +278,7 @@ extension Driver {
             sink.fail(code, outcome, detail: detail)
         case .event(let queue, let event): queue.offer(event)
         case .endWatch(let queue, let code): queue.events.finish(code.map { ClientError($0) })
-        case .enter(let state): tell(state)
+        case .enter(let state): publishState(state)
         case .connect(let host, let attempt, let limit): connect(host, attempt, limit)
         case .disconnect(let attempt): disconnect(attempt)
         case .probe(let host, let number): probe(host, number)

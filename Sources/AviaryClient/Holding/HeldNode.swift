@@ -38,7 +38,7 @@ public final class HeldNode: Sendable {
     public func confirm(
         after: ContinuousClock.Instant? = nil
     ) async throws(ClientError) -> ContinuousClock.Instant {
-        let (sync, exists) = confirmations.question(about: number, after: after)
+        let (sync, exists) = confirmations.probe(about: number, after: after)
         let sentAt = try await sync.result(isolation: #isolation, whenCancelled: .stopWaiting).get()
         let stat = try await exists.result(isolation: #isolation, whenCancelled: .stopWaiting).get()
         guard stat?.czxid == node.stat.czxid else {
@@ -58,7 +58,7 @@ extension ZooKeeper {
 
 /// Confirms all nodes that a session holds with a single sync.
 final class Confirmations: Sendable {
-    private struct Question: Sendable {
+    private struct SyncProbe: Sendable {
         let sync: Pending<ContinuousClock.Instant>
         let nodes: [UInt64: Pending<Stat?>]
 
@@ -79,7 +79,7 @@ final class Confirmations: Sendable {
     private struct State: Sendable {
         var held: [UInt64: Path] = [:]
         var lastNumber: UInt64 = 0
-        var question: Question?
+        var probe: SyncProbe?
     }
 
     private let driver: Driver
@@ -100,7 +100,7 @@ final class Confirmations: Sendable {
     func remove(_ number: UInt64) {
         state.withLock { state in
             state.held[number] = nil
-            if state.held.isEmpty { state.question = nil }
+            if state.held.isEmpty { state.probe = nil }
         }
     }
 
@@ -109,20 +109,20 @@ final class Confirmations: Sendable {
     ///
     /// After the sync, the server has applied every committed transaction, so the reads that follow
     /// are at least as recent as the sync.
-    func question(
+    func probe(
         about number: UInt64, after: ContinuousClock.Instant?
     ) -> (Pending<ContinuousClock.Instant>, Pending<Stat?>) {
         state.withLock { state in
-            if let question = state.question,
-                let node = question.answer(about: number, after: after)
+            if let probe = state.probe,
+                let node = probe.answer(about: number, after: after)
             {
-                return (question.sync, node)
+                return (probe.sync, node)
             }
             let held = Array(state.held)
             let (sync, nodes) = driver.submit(
                 .syncTime(), followedBy: held.map { .exists($0.value) }, isUrgent: true)
             let answers = Dictionary(uniqueKeysWithValues: zip(held.map(\.key), nodes))
-            state.question = Question(sync: sync, nodes: answers)
+            state.probe = SyncProbe(sync: sync, nodes: answers)
             guard let node = answers[number] else {
                 preconditionFailure("a node is counted as long as it is held")
             }

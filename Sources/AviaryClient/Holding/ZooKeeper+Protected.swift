@@ -112,7 +112,7 @@ extension ZooKeeper {
     public func deleteGuaranteed(_ path: Path) async throws(ClientError) {
         try await retrying(.cleanup) { () throws(ClientError) in
             let pending = submit(.delete(path), timeout: .unlimited)
-            let result = await pending.result(isolation: #isolation, whenCancelled: .goOn)
+            let result = await pending.result(isolation: #isolation, whenCancelled: .keepWaiting)
             if case .failure(let error) = result, error.refusal != .noNode { throw error }
         }
     }
@@ -124,11 +124,12 @@ extension ZooKeeper {
     ) async throws(ClientError) -> (replies: [Reply], sentAt: ContinuousClock.Instant) {
         try await retrying(.cleanup) { () throws(ClientError) in
             let (sync, pending) = driver.submit(.syncTime(), followedBy: reads, timeout: .unlimited)
-            let sentAt = try await sync.result(isolation: #isolation, whenCancelled: .goOn).get()
+            let sentAt = try await sync.result(isolation: #isolation, whenCancelled: .keepWaiting)
+                .get()
             var replies: [Reply] = []
             for read in pending {
                 replies.append(
-                    try await read.result(isolation: #isolation, whenCancelled: .goOn).get())
+                    try await read.result(isolation: #isolation, whenCancelled: .keepWaiting).get())
             }
             return (replies, sentAt)
         }

@@ -57,7 +57,7 @@ public struct Pending<Reply: Sendable>: Sendable {
             switch reaction {
             case .withdraw: driver.cancel(sequence)
             case .stopWaiting: cell.abandon(waiter)
-            case .goOn: break
+            case .keepWaiting: break
             }
         }
     }
@@ -69,7 +69,7 @@ public struct Pending<Reply: Sendable>: Sendable {
         /// Stops this task's wait; other waiters are unaffected.
         case stopWaiting
         /// Keeps waiting for the reply.
-        case goOn
+        case keepWaiting
     }
 }
 

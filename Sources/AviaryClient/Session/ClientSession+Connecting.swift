@@ -31,7 +31,7 @@ extension ClientSession {
         lastSent = now
         outbox = ByteBuffer()
         let request = ConnectRequest(
-            lastZxidSeen: max(lastZxid, toldZxid),
+            lastZxidSeen: max(lastZxid, lastEventZxid),
             timeoutMilliseconds: Int32(
                 clamping: TimeAmount(settings.configuration.sessionTimeout).nanoseconds / 1_000_000),
             session: isKnownToQuorum ? sessionID : .none,

@@ -132,14 +132,14 @@ extension ClientSession {
         _ header: ReplyHeader, _ reader: inout JuteReader
     ) throws(WireError) {
         let event = try WatcherEvent(from: &reader)
-        if header.zxid > toldZxid { toldZxid = header.zxid }
+        if header.zxid > lastEventZxid { lastEventZxid = header.zxid }
         guard let type = WatchEventType(rawValue: event.type) else { return }
         let found = watches.watchers(of: type, at: event.path)
         if found.isEmpty { return }
-        let told = WatchEvent(
+        let watchEvent = WatchEvent(
             kind: .init(type), path: event.path.stripped(of: settings.servers.chroot),
             zxid: header.zxid.rawValue > 0 ? header.zxid : nil)
-        for entry in found { effects.append(.event(entry.watcher, told)) }
+        for entry in found { effects.append(.event(entry.watcher, watchEvent)) }
     }
 
     /// Sends a resync to persistent watches, which may have missed events while unregistered.

@@ -45,7 +45,7 @@ package struct ClientSession<Ticket: Sendable, Watcher: Sendable>: Sendable {
     /// The highest zxid in a watch event. The next server must have reached this zxid, but other
     /// watches may not have fired for that transaction before the connection was lost, so watches
     /// are re-registered from ``lastZxid``.
-    var toldZxid = Zxid.zero
+    var lastEventZxid = Zxid.zero
     /// Whether a quorum knows the session. A session that only a read-only server knows ends with
     /// its connection.
     var isKnownToQuorum = false

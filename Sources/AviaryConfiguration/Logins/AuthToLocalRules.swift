@@ -6,7 +6,7 @@ import Synchronization
 /// Source: KerberosName, ZooKeeper 3.9.5. Deviation: Apache finds an invalid rule only when a
 /// client logs in.
 package struct AuthToLocalRules: Sendable {
-    package struct Mistake: Error, Hashable {
+    package struct ParseError: Error, Hashable {
         /// Continues a sentence that starts with the key.
         package let reason: String
     }
@@ -25,7 +25,7 @@ package struct AuthToLocalRules: Sendable {
 
     private var rules: [Rule] = []
 
-    package init(_ text: String) throws(Mistake) {
+    package init(_ text: String) throws(ParseError) {
         var rest = text.unicodeScalars[...]
         while true {
             rest = rest.drop { $0.value <= 0x20 }
@@ -35,7 +35,7 @@ package struct AuthToLocalRules: Sendable {
                 rules.append(try Self.readRule(&rest))
             } catch {
                 let rule = String(start.prefix { $0.value > 0x20 }).onOneLine
-                throw Mistake(reason: "has an invalid rule, \(rule): \(error.reason)")
+                throw ParseError(reason: "has an invalid rule, \(rule): \(error.reason)")
             }
         }
     }
@@ -70,13 +70,13 @@ package struct AuthToLocalRules: Sendable {
 
     // MARK: Parsing
 
-    private static func readRule(_ rest: inout Scalars) throws(Mistake) -> Rule {
+    private static func readRule(_ rest: inout Scalars) throws(ParseError) -> Rule {
         if rest.skip("DEFAULT") { return .default }
         guard rest.skip("RULE:["), let digits = rest.take(through: ":"),
             digits.allSatisfy(\.isDigit), let components = Int(String(digits)),
             let formatText = rest.take(through: "]")
         else {
-            throw Mistake(
+            throw ParseError(
                 reason: "write DEFAULT or RULE:[n:format](filter)s/from/to/g; Hadoop's suffix L "
                     + "is not supported")
         }
@@ -84,7 +84,7 @@ package struct AuthToLocalRules: Sendable {
         var filter: Pattern?
         if rest.skip("(") {
             guard let text = rest.take(through: ")") else {
-                throw Mistake(reason: "the filter has no )")
+                throw ParseError(reason: "the filter has no )")
             }
             filter = try Pattern(text)
         }
@@ -92,10 +92,11 @@ package struct AuthToLocalRules: Sendable {
             components: components, format: format, filter: filter, try readSubstitution(&rest))
     }
 
-    private static func readSubstitution(_ rest: inout Scalars) throws(Mistake) -> Substitution? {
+    private static func readSubstitution(_ rest: inout Scalars) throws(ParseError) -> Substitution?
+    {
         guard rest.skip("s/") else { return nil }
         guard let from = rest.take(through: "/"), let to = rest.take(through: "/") else {
-            throw Mistake(reason: "write the substitution as s/from/to/")
+            throw ParseError(reason: "write the substitution as s/from/to/")
         }
         let pattern = try Pattern(from)
         return Substitution(
@@ -116,7 +117,7 @@ private struct Template: Sendable {
     private var parts: [Part] = []
 
     /// `$0` is the realm, and `$1` and `$2` are the components.
-    init(format: Scalars, components: Int) throws(AuthToLocalRules.Mistake) {
+    init(format: Scalars, components: Int) throws(AuthToLocalRules.ParseError) {
         var rest = format
         while let scalar = rest.popFirst() {
             guard scalar == "$" else {
@@ -134,7 +135,7 @@ private struct Template: Sendable {
 
     /// Parses a replacement like Java's `Matcher.appendReplacement`: `$1`, `${name}`, and `\`
     /// before a literal.
-    init(replacement: Scalars, groups: [String?]) throws(AuthToLocalRules.Mistake) {
+    init(replacement: Scalars, groups: [String?]) throws(AuthToLocalRules.ParseError) {
         var rest = replacement
         while let scalar = rest.popFirst() {
             switch scalar {
@@ -185,7 +186,7 @@ private final class Pattern: Sendable {
     /// Guarded by a mutex, because `Regex` is not `Sendable`.
     private let regex: Mutex<Regex<AnyRegexOutput>>
 
-    init(_ text: Scalars) throws(AuthToLocalRules.Mistake) {
+    init(_ text: Scalars) throws(AuthToLocalRules.ParseError) {
         let text = String(text)
         do {
             regex = Mutex(try Self.compile(text))

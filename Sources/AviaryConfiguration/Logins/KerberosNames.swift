@@ -6,7 +6,7 @@ package struct KerberosNames: Sendable {
     private let rules: AuthToLocalRules
     private let defaultRealm: String?
 
-    package init(_ keys: KerberosKeys, defaultRealm: String?) throws(AuthToLocalRules.Mistake) {
+    package init(_ keys: KerberosKeys, defaultRealm: String?) throws(AuthToLocalRules.ParseError) {
         self.keys = keys
         self.defaultRealm = defaultRealm
         rules = try AuthToLocalRules(keys.rules)

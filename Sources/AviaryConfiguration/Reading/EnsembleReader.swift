@@ -48,11 +48,11 @@ package struct EnsembleReader {
         let ensemble = EnsembleConfiguration(
             members: members, groups: groupEntries.map(\.group), weights: weights,
             version: version)
-        guard ensemble.text.bytes.count <= EnsembleConfiguration.longestText else {
+        guard ensemble.text.bytes.count <= EnsembleConfiguration.maximumTextBytes else {
             throw ConfigurationError(
                 file: file, line: nil,
                 reason: "the list of members is too long to travel in a vote; shorten it to "
-                    + "\(EnsembleConfiguration.longestText) bytes")
+                    + "\(EnsembleConfiguration.maximumTextBytes) bytes")
         }
         return ensemble
     }
@@ -70,7 +70,7 @@ package struct EnsembleReader {
                     + "give each member a number of its own")
         }
         let member: EnsembleConfiguration.Member
-        do throws(MemberLine.Mistake) {
+        do throws(MemberLine.ParseError) {
             member = try MemberLine.member(
                 id, entry.value, allowsSeveral: allowsSeveralAddresses)
         } catch {

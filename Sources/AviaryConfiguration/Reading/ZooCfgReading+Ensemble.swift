@@ -151,7 +151,7 @@ extension ZooCfgReading {
                     "holds a change of members that is not decided; write reconfigEnabled=true to "
                     + "finish it, or move the file away if every member agrees on the old list")
         }
-        do throws(MemberLine.Mistake) {
+        do throws(MemberLine.ParseError) {
             return try EnsembleConfiguration(received: ByteString(text))
         } catch {
             throw ConfigurationError(
@@ -212,13 +212,13 @@ extension ZooCfgReading {
     }
 
     private func checkIntervals() throws(ConfigurationError) {
-        let shortest = configuration.quorum.minimumNotificationInterval
-        let longest = configuration.quorum.maximumNotificationInterval
-        guard shortest <= longest else {
+        let minimum = configuration.quorum.minimumNotificationInterval
+        let maximum = configuration.quorum.maximumNotificationInterval
+        guard minimum <= maximum else {
             let keys = ["fastleader.minNotificationInterval", "fastleader.maxNotificationInterval"]
             throw ConfigurationError(
                 file: file, line: keys.compactMap { lines[$0] }.max(),
-                reason: "\(keys[0]) (\(shortest)) is above \(keys[1]) (\(longest)); "
+                reason: "\(keys[0]) (\(minimum)) is above \(keys[1]) (\(maximum)); "
                     + "lower the one or raise the other")
         }
     }

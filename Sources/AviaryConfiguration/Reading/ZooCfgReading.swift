@@ -128,13 +128,13 @@ extension ZooCfgReading {
         }
         let jaasFile = configuration.security.jaasFile.map(LoginModule.path(ofFile:))
         configuration.security.jaasFile = jaasFile
-        if let mistake = configuration.encryption.mistakeInMemberSASL(
+        if let problem = configuration.encryption.memberSASLProblem(
             jaasFile: jaasFile, readFile: readFile)
         {
-            throw ConfigurationError(file: file, line: nil, reason: mistake)
+            throw ConfigurationError(file: file, line: nil, reason: problem)
         }
-        if let mistake = configuration.security.mistakeInRequiredSchemes {
-            throw ConfigurationError(file: file, line: nil, reason: mistake)
+        if let problem = configuration.security.requiredSchemesProblem {
+            throw ConfigurationError(file: file, line: nil, reason: problem)
         }
         do {
             _ = try AuthToLocalRules(configuration.security.kerberos.rules)
@@ -144,10 +144,10 @@ extension ZooCfgReading {
         }
         let hasSuperuser = configuration.security.x509SuperUser != nil
         let hasSASLProvider = configuration.security.providers.contains(.sasl)
-        if let mistake = configuration.security.initialTree.finish(
+        if let problem = configuration.security.initialTree.finish(
             hasSuperuser: hasSuperuser, hasSASLProvider: hasSASLProvider)
         {
-            throw ConfigurationError(file: file, line: nil, reason: mistake)
+            throw ConfigurationError(file: file, line: nil, reason: problem)
         }
         if configuration.security.shutsEveryoneOut {
             let key =
@@ -156,7 +156,7 @@ extension ZooCfgReading {
             let advice = SecurityConfiguration.saslAdvice
             warn(key, "asks for SASL, and no client can do it; \(advice)")
         }
-        if let advice = configuration.security.mistakeInSuperDigest {
+        if let advice = configuration.security.superDigestProblem {
             warn("DigestAuthenticationProvider.superDigest", advice)
         }
     }
@@ -186,15 +186,15 @@ extension ZooCfgReading {
             configuration.core.maximumSessionTimeoutMilliseconds =
                 Int32(ServerConfiguration.maxTicks) * tick
         }
-        let shortest = configuration.core.minimumSessionTimeoutMilliseconds
-        let longest = configuration.core.maximumSessionTimeoutMilliseconds
-        guard shortest <= longest else {
+        let minimum = configuration.core.minimumSessionTimeoutMilliseconds
+        let maximum = configuration.core.maximumSessionTimeoutMilliseconds
+        guard minimum <= maximum else {
             throw ConfigurationError(
                 file: file,
                 line: [lines["minSessionTimeout"], lines["maxSessionTimeout"]]
                     .compactMap { $0 }.max(),
-                reason: "minSessionTimeout (\(shortest)) is above maxSessionTimeout "
-                    + "(\(longest)); unless set they are \(ServerConfiguration.minTicks) and "
+                reason: "minSessionTimeout (\(minimum)) is above maxSessionTimeout "
+                    + "(\(maximum)); unless set they are \(ServerConfiguration.minTicks) and "
                     + "\(ServerConfiguration.maxTicks) times tickTime; lower the one or raise "
                     + "the other")
         }

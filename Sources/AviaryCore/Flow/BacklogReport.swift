@@ -10,7 +10,7 @@ package struct BacklogReport: Sendable {
     /// Whether the client has acknowledged any bytes since the last report.
     package var hasProgressed = false
     /// Whether the client has sent any bytes since the last report. Only that renews its session.
-    package var isHeard = false
+    package var hasNewInput = false
 
     package init() {}
 }

@@ -36,7 +36,7 @@ extension ServerCore {
         if readAhead < before.readAhead { wakeStarved() }
         if report.unsentBytes < before.unsent { releaseHeld() }
         if isClosing { return nil }
-        if report.isHeard {
+        if report.hasNewInput {
             sessions.touch(connections[slot].session, at: now)
             if case .throttled(let since) = connections[slot].input, report.unsentBytes == 0 {
                 var reply = exchange(&connections[slot].outbox, with: ByteBuffer())

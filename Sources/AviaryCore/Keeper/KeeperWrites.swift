@@ -5,24 +5,24 @@ import AviaryWire
 /// An operation that changes nothing becomes a check; see `LogEntryWriter.writeCheck`.
 extension WritePreparer {
     func prepareCheckNotExists(
-        _ request: borrowing VersionRecord, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing VersionRecord, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         guard request.path.isValidPath else { throw .badArguments }
         if let node = state(of: request.path.withoutRootSlash, in: tree) {
-            try checkAccess(to: node, .read, for: asker, in: tree)
+            try checkAccess(to: node, .read, for: requester, in: tree)
             if request.version == -1 || request.version == node.stat.version { throw .nodeExists }
         }
         entry.writeCheck(for: .checkNotExists)
     }
 
     func prepareCheckStat(
-        _ request: borrowing VersionRecord, _ expected: Stat, for asker: Asker,
+        _ request: borrowing VersionRecord, _ expected: Stat, for requester: Requester,
         in tree: borrowing DataTree, into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         guard request.path.isValidPath else { throw .badArguments }
         guard let node = state(of: request.path.withoutRootSlash, in: tree) else { throw .noNode }
-        try checkAccess(to: node, .read, for: asker, in: tree)
+        try checkAccess(to: node, .read, for: requester, in: tree)
         try checkVersion(request.version, against: node.stat.version)
         let stat = node.stat.clientStat(
             dataLength: node.dataLength, numChildren: node.numChildren,
@@ -34,12 +34,12 @@ extension WritePreparer {
     }
 
     mutating func prepareCreateIfNotExists(
-        _ request: borrowing CreateBody, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing CreateBody, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         if CreateMode(rawValue: request.flags)?.isSequential == true { throw .badArguments }
         do throws(ZooKeeperError) {
-            try prepareCreate(request, .create, for: asker, in: tree, into: &entry)
+            try prepareCreate(request, .create, for: requester, in: tree, into: &entry)
         } catch {
             guard error == .nodeExists else { throw error }
             entry.writeCheck(of: Path([UInt8](copying: request.path)), for: .createIfNotExists)
@@ -47,11 +47,11 @@ extension WritePreparer {
     }
 
     mutating func prepareTryRemove(
-        _ request: borrowing VersionRecord, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing VersionRecord, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         do throws(ZooKeeperError) {
-            try prepareDelete(request, for: asker, in: tree, into: &entry)
+            try prepareDelete(request, for: requester, in: tree, into: &entry)
         } catch {
             guard error == .noNode || error == .badVersion || error == .notEmpty else {
                 throw error

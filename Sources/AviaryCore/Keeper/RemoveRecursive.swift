@@ -23,7 +23,7 @@ private struct Subtree {
     static let deleteByteCount = 12
 
     let limit: Int
-    var roomBytes: Int
+    var remainingBytes: Int
     var paths: [Path] = []
     /// The top node, and the children of all nodes in `paths`.
     var expectedCount = 1
@@ -31,8 +31,8 @@ private struct Subtree {
     mutating func add(_ path: Path, _ node: NodeState) throws(ZooKeeperError) {
         paths.append(path)
         expectedCount += Int(node.numChildren)
-        roomBytes -= Self.deleteByteCount + path.bytes.count
-        if expectedCount > limit || roomBytes < 0 { throw .notEmpty }
+        remainingBytes -= Self.deleteByteCount + path.bytes.count
+        if expectedCount > limit || remainingBytes < 0 { throw .notEmpty }
     }
 }
 
@@ -42,7 +42,7 @@ extension WritePreparer {
     /// - Parameter request: its version is the limit on the number of nodes, unsigned.
     /// - Throws: `notEmpty` above that limit, or if the transaction would exceed `jute.maxbuffer`.
     mutating func prepareRemoveRecursive(
-        _ request: borrowing VersionRecord, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing VersionRecord, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         let top = request.path
@@ -50,12 +50,12 @@ extension WritePreparer {
             !ReservedPath.isUndeletable(top)
         else { throw .badArguments }
         if let parent = state(of: top.extracting(first: parentLength), in: tree) {
-            try checkAccess(to: parent, .delete, for: asker, in: tree)
+            try checkAccess(to: parent, .delete, for: requester, in: tree)
         }
         var subtree = Subtree(
             limit: Int(UInt32(bitPattern: request.version)),
-            roomBytes: settings.maximumRemovalBytes - entry.byteCount - Self.checkByteCount)
-        try collect(Path([UInt8](copying: top)), into: &subtree, for: asker, in: tree)
+            remainingBytes: settings.maximumRemovalBytes - entry.byteCount - Self.checkByteCount)
+        try collect(Path([UInt8](copying: top)), into: &subtree, for: requester, in: tree)
         let start = entry.byteCount
         // A child's path is longer than its parent's.
         for found in subtree.paths.sorted(by: { $0.bytes.count > $1.bytes.count }) {
@@ -64,7 +64,7 @@ extension WritePreparer {
             guard let node = state(of: path, in: tree), let length = path.parentLength else {
                 preconditionFailure("a node is collected once")
             }
-            recordDelete(of: path, length, node, zxid: asker.zxid, in: tree)
+            recordDelete(of: path, length, node, zxid: requester.zxid, in: tree)
             entry.write(.delete, byteCount: JuteFields.byteCount(of: path)) { $0.write(path) }
         }
         removalWork.byteCount += entry.byteCount - start
@@ -77,14 +77,15 @@ extension WritePreparer {
 
     /// Finds the nodes that the subtree will have after the outstanding changes.
     private mutating func collect(
-        _ top: Path, into subtree: inout Subtree, for asker: Asker, in tree: borrowing DataTree
+        _ top: Path, into subtree: inout Subtree, for requester: Requester,
+        in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
         var unvisited: [(parent: Path, id: NodeID)] = []
         var next: Path? = top
         while let path = next {
             try removalWork.spend(1 + path.bytes.count / Self.pathBytesPerStep)
             if let node = state(of: path.bytes.raw, in: tree) {
-                try checkAccess(to: node, .delete, for: asker, in: tree)
+                try checkAccess(to: node, .delete, for: requester, in: tree)
                 try subtree.add(path, node)
                 if node.numChildren > 0, let id = tree.find(path) {
                     try removalWork.spend(Int(tree.stat(of: id).numChildren))
@@ -98,7 +99,7 @@ extension WritePreparer {
         // The missing nodes are not in the tree yet.
         try removalWork.spend(outstanding.recordCount / Self.recordsPerStep)
         for (path, node) in outstanding.nodes(below: top) where tree.find(path) == nil {
-            try checkAccess(to: node, .delete, for: asker, in: tree)
+            try checkAccess(to: node, .delete, for: requester, in: tree)
             try subtree.add(path, node)
         }
     }

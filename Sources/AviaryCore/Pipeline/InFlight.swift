@@ -64,24 +64,24 @@ struct ForwardedRequests: ~Copyable, Sendable {
     }
 
     /// A client of this server, or an observer that uses this server as its observer master.
-    enum Asker<Client: Sendable>: Sendable {
+    enum Requester<Client: Sendable>: Sendable {
         case client(Client)
         case observer(LinkID)
     }
 
     struct Revalidation: Sendable {
         let session: SessionID
-        let asker: Asker<ConnectionID>
+        let requester: Requester<ConnectionID>
     }
 
     private var writes = Backlog<Write>()
-    var syncs = Backlog<Asker<InFlight>>()
+    var syncs = Backlog<Requester<InFlight>>()
     private var revalidations: Deque<Revalidation> = []
     /// Sessions that observers reported as active, for the next reply to the leader's ping.
     var touched: [SessionID: SessionTouch] = [:]
     /// Where sessions were last resumed through this server. The leader cannot distinguish this
     /// server from its observers.
-    var owners: [SessionID: Asker<ConnectionID>] = [:]
+    var owners: [SessionID: Requester<ConnectionID>] = [:]
 
     var count: Int { writes.count + syncs.count }
 
@@ -95,11 +95,11 @@ struct ForwardedRequests: ~Copyable, Sendable {
     }
 
     /// Removes the oldest pending revalidation of a session, and returns its requester.
-    mutating func takeRevalidation(of session: SessionID) -> Asker<ConnectionID>? {
+    mutating func takeRevalidation(of session: SessionID) -> Requester<ConnectionID>? {
         guard let index = revalidations.firstIndex(where: { $0.session == session }) else {
             return nil
         }
-        return revalidations.remove(at: index).asker
+        return revalidations.remove(at: index).requester
     }
 }
 

@@ -71,7 +71,7 @@ extension ServerCore {
     mutating func revalidate(_ session: SessionID, on slot: UInt32) {
         forwarded.add(
             ForwardedRequests.Revalidation(
-                session: session, asker: .client(connections[slot].id)))
+                session: session, requester: .client(connections[slot].id)))
         let timeout = connections[slot].timeoutMilliseconds
         drive(.forward(.revalidate(session, timeoutMilliseconds: timeout)))
     }
@@ -92,9 +92,9 @@ extension ServerCore {
             case nil: break
             }
         case .revalidated(let session, let isValid):
-            let asker = forwarded.takeRevalidation(of: session)
-            if isValid { forwarded.owners[session] = asker }
-            switch asker {
+            let requester = forwarded.takeRevalidation(of: session)
+            if isValid { forwarded.owners[session] = requester }
+            switch requester {
             case .client(let id) where isValid && observesApache: confirmAfterSync(session, for: id)
             case .client(let id) where isValid: confirmSession(session, for: id)
             case .client(let id): revalidated(session, false, for: id)
@@ -147,7 +147,7 @@ extension ServerCore {
             if request.type == OpCode.sync.rawValue { forwarded.syncs.append(.observer(link)) }
         case .revalidate(let session, _):
             forwarded.add(
-                ForwardedRequests.Revalidation(session: session, asker: .observer(link)))
+                ForwardedRequests.Revalidation(session: session, requester: .observer(link)))
         case .ping(_, let touched):
             for touch in touched { forwarded.touched[touch.session] = touch }
             return

@@ -103,7 +103,7 @@ extension ServerCore {
             case let other: pass(on: other)
             }
         }
-        let isLarge = ordered.capacity * MemoryLayout<QuorumPeer.Effect>.stride > Room.bytesKept
+        let isLarge = ordered.capacity * MemoryLayout<QuorumPeer.Effect>.stride > Capacity.bytesKept
         if !isLarge { spareEffects.append(consume ordered) }
         if isSnapshotDue { orderSnapshot(rollingLog: true) }
     }

@@ -9,10 +9,10 @@ extension ServerCore {
     /// Complete frames are also left if the reply batch is full or too many requests are
     /// outstanding; the outbox reports that.
     ///
-    /// - Parameter isHeard: false if the client has sent nothing since the driver's last call,
+    /// - Parameter hasNewInput: false if the client has sent nothing since the driver's last call,
     ///   although the driver was reading. Old frames do not renew a session.
     package mutating func receive(
-        _ input: inout ByteBuffer, on id: ConnectionID, isHeard: Bool = true, at now: Now,
+        _ input: inout ByteBuffer, on id: ConnectionID, hasNewInput: Bool = true, at now: Now,
         into output: inout StepEffects
     ) {
         enter(&output, at: now)
@@ -38,7 +38,7 @@ extension ServerCore {
         statistics.bytesReceived += consumed
         turnWork += exchange(&connections[slot].unchargedWork, with: 0)
         let hasTaken = statistics.packetsReceived > before
-        if isHeard, hasTaken || connections[slot].input == .pending {
+        if hasNewInput, hasTaken || connections[slot].input == .pending {
             sessions.touch(connections[slot].session, at: now)
         }
         if connections[slot].outbox.readableBytes > 0 { list(slot) }

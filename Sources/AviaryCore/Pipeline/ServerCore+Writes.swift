@@ -74,29 +74,32 @@ extension ServerCore {
 
     mutating func submit(_ body: borrowing WriteBody, for origin: Origin) {
         let code = body.code
-        let asker = Asker(
+        let requester = Requester(
             session: origin.session, identities: origin.identities, zxid: lastProposed.next,
             time: now.wallMilliseconds)
         let header = TxnHeader(
-            session: asker.session, cxid: origin.xid, zxid: asker.zxid, time: asker.time,
+            session: requester.session, cxid: origin.xid, zxid: requester.zxid,
+            time: requester.time,
             type: body.usesExtensions ? .multi : code)
         if body.usesExtensions { preparer.removalWork = RemovalWork() }
         var entry = entries.draft(header, bodyByteCount: body.reader.remaining)
         do throws(ZooKeeperError) {
             var change =
                 tenants.isEmpty
-                ? nil : try tenants.checkEphemeralLimit(body, for: asker, preparer, &tree)
+                ? nil : try tenants.checkEphemeralLimit(body, for: requester, preparer, &tree)
             var reader = body.reader
             if code == .multi {
-                if !preparer.prepareMulti(body, for: asker, in: tree, into: &entry) { change = nil }
+                if !preparer.prepareMulti(body, for: requester, in: tree, into: &entry) {
+                    change = nil
+                }
             } else if code == .reconfig {
                 let request = try decode(ReconfigRequest.self, from: &reader)
                 try preparer.prepareReconfiguration(
-                    request, for: asker, isMember: isMember, peer, in: tree, into: &entry)
+                    request, for: requester, isMember: isMember, peer, in: tree, into: &entry)
             } else {
-                try preparer.prepare(code, &reader, for: asker, in: tree, into: &entry)
+                try preparer.prepare(code, &reader, for: requester, in: tree, into: &entry)
             }
-            if let change { tenants.noteProposed(change, at: asker.zxid) }
+            if let change { tenants.noteProposed(change, at: requester.zxid) }
             var bytes = entry.finish(TxnDigest(treeDigest: preparer.outstanding.digest))
             if settings.audits, isMember {
                 audits.tag(

@@ -3,7 +3,7 @@ import AviaryWire
 extension WritePreparer {
     /// Source: PrepRequestProcessor.pRequest2Txn, case delete, ZooKeeper 3.9.5.
     mutating func prepareDelete(
-        _ request: borrowing VersionRecord, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing VersionRecord, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         let path = request.path
@@ -13,11 +13,11 @@ extension WritePreparer {
         guard let parent = state(of: path.extracting(first: parentLength), in: tree) else {
             throw .noNode
         }
-        try checkAccess(to: parent, .delete, for: asker, in: tree)
+        try checkAccess(to: parent, .delete, for: requester, in: tree)
         guard let node = state(of: path, in: tree) else { throw .noNode }
         try checkVersion(request.version, against: node.stat.version)
         if node.numChildren > 0 { throw .notEmpty }
-        recordDelete(of: path, parentLength, node, zxid: asker.zxid, in: tree)
+        recordDelete(of: path, parentLength, node, zxid: requester.zxid, in: tree)
         entry.write(.delete, byteCount: JuteFields.byteCount(of: path)) { $0.write(path) }
     }
 
@@ -46,7 +46,7 @@ extension WritePreparer {
     }
 
     mutating func prepareSetData(
-        _ request: borrowing SetDataRecord, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing SetDataRecord, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         let path = request.path.withoutRootSlash
@@ -55,62 +55,63 @@ extension WritePreparer {
         guard !request.path.isEmpty, let before = state(of: path, hash: hash, in: tree) else {
             throw request.path.isValidPath ? .noNode : .badArguments
         }
-        try checkAccess(to: before, .write, for: asker, in: tree)
+        try checkAccess(to: before, .write, for: requester, in: tree)
         let length = request.data?.byteCount ?? 0
         var quota: QuotaTable.Place?
         if length != before.dataLength {
             quota = quotaRoot(of: request.path, in: tree)
             try checkQuota(
-                of: quota, nodes: 0, bytes: length - before.dataLength, for: asker, in: tree)
+                of: quota, nodes: 0, bytes: length - before.dataLength, for: requester, in: tree)
         }
         try checkVersion(request.version, against: before.stat.version)
         var node = before
         node.stat.version = Self.version(after: node.stat.version)
-        node.stat.mzxid = asker.zxid
-        node.stat.mtime = asker.time
+        node.stat.mzxid = requester.zxid
+        node.stat.mtime = requester.time
         node.dataLength = length
         if length != before.dataLength {
             let bytes = length - before.dataLength
-            try claimMemory(bytes, at: request.path, for: node, by: asker, in: tree)
-            noteQuota(of: quota, nodes: 0, bytes: bytes, by: asker.zxid, in: tree)
+            try claimMemory(bytes, at: request.path, for: node, by: requester, in: tree)
+            noteQuota(of: quota, nodes: 0, bytes: bytes, by: requester.zxid, in: tree)
         }
         node.content = NodeDigest.content(path: path, data: request.data)
         let digestBefore = outstanding.set(
-            path, hash: hash, to: node, before: before, zxid: asker.zxid)
+            path, hash: hash, to: node, before: before, zxid: requester.zxid)
         prepared.append(
             PreparedWrites.Write(
-                zxid: asker.zxid, node: node.id, content: node.content, digestBefore: digestBefore))
+                zxid: requester.zxid, node: node.id, content: node.content,
+                digestBefore: digestBefore))
         let record = SetDataRecord(
             path: request.path, data: request.data, version: node.stat.version)
         entry.write(.setData, byteCount: record.byteCount) { record.write(to: &$0) }
     }
 
     mutating func prepareSetACL(
-        _ request: borrowing SetACLRecord, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing SetACLRecord, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         guard request.path.isValidPath else { throw .badArguments }
         let path = request.path.withoutRootSlash
-        let acl = try access.stored(request.acl, for: asker.identities)
+        let acl = try access.stored(request.acl, for: requester.identities)
         let hash = tree.hasher.hash(path)
         guard let before = state(of: path, hash: hash, in: tree) else { throw .noNode }
-        try checkAccess(to: before, .admin, for: asker, in: tree)
+        try checkAccess(to: before, .admin, for: requester, in: tree)
         try checkVersion(request.version, against: before.stat.aversion)
-        try claimMemory(tree.acls.growth(by: acl), at: path, for: before, by: asker, in: tree)
+        try claimMemory(tree.acls.growth(by: acl), at: path, for: before, by: requester, in: tree)
         var node = before
         node.stat.aversion = Self.version(after: node.stat.aversion)
-        outstanding.set(path, hash: hash, to: node, acl, before: before, zxid: asker.zxid)
+        outstanding.set(path, hash: hash, to: node, acl, before: before, zxid: requester.zxid)
         let record = SetACLRecord(path: request.path, acl: acl, version: node.stat.aversion)
         entry.write(.setACL, byteCount: record.byteCount) { record.write(to: &$0) }
     }
 
     func prepareCheck(
-        _ request: borrowing VersionRecord, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing VersionRecord, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         guard request.path.isValidPath else { throw .badArguments }
         guard let node = state(of: request.path.withoutRootSlash, in: tree) else { throw .noNode }
-        try checkAccess(to: node, .read, for: asker, in: tree)
+        try checkAccess(to: node, .read, for: requester, in: tree)
         try checkVersion(request.version, against: node.stat.version)
         let record = VersionRecord(
             path: request.path, version: Self.version(after: node.stat.version))
@@ -123,7 +124,7 @@ extension WritePreparer {
     ///
     /// - Returns: whether all succeed.
     mutating func prepareMulti(
-        _ request: borrowing WriteBody, for asker: Asker, in tree: borrowing DataTree,
+        _ request: borrowing WriteBody, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) -> Bool {
         outstanding.begin()
@@ -131,15 +132,15 @@ extension WritePreparer {
         for index in 0..<request.operationCount {
             let code = operations.nextOfRead()
             do throws(ZooKeeperError) {
-                try prepare(code, &operations.reader, for: asker, in: tree, into: &entry)
+                try prepare(code, &operations.reader, for: requester, in: tree, into: &entry)
                 if entry.byteCount > settings.maximumTransactionBytes {
                     entry.dropLast()
                     throw .marshallingError
                 }
             } catch {
-                outstanding.takeBack(asker.zxid)
-                prepared.takeBack(asker.zxid)
-                growth.takeBack(asker.zxid)
+                outstanding.takeBack(requester.zxid)
+                prepared.takeBack(requester.zxid)
+                growth.takeBack(requester.zxid)
                 let errors = (request.operationCount - index) * LogEntryWriter.errorByteCount
                 let isTooLarge = entry.byteCount + errors > settings.maximumTransactionBytes
                 if isTooLarge || request.usesExtensions {

@@ -61,21 +61,21 @@ private struct EphemeralList {
     /// path.
     private var bytes: [UInt8] = []
     private var ends: [Int] = []
-    private var room: Int
+    private var remainingBytes: Int
 
     init(limit: Int) {
         let empty = Txn.closeSession(ephemerals: []).byteCount(type: .closeSession)
-        room = limit - LogEntry.frameByteCount - empty
+        remainingBytes = limit - LogEntry.frameByteCount - empty
     }
 
     mutating func append(_ path: RawSpan) {
-        if room < 0 { return }
-        room -= JuteFields.byteCount(of: path)
+        if remainingBytes < 0 { return }
+        remainingBytes -= JuteFields.byteCount(of: path)
         bytes.append(path)
         ends.append(bytes.count)
     }
 
     var paths: [Path] {
-        room < 0 ? [] : zip([0] + ends, ends).map { Path(Array(bytes[$0..<$1])) }
+        remainingBytes < 0 ? [] : zip([0] + ends, ends).map { Path(Array(bytes[$0..<$1])) }
     }
 }

@@ -3,7 +3,7 @@ import AviaryWire
 extension WritePreparer {
     /// Source: PrepRequestProcessor.pRequest2TxnCreate, ZooKeeper 3.9.5.
     mutating func prepareCreate(
-        _ request: borrowing CreateBody, _ code: OpCode, for asker: Asker,
+        _ request: borrowing CreateBody, _ code: OpCode, for requester: Requester,
         in tree: borrowing DataTree, into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         guard let mode = CreateMode(rawValue: request.flags) else { throw .badArguments }
@@ -11,30 +11,30 @@ extension WritePreparer {
         guard let parentLength = request.path.parentLength, !request.path.containsNull else {
             throw .badArguments
         }
-        let acl = try access.stored(request.acl, for: asker.identities)
+        let acl = try access.stored(request.acl, for: requester.identities)
         let hash = tree.hasher.hash(request.path.extracting(first: parentLength))
         let parent = Parent(pathLength: parentLength, hash: hash)
         guard
             let before = state(
                 of: request.path.extracting(first: parentLength), hash: hash, in: tree)
         else { throw .noNode }
-        try checkAccess(to: before, .create, for: asker, in: tree)
+        try checkAccess(to: before, .create, for: requester, in: tree)
         let isEphemeral = code != .createContainer && code != .createTTL && mode.isEphemeral
         let parentCVersion = before.stat.cversion &+ 1
         let ttl = request.ttlMilliseconds ?? 0
         if mode.isSequential {
             let parentPath = request.path.extracting(first: parentLength)
-            let number = try nextSequenceNumber(below: parentPath, before, for: asker)
+            let number = try nextSequenceNumber(below: parentPath, before, for: requester)
             let path = [UInt8](copying: request.path) + Self.suffix(number)
             let record = CreateRecord(
                 path: path.raw, data: request.data, acl: acl, isEphemeral: isEphemeral,
                 parentCVersion: parentCVersion, ttlMilliseconds: ttl)
-            try prepare(record, code, below: parent, before, for: asker, in: tree, into: &entry)
+            try prepare(record, code, below: parent, before, for: requester, in: tree, into: &entry)
         } else {
             let record = CreateRecord(
                 path: request.path, data: request.data, acl: acl, isEphemeral: isEphemeral,
                 parentCVersion: parentCVersion, ttlMilliseconds: ttl)
-            try prepare(record, code, below: parent, before, for: asker, in: tree, into: &entry)
+            try prepare(record, code, below: parent, before, for: requester, in: tree, into: &entry)
         }
     }
 
@@ -46,7 +46,7 @@ extension WritePreparer {
 
     private mutating func prepare(
         _ record: borrowing CreateRecord, _ code: OpCode, below place: Parent,
-        _ before: NodeState, for asker: Asker, in tree: borrowing DataTree,
+        _ before: NodeState, for requester: Requester, in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         let path = record.path
@@ -57,10 +57,10 @@ extension WritePreparer {
         if parentOwner != nil { throw .noChildrenForEphemerals }
         let dataLength = record.data?.byteCount ?? 0
         let quota = quotaRoot(of: path, in: tree)
-        try checkQuota(of: quota, nodes: 1, bytes: dataLength, for: asker, in: tree)
+        try checkQuota(of: quota, nodes: 1, bytes: dataLength, for: requester, in: tree)
         let stat = StatPersisted(
-            createdBy: asker.zxid, at: asker.time,
-            owner: record.owner(code, session: asker.session))
+            createdBy: requester.zxid, at: requester.time,
+            owner: record.owner(code, session: requester.session))
         let node = NodeState(
             stat: stat, numChildren: 0, acl: .openToAll,
             content: NodeDigest.content(path: path, data: record.data),
@@ -69,20 +69,20 @@ extension WritePreparer {
             nameLength: path.byteCount - place.pathLength - 1, dataLength: dataLength,
             owner: stat.owner)
         try claimMemory(
-            bytes + tree.acls.growth(by: record.acl), at: path, for: node, by: asker, in: tree)
-        noteQuota(of: quota, nodes: 1, bytes: dataLength, by: asker.zxid, in: tree)
+            bytes + tree.acls.growth(by: record.acl), at: path, for: node, by: requester, in: tree)
+        noteQuota(of: quota, nodes: 1, bytes: dataLength, by: requester.zxid, in: tree)
 
         let parentPath = path.extracting(first: place.pathLength)
         var parent = before
-        parent.stat.countChild(before.stat.cversion &+ 1, createdBy: asker.zxid)
+        parent.stat.countChild(before.stat.cversion &+ 1, createdBy: requester.zxid)
         parent.numChildren += 1
         outstanding.set(
-            parentPath, hash: place.hash, to: parent, before: before, zxid: asker.zxid)
+            parentPath, hash: place.hash, to: parent, before: before, zxid: requester.zxid)
         noteSequenceNumber(parent.stat.cversion, below: parentPath)
         outstanding.set(
-            path, hash: hash, to: node, record.acl, before: nil, zxid: asker.zxid)
+            path, hash: hash, to: node, record.acl, before: nil, zxid: requester.zxid)
         prepared.append(
-            PreparedWrites.Write(zxid: asker.zxid, node: parent.id, content: node.content))
+            PreparedWrites.Write(zxid: requester.zxid, node: parent.id, content: node.content))
         entry.write(code, byteCount: record.byteCount(code)) { record.write(code, to: &$0) }
     }
 

@@ -57,7 +57,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         mutating func vacate() {
             zxid = .zero
             state.acl = .openToAll
-            if buffer.capacity > pathRoomKept { buffer = PathBuffer() }
+            if buffer.capacity > pathCapacityKept { buffer = PathBuffer() }
         }
     }
 
@@ -77,7 +77,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
     /// The ACLs of outstanding creates and setACLs. Each state in a record or in `undo` holds one
     /// reference.
     private var acls = ACLTable()
-    private var vacant: [UInt32] = []
+    private var freeSlots: [UInt32] = []
     private var index = HashIndex()
     private var touches = UniqueDeque<Touch>()
     /// The records of nodes that belong to a session.
@@ -140,7 +140,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
         let valueBefore = before?.digestValue ?? 0
         digest &+= value &- valueBefore
         let slot: UInt32
-        if let free = vacant.popLast() {
+        if let free = freeSlots.popLast() {
             slot = free
             records[Int(slot)].occupy(path, hash: hash)
             records[Int(slot)].change(to: state, digestValue: value, by: zxid)
@@ -164,16 +164,16 @@ struct OutstandingChanges: ~Copyable, Sendable {
         }
         while let ending = endingsInOrder.popFirst(if: { $0.zxid <= zxid }) {
             if endings[ending.owner] == ending.zxid { endings[ending.owner] = nil }
-            endings.giveBackRoom()
+            endings.releaseSpareCapacity()
         }
-        if touches.isEmpty { giveBackRoom() }
+        if touches.isEmpty { releaseSpareCapacity() }
     }
 
     /// Releases excess capacity. Call only when nothing is outstanding, which happens often.
-    private mutating func giveBackRoom() {
+    private mutating func releaseSpareCapacity() {
         guard records.count > Self.recordsKept else { return }
         records = []
-        vacant = []
+        freeSlots = []
         index = HashIndex()
         touches = UniqueDeque()
         slotsByOwner = [:]
@@ -182,7 +182,7 @@ struct OutstandingChanges: ~Copyable, Sendable {
     /// The capacity to keep: enough for the writes in flight on a busy server.
     private static let recordsKept = 4096
     /// The path buffer capacity to keep, in bytes. Most paths fit.
-    private static let pathRoomKept = 256
+    private static let pathCapacityKept = 256
 
     /// Records a proposed closeSession: the session's nodes that have no record count as deleted.
     ///
@@ -297,6 +297,6 @@ struct OutstandingChanges: ~Copyable, Sendable {
         index.remove(hash: records[Int(slot)].hash, slot)
         release(records[Int(slot)].state.acl)
         records[Int(slot)].vacate()
-        vacant.append(slot)
+        freeSlots.append(slot)
     }
 }

@@ -19,7 +19,7 @@ struct OutstandingGrowth: ~Copyable, Sendable {
     /// The quotas that have outstanding writes. They are known by their roots, because a quota may
     /// be removed and set again meanwhile.
     private var totals: [Total] = []
-    private var vacant: [Int] = []
+    private var freeSlots: [Int] = []
     /// Maps a root to its slot in `totals`.
     private var index = HashIndex()
 
@@ -63,7 +63,7 @@ struct OutstandingGrowth: ~Copyable, Sendable {
     }
 
     private mutating func addTotal(for root: QuotaTable.Root) -> Int {
-        let slot = vacant.popLast() ?? totals.count
+        let slot = freeSlots.popLast() ?? totals.count
         if slot == totals.count {
             totals.append(Total(root: root))
         } else {
@@ -79,6 +79,6 @@ struct OutstandingGrowth: ~Copyable, Sendable {
         totals[slot].writes += factor
         if totals[slot].writes > 0 { return }
         index.remove(hash: totals[slot].root.hash, UInt32(slot))
-        vacant.append(slot)
+        freeSlots.append(slot)
     }
 }

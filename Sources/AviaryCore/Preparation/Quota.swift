@@ -29,7 +29,7 @@ extension WritePreparer {
     /// Source: ZooKeeperServer.checkQuota, 3.9.5. Deviation: outstanding writes count too, so
     /// neither a multi nor pipelining gets past a limit.
     mutating func checkQuota(
-        of place: QuotaTable.Place?, nodes: Int, bytes: Int, for asker: Asker,
+        of place: QuotaTable.Place?, nodes: Int, bytes: Int, for requester: Requester,
         in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
         guard let place else { return }
@@ -44,10 +44,10 @@ extension WritePreparer {
         let count = usage.count &+ Int64(outstanding.nodes + nodes)
         let size = usage.bytes &+ Int64(outstanding.bytes + bytes)
         if nodes != 0, let excess = limits.countExcess(of: count, root.path) {
-            try refuse(excess, for: asker)
+            try refuse(excess, for: requester)
         }
         if bytes != 0, let excess = limits.byteExcess(of: size, root.path) {
-            try refuse(excess, for: asker)
+            try refuse(excess, for: requester)
         }
     }
 
@@ -63,8 +63,10 @@ extension WritePreparer {
             below: tree.quotas.roots[place], by: zxid)
     }
 
-    private mutating func refuse(_ excess: QuotaExcess, for asker: Asker) throws(ZooKeeperError) {
-        tell(excess, at: asker.time)
+    private mutating func refuse(_ excess: QuotaExcess, for requester: Requester)
+        throws(ZooKeeperError)
+    {
+        reportExcess(excess, at: requester.time)
         if settings.enforceQuota && excess.limit.isHard {
             overQuota.append(ByteString(Array(excess.root.topName)))
             throw .quotaExceeded
@@ -72,7 +74,7 @@ extension WritePreparer {
     }
 
     /// Reports each quota at most once a minute, since a client that exceeds one keeps writing.
-    private mutating func tell(_ excess: QuotaExcess, at time: Int64) {
+    private mutating func reportExcess(_ excess: QuotaExcess, at time: Int64) {
         let minute: Int64 = 60_000
         if let last = quotaNoticeTimes[excess.root], time - last < minute { return }
         quotaNoticeTimes[excess.root] = time

@@ -5,7 +5,8 @@ import Zab
 extension WritePreparer {
     /// The checks are in ZooKeeper's order, with authorization last.
     func prepareReconfiguration(
-        _ request: ReconfigRequest, for asker: Asker, isMember: Bool, _ peer: borrowing QuorumPeer,
+        _ request: ReconfigRequest, for requester: Requester, isMember: Bool,
+        _ peer: borrowing QuorumPeer,
         in tree: borrowing DataTree, into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         guard settings.reconfigEnabled else { throw .reconfigDisabled }
@@ -16,7 +17,7 @@ extension WritePreparer {
         guard [-1, current.version.rawValue].contains(request.currentConfigID) else {
             throw .badVersion
         }
-        let next = try current.changed(by: request, version: asker.zxid)
+        let next = try current.changed(by: request, version: requester.zxid)
         let rules = MemberRules(
             allowsSeveralAddresses: settings.allowsSeveralAddresses,
             extendedTypes: settings.extendedTypes)
@@ -26,7 +27,7 @@ extension WritePreparer {
         guard peer.canDecide(in: next) else { throw .newConfigNoQuorum }
         let path = ReservedPath.config.bytes
         guard let node = state(of: path.raw, in: tree) else { throw .noNode }
-        try checkAccess(to: node, .write, for: asker, in: tree)
+        try checkAccess(to: node, .write, for: requester, in: tree)
         let record = SetDataRecord(path: path.raw, data: next.text.bytes.raw, version: -1)
         entry.write(.reconfig, byteCount: record.byteCount) { record.write(to: &$0) }
     }
@@ -72,10 +73,10 @@ extension EnsembleConfiguration {
     private static func read(
         _ lines: [Substring], version: Zxid
     ) throws(ZooKeeperError) -> EnsembleConfiguration {
-        do throws(MemberLine.Mistake) {
+        do throws(MemberLine.ParseError) {
             let next = try EnsembleConfiguration(lines: lines, version: version)
             // The configuration has to fit into a vote.
-            guard next.text.bytes.count <= longestText else { throw .init(reason: "too long") }
+            guard next.text.bytes.count <= maximumTextBytes else { throw .init(reason: "too long") }
             return next
         } catch {
             throw .badArguments

@@ -26,7 +26,7 @@ extension WritePreparer {
     ///
     /// - Parameter node: the node after the write.
     mutating func claimMemory(
-        _ bytes: Int, at path: RawSpan, for node: NodeState, by asker: Asker,
+        _ bytes: Int, at path: RawSpan, for node: NodeState, by requester: Requester,
         in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
         if bytes > 0, let limit = treeLimit, node.isCounted || !Self.isBelowMembers(path) {
@@ -35,13 +35,13 @@ extension WritePreparer {
             let excess = wanted - limit.bytes
             if excess > 0, excess > reserve(for: node, growing: bytes, of: limit.bytes) {
                 refusedGrowthCount += 1
-                if fullNotices.admits(at: asker.time) {
+                if fullNotices.admits(at: requester.time) {
                     notices.append(.treeFull(bytes: wanted - bytes, wanted: bytes, limit: limit))
                 }
                 throw .systemError
             }
         }
-        noteMemory(bytes, by: asker.zxid, in: tree)
+        noteMemory(bytes, by: requester.zxid, in: tree)
     }
 
     /// The tools need these nodes to replace a member whose limit is too low.

@@ -1,7 +1,7 @@
 import AviaryWire
 
 /// The requester of a write, and the zxid and time that the write would get.
-struct Asker: Sendable {
+struct Requester: Sendable {
     let session: SessionID
     let identities: [Identity]
     let zxid: Zxid
@@ -59,41 +59,42 @@ struct WritePreparer: ~Copyable, Sendable {
 
     /// Validates an operation, and writes its transaction record.
     mutating func prepare(
-        _ code: OpCode, _ reader: inout JuteReader, for asker: Asker, in tree: borrowing DataTree,
+        _ code: OpCode, _ reader: inout JuteReader, for requester: Requester,
+        in tree: borrowing DataTree,
         into entry: inout LogEntryWriter
     ) throws(ZooKeeperError) {
         switch code {
         case .create, .create2, .createContainer, .createTTL:
             guard let body = try? CreateBody(code, from: &reader) else { throw .marshallingError }
-            try prepareCreate(body, code, for: asker, in: tree, into: &entry)
+            try prepareCreate(body, code, for: requester, in: tree, into: &entry)
         case .delete:
             guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
-            try prepareDelete(body, for: asker, in: tree, into: &entry)
+            try prepareDelete(body, for: requester, in: tree, into: &entry)
         case .setData:
             guard let body = try? SetDataRecord(from: &reader) else { throw .marshallingError }
-            try prepareSetData(body, for: asker, in: tree, into: &entry)
+            try prepareSetData(body, for: requester, in: tree, into: &entry)
         case .setACL:
             guard let body = try? SetACLRecord(from: &reader) else { throw .marshallingError }
-            try prepareSetACL(body, for: asker, in: tree, into: &entry)
+            try prepareSetACL(body, for: requester, in: tree, into: &entry)
         case .check:
             guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
-            try prepareCheck(body, for: asker, in: tree, into: &entry)
+            try prepareCheck(body, for: requester, in: tree, into: &entry)
         case .createIfNotExists:
             guard let body = try? CreateBody(code, from: &reader) else { throw .marshallingError }
-            try prepareCreateIfNotExists(body, for: asker, in: tree, into: &entry)
+            try prepareCreateIfNotExists(body, for: requester, in: tree, into: &entry)
         case .checkNotExists:
             guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
-            try prepareCheckNotExists(body, for: asker, in: tree, into: &entry)
+            try prepareCheckNotExists(body, for: requester, in: tree, into: &entry)
         case .checkStat:
             guard let body = try? VersionRecord(from: &reader), let stat = try? Stat(from: &reader)
             else { throw .marshallingError }
-            try prepareCheckStat(body, stat, for: asker, in: tree, into: &entry)
+            try prepareCheckStat(body, stat, for: requester, in: tree, into: &entry)
         case .tryRemove:
             guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
-            try prepareTryRemove(body, for: asker, in: tree, into: &entry)
+            try prepareTryRemove(body, for: requester, in: tree, into: &entry)
         case .removeRecursive:
             guard let body = try? VersionRecord(from: &reader) else { throw .marshallingError }
-            try prepareRemoveRecursive(body, for: asker, in: tree, into: &entry)
+            try prepareRemoveRecursive(body, for: requester, in: tree, into: &entry)
         // `prepareMulti` handles a multi, and `ServerCore` a reconfig.
         case .multi, .reconfig, .notification, .exists, .getData, .getACL, .getChildren, .sync,
             .ping, .getChildren2, .checkWatches, .removeWatches, .deleteContainer, .multiRead,
@@ -123,10 +124,11 @@ extension WritePreparer {
     }
 
     func checkAccess(
-        to node: NodeState, _ needed: Permissions, for asker: Asker, in tree: borrowing DataTree
+        to node: NodeState, _ needed: Permissions, for requester: Requester,
+        in tree: borrowing DataTree
     ) throws(ZooKeeperError) {
         if node.acl == .openToAll { return }
-        try access.check(outstanding.acl(of: node, tree.acls), needed, asker.identities)
+        try access.check(outstanding.acl(of: node, tree.acls), needed, requester.identities)
     }
 
     /// Records an outstanding change to a path.

@@ -4,7 +4,7 @@ import AviaryWire
 /// server.
 struct ClientsAhead: Sendable {
     /// A lagging learner catches up with its clients well within this time.
-    private static let patienceMilliseconds: Int64 = 5000
+    private static let gracePeriodMilliseconds: Int64 = 5000
 
     /// The zxid that this learner is missing, and since when.
     private var lacked: (zxid: Zxid, since: Int64)?
@@ -19,7 +19,7 @@ struct ClientsAhead: Sendable {
     ) -> Bool {
         if !isLearner { return true }
         if let lacked, lacked.zxid > last, lacked.zxid <= seen {
-            return time - lacked.since >= Self.patienceMilliseconds
+            return time - lacked.since >= Self.gracePeriodMilliseconds
         }
         lacked = (seen, time)
         return false

@@ -102,7 +102,7 @@ struct SessionTracker: Sendable {
 
     mutating func remove(_ id: SessionID) {
         if sessions.removeValue(forKey: id)?.isLocal == true { localCount -= 1 }
-        sessions.giveBackRoom()
+        sessions.releaseSpareCapacity()
     }
 
     mutating func touch(_ id: SessionID, at now: Now) {

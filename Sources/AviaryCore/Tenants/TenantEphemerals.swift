@@ -20,7 +20,7 @@ struct TenantEphemerals: Sendable {
     /// To be called once the session's nodes are gone.
     mutating func forget(_ session: SessionID) {
         owners[session] = nil
-        owners.giveBackRoom()
+        owners.releaseSpareCapacity()
     }
 }
 

@@ -68,7 +68,7 @@ extension TenantTable {
 
     /// Caps a delay at this fraction of the session timeout, because the client's pings queue
     /// behind the delayed request and cannot renew the session.
-    private static let longestDelaysPerTimeout: Int32 = 8
+    private static let maximumDelaysPerTimeout: Int32 = 8
 
     /// Charges a connection's next request once, and decides whether it has to wait.
     mutating func pace(
@@ -78,14 +78,14 @@ extension TenantTable {
         join(&connection, access)
         if connection.membership.isDelayed(at: now) { return .stillDelayed }
         if connection.membership.resumeAt.take() != nil { return .proceed }
-        let longest = Int64(connection.timeoutMilliseconds / Self.longestDelaysPerTimeout)
-        guard delay(frame, on: &connection, maximumMilliseconds: longest, at: now) else {
+        let maximumDelay = Int64(connection.timeoutMilliseconds / Self.maximumDelaysPerTimeout)
+        guard delay(frame, on: &connection, maximumMilliseconds: maximumDelay, at: now) else {
             return .proceed
         }
         let time = now.monotonicMilliseconds
         let answersPing =
             connection.phase == .established && connection.membership.heartbeatAt <= time
-        if answersPing { connection.membership.heartbeatAt = time + longest / 2 }
+        if answersPing { connection.membership.heartbeatAt = time + maximumDelay / 2 }
         return .delay(answersPing: answersPing)
     }
 
@@ -184,16 +184,16 @@ extension TenantTable {
     ///
     /// - Returns: how the write changes the tenants' counts, if it succeeds.
     mutating func checkEphemeralLimit(
-        _ body: borrowing WriteBody, for asker: Asker, _ preparer: borrowing WritePreparer,
+        _ body: borrowing WriteBody, for requester: Requester, _ preparer: borrowing WritePreparer,
         _ tree: inout DataTree
     )
         throws(ZooKeeperError) -> EphemeralChange?
     {
         let (created, deleted) = Self.paths(in: body, preparer, tree)
         var change = EphemeralChange()
-        if !created.isEmpty, !asker.identities.contains(.superUser) {
-            let owner = tenant(of: asker.identities, preparer.access)
-            tree.assign(asker.session, to: owner)
+        if !created.isEmpty, !requester.identities.contains(.superUser) {
+            let owner = tenant(of: requester.identities, preparer.access)
+            tree.assign(requester.session, to: owner)
             change.added = created.flatMap {
                 TenantPair(identity: owner, subtree: subtrees[$0.raw]).ids
             }

@@ -15,7 +15,7 @@ package struct ACLTable: Sendable {
 
     private var entries: ContiguousArray = [Entry(list: ACL.openToAll, uses: 1)]
     private var numbers: [[ACL]: ID] = [ACL.openToAll: .openToAll]
-    private var vacancies = Vacancies()
+    private var freeList = FreeList()
 
     /// The memory that the lists take.
     private(set) var byteCount = 0
@@ -43,7 +43,7 @@ package struct ACLTable: Sendable {
         }
         let entry = Entry(list: list, uses: 1)
         let id: ID
-        if let free = vacancies.take(below: entries.count) {
+        if let free = freeList.take(below: entries.count) {
             id = ID(rawValue: free)
             entries[Int(free)] = entry
         } else {
@@ -77,10 +77,10 @@ package struct ACLTable: Sendable {
         if entries[index].uses > 0 { return }
         byteCount -= Self.byteCount(of: entries[index].list)
         numbers[entries[index].list] = nil
-        numbers.giveBackRoom()
+        numbers.releaseSpareCapacity()
         entries[index] = Entry(list: [], uses: 0)
         entries.cutEnd { $0.uses == 0 }
-        vacancies.add(id.rawValue, below: entries.count)
+        freeList.add(id.rawValue, below: entries.count)
     }
 
     /// The ACLs in use except `openToAll`, with the keys they have in a snapshot.

@@ -262,7 +262,7 @@ extension DataTree {
         deleteEphemerals(of: header.session, header.zxid, firing: &events)
         tenantEphemerals.forget(header.session)
         sessions[header.session] = nil
-        sessions.giveBackRoom()
+        sessions.releaseSpareCapacity()
     }
 
     /// Deletes a session's ephemeral nodes. There may be millions, so no node is looked up by path,
@@ -276,7 +276,7 @@ extension DataTree {
             removeDescendants(of: id)
         }
         guard let owned = ephemerals.removeValue(forKey: session) else { return }
-        ephemerals.giveBackRoom()
+        ephemerals.releaseSpareCapacity()
         var cursor = PathCursor()
         var kept: [NodeID] = []
         let defersFreeing = owned.count > Self.nodesFreedAtOnce
@@ -408,7 +408,7 @@ extension DataTree {
             nodes[last].ownerIndex = position
         } else if ephemerals.values[place].isEmpty {
             ephemerals.remove(at: place)
-            ephemerals.giveBackRoom()
+            ephemerals.releaseSpareCapacity()
         }
     }
 

@@ -69,8 +69,8 @@ package struct HashIndex: Sendable {
         let part = part(of: hash)
         parts[part].remove(Part.slot(hash, number))
         count -= 1
-        if Room.isSpare(slotCount, for: count, of: MemoryLayout<UInt64>.stride) {
-            slotCount += parts[part].giveBackRoom()
+        if Capacity.isSpare(slotCount, for: count, of: MemoryLayout<UInt64>.stride) {
+            slotCount += parts[part].releaseSpareCapacity()
         }
     }
 
@@ -177,7 +177,7 @@ private struct Part: Sendable {
     }
 
     /// - Returns: the change in the number of slots, zero or negative.
-    mutating func giveBackRoom() -> Int {
+    mutating func releaseSpareCapacity() -> Int {
         let before = slots.count
         if count < before / 8 { resize(to: max(Self.smallestSize, before / 4)) }
         return slots.count - before

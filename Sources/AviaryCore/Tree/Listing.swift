@@ -12,9 +12,9 @@ struct Listing: Sendable {
     /// Searching a listing this many times costs about as much as building it again.
     private static let maximumSearches = 8
 
-    /// - Parameter room: the free bytes that are needed now.
-    init(_ names: RawSpan, room: Int = 0) {
-        start = room + Self.byteCount(for: names) - names.byteCount
+    /// - Parameter headroom: the free bytes that are needed now.
+    init(_ names: RawSpan, headroom: Int = 0) {
+        start = headroom + Self.byteCount(for: names) - names.byteCount
         storage = []
         storage.reserveCapacity(start + names.byteCount)
         storage.append(contentsOf: repeatElement(0, count: start))
@@ -42,7 +42,7 @@ struct Listing: Sendable {
         let size = JuteFields.byteCount(of: name)
         if size > start {
             let old = storage
-            self = Listing(old.raw.extracting(droppingFirst: start), room: size)
+            self = Listing(old.raw.extracting(droppingFirst: start), headroom: size)
         }
         start -= size
         let offset = start

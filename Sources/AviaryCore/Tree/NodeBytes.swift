@@ -11,14 +11,14 @@ struct NodeBytes: Sendable {
     private struct Tag: BitwiseCopyable {
         private(set) var bits: UInt32
 
-        static let longestData = (1 << 22) - 1
+        static let maximumDataBytes = (1 << 22) - 1
         /// The name length that means that both lengths follow the tag.
         static let long: UInt32 = 0xff
         private static let uncountedMark: UInt32 = 1 << 30
         private static let nullDataMark: UInt32 = 1 << 31
 
         init(name: Int, data: Int, dataIsNull: Bool, isCounted: Bool) {
-            let isShort = name < Int(Self.long) && data <= Self.longestData
+            let isShort = name < Int(Self.long) && data <= Self.maximumDataBytes
             bits = isShort ? UInt32(name) | UInt32(data) << 8 : Self.long
             if dataIsNull { bits |= Self.nullDataMark }
             if !isCounted { bits |= Self.uncountedMark }
@@ -27,7 +27,7 @@ struct NodeBytes: Sendable {
         var isLong: Bool { bits & Self.long == Self.long }
         /// This and `dataLength` are valid only if `isLong` is false.
         var nameLength: Int { Int(bits & Self.long) }
-        var dataLength: Int { Int(bits >> 8) & Self.longestData }
+        var dataLength: Int { Int(bits >> 8) & Self.maximumDataBytes }
         var isCounted: Bool { bits & Self.uncountedMark == 0 }
         var dataIsNull: Bool { bits & Self.nullDataMark != 0 }
         /// Where the name begins.

@@ -5,7 +5,7 @@ import NIOCore
 struct NodeTable: Sendable {
     private static let chunkSize = 64
     private var chunks: ContiguousArray<ContiguousArray<Znode>> = []
-    private var vacancies = Vacancies()
+    private var freeList = FreeList()
     /// Nodes in each chunk.
     private var used: ContiguousArray<UInt8> = []
     private(set) var count = 0
@@ -67,7 +67,7 @@ struct NodeTable: Sendable {
         var id = first
         while id != .none {
             let needed = read(id) { JuteFields.byteCount(of: $0.name) }
-            reply.writeFields(atLeast: max(needed, Self.namesRoom)) { fields in
+            reply.writeFields(atLeast: max(needed, Self.namesCapacity)) { fields in
                 while id != .none, let next = writeName(of: id, to: &fields) { id = next }
             }
         }
@@ -76,18 +76,18 @@ struct NodeTable: Sendable {
     /// - Returns: the next sibling; nil if the name does not fit.
     private func writeName(of id: NodeID, to fields: inout JuteFields) -> NodeID? {
         read(id) { node in
-            guard fields.hasRoom(for: node.name) else { return nil }
+            guard fields.hasCapacity(for: node.name) else { return nil }
             fields.write(node.name)
             return node.nextSibling
         }
     }
 
     /// The size of one batch of names, in bytes.
-    private static let namesRoom = 1024
+    private static let namesCapacity = 1024
 
     mutating func insert(_ node: consuming Znode) -> NodeID {
         count += 1
-        if let number = vacancies.take(below: end) {
+        if let number = freeList.take(below: end) {
             self[NodeID(number)] = consume node
             used[Int(number) / Self.chunkSize] += 1
             return NodeID(number)
@@ -121,7 +121,7 @@ struct NodeTable: Sendable {
             used.cutEnd(keeping: 1) { $0 == 0 }
             chunks.cut(to: used.count)
         }
-        vacancies.add(id.rawValue, below: end)
+        freeList.add(id.rawValue, below: end)
         return remains
     }
 }

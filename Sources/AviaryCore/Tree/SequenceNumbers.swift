@@ -28,9 +28,9 @@ extension StatPersisted {
 extension DataTree {
     /// The highest percentage of its sequence numbers that any parent has used.
     package var sequenceNumbersUsedPercent: Int {
-        var most: Int32 = 0
-        for id in busyParents { most = max(most, nodes[id].stat.cversion) }
-        return Int(most) * 100 / Int(SequenceNumbers.end)
+        var highest: Int32 = 0
+        for id in busyParents { highest = max(highest, nodes[id].stat.cversion) }
+        return Int(highest) * 100 / Int(SequenceNumbers.end)
     }
 }
 
@@ -40,12 +40,12 @@ extension WritePreparer {
     /// Deviation: ZooKeeper keeps reusing the last number, so a create fails or a name is reused
     /// for another node. The error thrown here is one that clients of all versions know.
     mutating func nextSequenceNumber(
-        below parent: RawSpan, _ state: NodeState, for asker: Asker
+        below parent: RawSpan, _ state: NodeState, for requester: Requester
     ) throws(ZooKeeperError) -> Int32 {
         let next = state.stat.cversion
         // Old servers let the counter overflow, so their data may hold a negative number.
         if next != SequenceNumbers.end { return next }
-        if sequenceNotices.admits(at: asker.time) {
+        if sequenceNotices.admits(at: requester.time) {
             notices.append(.sequenceNumbers(below: Self.path(parent), left: 0))
         }
         throw .badArguments

@@ -37,10 +37,10 @@ extension ServerCore {
 
     mutating func sweepAbandonedWatches() {
         guard abandonedWatches.deadline <= now.monotonicMilliseconds else { return }
-        var room = AbandonedWatches.sliceSize
-        while room > 0, var last = abandonedWatches.connections.popLast() {
-            let count = min(last.numbers.count, room)
-            room -= count
+        var budget = AbandonedWatches.sliceSize
+        while budget > 0, var last = abandonedWatches.connections.popLast() {
+            let count = min(last.numbers.count, budget)
+            budget -= count
             watches.removeAll(of: last.slot, numbers: last.numbers.suffix(count))
             last.numbers.removeLast(count)
             if last.numbers.isEmpty {

@@ -2,9 +2,9 @@
 /// renewed, and the rest as a count. Otherwise a high write rate would pay for events that nobody
 /// can read.
 package struct ObservedChanges: Sendable {
-    private static let mostAtOnce = 1000
+    private static let maximumAtOnce = 1000
 
-    private var room = mostAtOnce
+    private var budget = maximumAtOnce
     /// Transactions whose changes are left out.
     private var skipped = 0
 
@@ -12,12 +12,12 @@ package struct ObservedChanges: Sendable {
 
     /// Whether to report a transaction's changes. Call once for each transaction.
     mutating func take() -> Bool {
-        if room > 0 { return true }
+        if budget > 0 { return true }
         skipped += 1
         return false
     }
 
-    mutating func told(_ count: Int) { room -= count }
+    mutating func noteReported(_ count: Int) { budget -= count }
 
     /// Resets the allowance.
     ///

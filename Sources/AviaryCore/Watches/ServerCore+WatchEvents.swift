@@ -18,7 +18,7 @@ extension ServerCore {
         }
         deliver(&batch)
         batchSlots.removeAllForReuse()
-        if isObserved { observedChanges?.told(fired.list.count) }
+        if isObserved { observedChanges?.noteReported(fired.list.count) }
         fired.removeAll()
         swap(&fired, &events)
     }

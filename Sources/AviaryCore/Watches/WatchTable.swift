@@ -49,7 +49,7 @@ package struct WatchTable: Sendable {
     }
 
     private var paths: ContiguousArray<WatchedPath> = []
-    private var vacancies = Vacancies()
+    private var freeList = FreeList()
     private var index = HashIndex()
     private let hasher: ByteHasher
     private var recursiveCount = 0
@@ -226,11 +226,11 @@ package struct WatchTable: Sendable {
     func forEachPath(from start: Int, count: Int, _ body: (Path, [(UInt32, WatchModes)]) -> Void)
         -> Int?
     {
-        var (position, room) = (start, count)
-        while position < paths.count, room > 0 {
+        var (position, budget) = (start, count)
+        while position < paths.count, budget > 0 {
             let watched = paths[position]
             position += 1
-            room -= 1 + watched.watchers.count
+            budget -= 1 + watched.watchers.count
             if watched.watchers.isEmpty { continue }
             body(Path(watched.path), watched.watchers.map { ($0.slot, $0.modes) })
         }
@@ -251,7 +251,7 @@ package struct WatchTable: Sendable {
         let hash = hasher.hash(path)
         let entry = WatchedPath(path: [UInt8](copying: path), hash: hash, watchers: [])
         let number: UInt32
-        if let free = vacancies.take(below: paths.count) {
+        if let free = freeList.take(below: paths.count) {
             number = free
             paths[Int(number)] = entry
         } else {
@@ -266,7 +266,7 @@ package struct WatchTable: Sendable {
         index.remove(hash: paths[Int(number)].hash, number)
         paths[Int(number)] = .vacant
         paths.cutEnd { $0.watchers.isEmpty }
-        vacancies.add(number, below: paths.count)
+        freeList.add(number, below: paths.count)
     }
 
     private mutating func remove(_ modes: WatchModes, number: UInt32, slot: UInt32) {
@@ -307,7 +307,7 @@ package struct WatchTable: Sendable {
         if paths[Int(number)].dataCount == edge { summary.paths += Int(change) }
     }
 
-    private static let dataCountsKept = Room.bytesKept / MemoryLayout<Int32>.stride
+    private static let dataCountsKept = Capacity.bytesKept / MemoryLayout<Int32>.stride
 
     /// How many entries these modes would have in Apache's two tables.
     private static func weight(_ modes: WatchModes) -> Int {

@@ -39,7 +39,7 @@ extension ZooKeeper {
     /// How long a call still waits for a server after its timeout.
     private static let timeoutGrace = Duration.milliseconds(500)
     /// Longer timeouts could overflow the clock, and are treated as unlimited.
-    private static let longestTimeout = Duration.seconds(Int32.max)
+    private static let maximumTimeout = Duration.seconds(Int32.max)
 
     /// Runs `work`, and cancels it when the timeout elapses. If no server responds, the cleanup
     /// continues in the background.
@@ -54,7 +54,7 @@ extension ZooKeeper {
         _ timeout: Duration?, _ work: @escaping @Sendable (_ mayBlock: Bool) async throws -> Value,
         discard: @escaping @Sendable (Value) async throws -> Void = { _ in }
     ) async throws -> Value {
-        guard let timeout, timeout < Self.longestTimeout else {
+        guard let timeout, timeout < Self.maximumTimeout else {
             do {
                 return try await work(true)
             } catch {
@@ -109,7 +109,7 @@ extension ZooKeeper {
             throw ClientError.ofEnd
         }
         guard let requestTimeout = configuration.requestTimeout,
-            requestTimeout < Self.longestTimeout
+            requestTimeout < Self.maximumTimeout
         else { return try await read() }
         return try await race(read) {
             try await Task.sleep(for: requestTimeout, clock: .continuous)

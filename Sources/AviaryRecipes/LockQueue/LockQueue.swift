@@ -18,7 +18,7 @@ struct LockQueue: Sendable {
     let claim: Claim
     let layout: LockLayout
     let options: LockOptions
-    private let told = Told()
+    private let notices = Notices()
 
     init(
         _ zk: ZooKeeper, _ path: Path, _ claim: Claim, _ layout: LockLayout, _ options: LockOptions
@@ -104,7 +104,7 @@ extension LockQueue {
             try await leave(ticket)
             throw RecipeError.numbersExhausted(path)
         }
-        if ticket.number ?? 0 >= Self.firstWorry, told.ofNumbers.isFirst {
+        if ticket.number ?? 0 >= Self.firstWorry, notices.highNumbers.isFirst {
             zk.notice("half of the numbers for nodes below this one are used up", about: path)
         }
         return ticket
@@ -202,7 +202,7 @@ extension LockQueue {
         var count = 0
         for name in names {
             guard let contender = ContenderName(name) else {
-                if told.ofStrangers.isFirst {
+                if notices.foreignNodes.isFirst {
                     zk.notice("a node in a lock's line is none of a known lock", about: path / name)
                 }
                 continue
@@ -255,13 +255,13 @@ extension LockQueue {
 }
 
 /// Limits each log notice to once per lock.
-private final class Told: Sendable {
+private final class Notices: Sendable {
     struct Once: ~Copyable, Sendable {
         private let isOver = Atomic(false)
 
         var isFirst: Bool { !isOver.exchange(true, ordering: .relaxed) }
     }
 
-    let ofNumbers = Once()
-    let ofStrangers = Once()
+    let highNumbers = Once()
+    let foreignNodes = Once()
 }

@@ -102,9 +102,9 @@ public struct Semaphore: Sendable {
     /// count the other's leases.
     private func refuseOtherRecipes() async throws {
         let names = try await zk.readIfExists(.getChildren(path)) ?? []
-        if let stranger = names.first(where: { $0 != "locks" && $0 != "leases" }) {
+        if let foreign = names.first(where: { $0 != "locks" && $0 != "leases" }) {
             throw RecipeError.unreadable(
-                path / stranger, "the node is none of this semaphore's; use another path")
+                path / foreign, "the node is none of this semaphore's; use another path")
         }
     }
 }

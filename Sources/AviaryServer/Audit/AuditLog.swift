@@ -56,7 +56,7 @@ final class AuditLog: Sendable {
     /// The number of lines lost to a full queue or a failed write.
     var droppedCount: Int { state.withLock { $0.dropped } }
 
-    func write(_ entry: AuditEntry, for host: Host) {
+    func write(_ entry: AuditEntry, for driver: ServerDriver) {
         let time = Clock.wallMilliseconds
         let count = state.withLock { state -> Int? in
             guard state.queuedBytes < Self.maximumQueueBytes else { return nil }
@@ -65,7 +65,7 @@ final class AuditLog: Sendable {
             return state.queue.count
         }
         if count == nil { drop(1, "the disk is too slow") }
-        if count == 1 { thread.submit { [self] _ in drain(for: host) } }
+        if count == 1 { thread.submit { [self] _ in drain(for: driver) } }
     }
 
     /// - Parameter operation: `serverStart` or `serverStop`.
@@ -86,7 +86,7 @@ final class AuditLog: Sendable {
     }
 
     /// Lines that could not be written are not confirmed, so that the leader writes them.
-    private func drain(for host: Host) {
+    private func drain(for driver: ServerDriver) {
         let batch = state.withLock { state in
             state.queuedBytes = 0
             return exchange(&state.queue, with: [])
@@ -94,7 +94,7 @@ final class AuditLog: Sendable {
         guard write(batch.map { (AuditLine($0.entry, owner: owner), $0.time) }),
             let zxid = batch.lazy.compactMap(\.entry.completes).last
         else { return }
-        host.state.withLock { $0.core.auditWritten(through: zxid) }
+        driver.state.withLock { $0.core.auditWritten(through: zxid) }
     }
 
     private func write(_ lines: [(AuditLine, Int64)]) -> Bool {

@@ -4,7 +4,7 @@ import AviarySystem
 ///
 /// Source: the appender RFAAUDIT of ZooKeeper's logback.xml, 3.9.5: ten files of 10 MB.
 struct RotatedFile: Sendable {
-    private static let longest = 10 << 20
+    private static let maximumBytes = 10 << 20
     private static let oldFiles = 10
 
     private let path: String
@@ -24,7 +24,7 @@ struct RotatedFile: Sendable {
         if status?.inode != inode {
             // Another program, such as logrotate, has moved or deleted the file.
             try reopen()
-        } else if let size = status?.size, size > 0, size + text.utf8.count > Self.longest {
+        } else if let size = status?.size, size > 0, size + text.utf8.count > Self.maximumBytes {
             try rotate()
         }
         let descriptor = descriptor

@@ -23,7 +23,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         case closing(byClient: Bool)
     }
 
-    private let host: Host
+    private let driver: ServerDriver
     private let words: FourLetterWords
     private let buffers: ReadBuffers
     /// The port does not support TLS.
@@ -38,7 +38,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// passed to the core.
     private var hasUnseenInput = false
     /// Whether bytes have arrived since the core last heard of this connection.
-    private var isHeard = false
+    private var hasNewInput = false
     /// How much input may be buffered while the core takes none; nil once the core ignores it.
     private var readAheadLimit: Int? = BacklogReport.ownInputBytes
     /// The core has paused the connection, and wants it read anyway.
@@ -64,8 +64,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// A queued connection is still read until it has this many bytes pending: pausing costs two system calls.
     private static let maximumQueuedBytes = 64 << 10
 
-    init(host: Host, words: FourLetterWords, buffers: ReadBuffers, isPlain: Bool) {
-        self.host = host
+    init(driver: ServerDriver, words: FourLetterWords, buffers: ReadBuffers, isPlain: Bool) {
+        self.driver = driver
         self.words = words
         self.buffers = buffers
         self.isPlain = isPlain
@@ -89,8 +89,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         if id != nil { return }
         // The channel caches the address on accept; the context would make another system call.
         let remote = RemoteAddress(context.channel.remoteAddress)
-        id = host.connect(self, from: remote, on: context.eventLoop)
-        if isPlain { host.count { $0.addPlain(from: remote) } }
+        id = driver.connect(self, from: remote, on: context.eventLoop)
+        if isPlain { driver.count { $0.addPlain(from: remote) } }
         if id == nil { close() }
     }
 
@@ -100,18 +100,19 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         switch result {
         case .success(let peer):
             certificate = peer.map { ByteString($0.name) }
-            host.secured(id, certificate: certificate)
+            driver.secured(id, certificate: certificate)
         case .failure(let failure):
             let remote = RemoteAddress(context.channel.remoteAddress)
-            if failure.isRefusal { host.countRefusedCredential() }
-            host.report("TLS handshake", of: remote, "\(remote.host) \(failure)")
+            if failure.isRefusal { driver.countRefusedCredential() }
+            driver.report("TLS handshake", of: remote, "\(remote.host) \(failure)")
         }
     }
 
     func channelInactive(context: ChannelHandlerContext) {
         takeLastTurn()
         if let id {
-            host.disconnect(id, byClient: state != .closing(byClient: false), on: context.eventLoop)
+            driver.disconnect(
+                id, byClient: state != .closing(byClient: false), on: context.eventLoop)
         }
         id = nil
         probe?.cancel()
@@ -121,13 +122,13 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
         if isClosing || readAheadLimit == nil { return }
-        isHeard = true
+        hasNewInput = true
         if pending.readableBytes == 0 {
             pending = bytes
         } else {
             if pending.readerIndex >= pending.readableBytes { pending.discardReadBytes() }
             pending.writeBuffer(&bytes)
-            buffers.giveBack(&bytes)
+            buffers.recycle(&bytes)
         }
         if state == .new {
             guard takeWord() == false else { return }
@@ -135,10 +136,10 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         }
         if !isWritable || readsAhead {
             keepForLater()
-        } else if !isQueued, scheduler?.hasRoom == true {
+        } else if !isQueued, scheduler?.hasBudget == true {
             takeTurn()
         } else {
-            buffers.giveBack(&pending)
+            buffers.recycle(&pending)
             enqueue()
         }
     }
@@ -146,7 +147,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// Buffers requests until the client has read its replies. The requests still renew its
     /// session.
     private func keepForLater() {
-        buffers.giveBack(&pending)
+        buffers.recycle(&pending)
         hasUnseenInput = true
         if next == .read { next = .takeMore }
     }
@@ -157,11 +158,12 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         guard let id else { return }
         hasUnseenInput = false
         // A client is not to blame for its silence while its socket is not read.
-        let (outbox, work) = host.receive(&pending, on: id, isHeard: isHeard || hasHeldRead)
-        isHeard = false
+        let (outbox, work) = driver.receive(
+            &pending, on: id, hasNewInput: hasNewInput || hasHeldRead)
+        hasNewInput = false
         scheduler?.charge(work, to: &account)
         take(outbox)
-        buffers.giveBack(&pending)
+        buffers.recycle(&pending)
         if next == .takeMore, isWritable { enqueue() }
     }
 
@@ -202,7 +204,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        if isWritable, let id { send(host.takeOutbox(of: id)) }
+        if isWritable, let id { send(driver.takeOutbox(of: id)) }
         context.fireChannelWritabilityChanged()
     }
 
@@ -306,10 +308,10 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         var report = progress.measure(context.channel)
         if isWritable { report.unsentBytes = 0 }
         report.inputBytes = pending.readableBytes
-        report.isHeard = exchange(&isHeard, with: false)
+        report.hasNewInput = exchange(&hasNewInput, with: false)
         isCharged = report.unsentBytes > 0 || report.inputBytes > BacklogReport.ownInputBytes
         let wasEnding = isClosing || readAheadLimit == nil
-        if let id { readAheadLimit = host.report(report, of: id) }
+        if let id { readAheadLimit = driver.report(report, of: id) }
         if readAheadLimit == nil { pending = ByteBuffer() }
         let now = Clock.now.monotonicMilliseconds
         if report.hasProgressed || !wasEnding { progressAt = now }
@@ -382,7 +384,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private func answer(
         _ word: String, mask: Int64?, with words: FourLetterWords, _ context: ChannelHandlerContext
     ) {
-        if let id { host.enter { core, _, _ in core.countWord(on: id) } }
+        if let id { driver.enter { core, _, _ in core.countWord(on: id) } }
         let port = context.channel.localAddress?.port ?? 0
         guard words.isList(word) else {
             return close(
@@ -406,7 +408,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         // The core would close a connection without a session before a large transfer ends.
         state = .listing
         guard self.id.take() != nil else { return }
-        host.disconnect(id, byClient: false, on: context.eventLoop)
+        driver.disconnect(id, byClient: false, on: context.eventLoop)
     }
 }
 

@@ -53,7 +53,7 @@ struct ClientKerberos: KerberosExchange {
     }
 }
 
-extension Host {
+extension ServerDriver {
     /// Checks a client's token off the event loops, and passes the result to the core.
     func checkKerberosToken(of id: ConnectionID) {
         guard let check = state.withLock({ $0.core.kerberosCheck(of: id) }) else { return }

@@ -14,7 +14,7 @@ struct ClientListener: Sendable {
         case optional(ClientPortTLS)
     }
 
-    let host: Host
+    let driver: ServerDriver
     let words: FourLetterWords
     let encryption: Encryption
     private let group: MultiThreadedEventLoopGroup
@@ -25,20 +25,21 @@ struct ClientListener: Sendable {
     private static let defaultBacklog = 8192
 
     init(
-        _ configuration: ServerConfiguration, on group: MultiThreadedEventLoopGroup, _ host: Host,
+        _ configuration: ServerConfiguration, on group: MultiThreadedEventLoopGroup,
+        _ driver: ServerDriver,
         _ words: FourLetterWords, encryption: Encryption
     ) {
         self.group = group
-        self.host = host
+        self.driver = driver
         self.words = words
         self.encryption = encryption
         let wanted = configuration.clientPortListenBacklog
         backlog = CInt(wanted > 0 ? wanted : Self.defaultBacklog)
-        buffers = host.loops.map { ($0, ReadBuffers()) }
+        buffers = driver.loops.map { ($0, ReadBuffers()) }
     }
 
     var bootstrap: ServerBootstrap {
-        let queue = tls.map { HandshakeQueue(limit: $0.handshakeLimit, host) }
+        let queue = tls.map { HandshakeQueue(limit: $0.handshakeLimit, driver) }
         return ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -77,7 +78,7 @@ struct ClientListener: Sendable {
         // its channel is unwritable.
         try options?.setOption(.writeBufferWaterMark, value: .init(low: 1, high: 64 << 10))
         let client = ClientConnectionHandler(
-            host: host, words: words, buffers: own, isPlain: tls == nil)
+            driver: driver, words: words, buffers: own, isPlain: tls == nil)
         guard let tls, let queue else {
             try options?.setOption(.recvAllocator, value: ReadBufferAllocator(own))
             return try channel.pipeline.syncOperations.addHandler(client)
@@ -87,8 +88,8 @@ struct ClientListener: Sendable {
         let first = FirstByte { byte, channel in
             guard byte == FirstByte.ofTLS else {
                 place.leave()
-                if isRequired { return tls.refuse(byte, on: channel, host) }
-                host.count { $0.addPlain(from: RemoteAddress(channel.remoteAddress)) }
+                if isRequired { return tls.refuse(byte, on: channel, driver) }
+                driver.count { $0.addPlain(from: RemoteAddress(channel.remoteAddress)) }
                 return true
             }
             let position = ChannelPipeline.SynchronousOperations.Position.before(client)

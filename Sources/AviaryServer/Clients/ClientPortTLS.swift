@@ -71,12 +71,12 @@ struct ClientPortTLS: Sendable {
     /// Rejects a plaintext client on a TLS-only port.
     ///
     /// - Returns: false, as there is nothing to pass on.
-    func refuse(_ byte: UInt8, on channel: any Channel, _ host: Host) -> Bool {
+    func refuse(_ byte: UInt8, on channel: any Channel, _ driver: ServerDriver) -> Bool {
         let remote = RemoteAddress(channel.remoteAddress)
         let port = channel.localAddress?.port ?? 0
         // A four letter word starts with a letter, a ZooKeeper client with a small frame length.
         guard byte >= UInt8(ascii: " ") else {
-            host.report(
+            driver.report(
                 "plain client", of: remote,
                 "\(remote.host) speaks plain ZooKeeper to secureClientPort \(port); a Java client needs "
                     + "zookeeper.client.secure=true and zookeeper.clientCnxnSocket="

@@ -12,16 +12,16 @@ final class HandshakeQueue: Sendable {
     }
 
     /// A slow or idle client stops counting against the limit after this time.
-    private static let longestStay = TimeAmount.seconds(1)
+    private static let maximumStay = TimeAmount.seconds(1)
 
     private let limit: Int
-    private let host: Host
+    private let driver: ServerDriver
     private let state = Mutex(State())
 
     /// - Parameter limit: less than 1 means no limit.
-    init(limit: Int, _ host: Host) {
+    init(limit: Int, _ driver: ServerDriver) {
         self.limit = limit
-        self.host = host
+        self.driver = driver
     }
 
     func listen(on channel: any Channel) {
@@ -33,7 +33,7 @@ final class HandshakeQueue: Sendable {
         if limit < 1 { return place }
         change(by: 1)
         place.isTaken.withLock { $0 = true }
-        loop.scheduleTask(in: Self.longestStay) { place.leave() }
+        loop.scheduleTask(in: Self.maximumStay) { place.leave() }
         return place
     }
 
@@ -42,7 +42,7 @@ final class HandshakeQueue: Sendable {
             state.count += difference
             let shouldPause = state.count >= limit
             let isChanged = shouldPause != state.isPaused
-            host.count { ports in
+            driver.count { ports in
                 ports.handshakes += difference
                 if isChanged && shouldPause { ports.handshakePauses += 1 }
             }

@@ -16,11 +16,11 @@ package final class InProcessClient {
     }
 
     /// Bounds the wait, since the leader may be lost or the log stalled.
-    private static let longestWait = TimeAmount.seconds(15)
+    private static let maximumWait = TimeAmount.seconds(15)
     private static let sessionTimeoutMilliseconds: Int32 = 30_000
     private static let xid: Int32 = 1
 
-    private let host: Host
+    private let driver: ServerDriver
     private let promise: EventLoopPromise<Outcome>
     private let isMulti: Bool
     private var id: ConnectionID?
@@ -30,9 +30,10 @@ package final class InProcessClient {
     private var limit: Scheduled<Void>?
 
     private init(
-        _ host: Host, _ requests: ByteBuffer, _ isMulti: Bool, _ promise: EventLoopPromise<Outcome>
+        _ driver: ServerDriver, _ requests: ByteBuffer, _ isMulti: Bool,
+        _ promise: EventLoopPromise<Outcome>
     ) {
-        self.host = host
+        self.driver = driver
         self.requests = requests
         self.isMulti = isMulti
         self.promise = promise
@@ -53,7 +54,7 @@ package final class InProcessClient {
             return loop.makeSucceededFuture(.tooLarge)
         }
         frames.writeRequest(RequestHeader(xid: xid + 1, type: OpCode.closeSession.rawValue))
-        return run(monitor.host, for: caller, frames, isMulti: code == .multi, on: loop)
+        return run(monitor.driver, for: caller, frames, isMulti: code == .multi, on: loop)
     }
 
     /// Closes a session as its own client would, on whichever server of an ensemble this is.
@@ -62,7 +63,7 @@ package final class InProcessClient {
     ) -> EventLoopFuture<Outcome> {
         var frames = handshake(session)
         frames.writeRequest(RequestHeader(xid: xid, type: OpCode.closeSession.rawValue))
-        return run(monitor.host, for: caller, frames, on: loop)
+        return run(monitor.driver, for: caller, frames, on: loop)
     }
 
     private static func handshake(_ session: SessionID) -> ByteBuffer {
@@ -78,25 +79,25 @@ package final class InProcessClient {
     }
 
     private static func run(
-        _ host: Host, for caller: Caller, _ frames: ByteBuffer, isMulti: Bool = false,
+        _ driver: ServerDriver, for caller: Caller, _ frames: ByteBuffer, isMulti: Bool = false,
         on loop: any EventLoop
     ) -> EventLoopFuture<Outcome> {
         let promise = loop.makePromise(of: Outcome.self)
-        host.loops[0].execute { InProcessClient(host, frames, isMulti, promise).begin(caller) }
+        driver.loops[0].execute { InProcessClient(driver, frames, isMulti, promise).begin(caller) }
         return promise.futureResult
     }
 
     // MARK: On the host's first loop
 
     private func begin(_ caller: Caller) {
-        id = host.connect(self, from: caller.remote, as: caller.identities)
+        id = driver.connect(self, from: caller.remote, as: caller.identities)
         guard id != nil else { return promise.succeed(.noSession) }
-        limit = host.loops[0].assumeIsolated().scheduleTask(in: Self.longestWait) { self.end() }
+        limit = driver.loops[0].assumeIsolated().scheduleTask(in: Self.maximumWait) { self.end() }
         handIn()
     }
 
     private func handIn() {
-        if let id { take(host.receive(&requests, on: id).outbox) }
+        if let id { take(driver.receive(&requests, on: id).outbox) }
     }
 
     /// Collects the server's replies, and follows its next instruction.
@@ -106,7 +107,7 @@ package final class InProcessClient {
         case .close: end()
         case .takeMore:
             // Yield to connections that have waited longer.
-            host.loops[0].assumeIsolated().execute { self.handIn() }
+            driver.loops[0].assumeIsolated().execute { self.handIn() }
         case .read, .wait: break
         }
     }
@@ -115,7 +116,7 @@ package final class InProcessClient {
         guard let id else { return }
         self.id = nil
         limit?.cancel()
-        host.disconnect(id, byClient: false, on: host.loops[0])
+        driver.disconnect(id, byClient: false, on: driver.loops[0])
         promise.succeed(outcome)
     }
 

@@ -37,6 +37,6 @@ final class LoopClients {
     func remove(_ id: ConnectionID) {
         if innerClients.removeValue(forKey: id) != nil { return }
         handlers[id] = nil
-        handlers.giveBackRoom()
+        handlers.releaseSpareCapacity()
     }
 }

@@ -17,7 +17,7 @@ final class ReadBuffers: Sendable {
 
     /// Returns a buffer to the pool. Unread bytes are copied into a separate allocation, which
     /// replaces `buffer`.
-    func giveBack(_ buffer: inout ByteBuffer) {
+    func recycle(_ buffer: inout ByteBuffer) {
         guard buffer.storageCapacity == Self.capacity else {
             if buffer.readableBytes == 0 { buffer = ByteBuffer() }
             return

@@ -24,7 +24,7 @@ final class TurnScheduler {
     private var usedWork = 0
     private var isSliceDue = false
 
-    var hasRoom: Bool { !isSliceDue && usedWork < Self.sliceWork }
+    var hasBudget: Bool { !isSliceDue && usedWork < Self.sliceWork }
 
     func enqueue(_ client: ClientConnectionHandler, _ account: Account, on loop: any EventLoop) {
         queue.enqueue(client, account)

@@ -13,8 +13,8 @@ extension DiskThreads {
     /// Appends the first transaction of an epoch.
     ///
     /// - Returns: false if the server stops, or the failure is permanent.
-    func enterEpoch(with first: Proposal, _ batch: inout Batch, _ host: Host) -> Bool {
-        let isReady = persist(host) { log throws(StorageError) in
+    func enterEpoch(with first: Proposal, _ batch: inout Batch, _ driver: ServerDriver) -> Bool {
+        let isReady = persist(driver) { log throws(StorageError) in
             try member.withLock { member throws(StorageError) in
                 try member?.enterEpoch(of: first.zxid, &log)
             }
@@ -24,7 +24,7 @@ extension DiskThreads {
     }
 
     /// Executes one disk operation. An error leaves the disk's state unknown, so it is not retried.
-    func carryOut(_ order: StepEffects.Disk, _ host: Host) -> Bool {
+    func carryOut(_ order: StepEffects.Disk, _ driver: ServerDriver) -> Bool {
         if order.cancelsSnapshots { cancelSnapshots() }
         do throws(StorageError) {
             switch order {
@@ -32,7 +32,7 @@ extension DiskThreads {
                 try member.withLock { member throws(StorageError) in
                     try member?.saveEpochs(accepted: accepted, current: current)
                 }
-                host.done(.epochsSaved)
+                driver.done(.epochsSaved)
             case .quarantine: try quarantine()
             case .finishRecovery:
                 try member.withLock { member throws(StorageError) in try member?.finishRecovery() }
@@ -45,10 +45,10 @@ extension DiskThreads {
                 try member.withLock { member throws(StorageError) in try member?.save(summary) }
             case .saveMembership(let membership): try save(membership)
             case .truncate(let zxid):
-                host.truncated(to: try truncate(after: zxid), after: zxid)
+                driver.truncated(to: try truncate(after: zxid), after: zxid)
             case .installSnapshot(let snapshot):
-                try install(snapshot, host)
-                host.snapshotInstalled()
+                try install(snapshot, driver)
+                driver.snapshotInstalled()
             case .append, .rollLog, .writeSnapshot, .noteCommitted:
                 preconditionFailure("handled by `carryOutOrders`")
             }
@@ -130,12 +130,12 @@ extension DiskThreads {
         }
     }
 
-    private func install(_ snapshot: TreeSnapshot, _ host: Host) throws(StorageError) {
+    private func install(_ snapshot: TreeSnapshot, _ driver: ServerDriver) throws(StorageError) {
         try log.withLock { log throws(StorageError) in
             try snapshots.withLock { store throws(StorageError) in
                 let last = log.lastZxid
                 let replaced = try log.replace(with: snapshot, in: &store) { _ in
-                    host.done(.installProgressed)
+                    driver.done(.installProgressed)
                 }
                 let isMember = member.withLock { $0 != nil }
                 report(

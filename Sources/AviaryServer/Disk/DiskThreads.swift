@@ -100,26 +100,28 @@ final class DiskThreads: Sendable {
     }
 
     /// Wakes the idle log thread to execute the host's pending operations.
-    func wake(_ host: Host) {
+    func wake(_ driver: ServerDriver) {
         logThread.submit { state in
             guard case .active = state else { return }
-            self.carryOutOrders(of: host)
+            self.carryOutOrders(of: driver)
         }
     }
 
     /// Group commit: writes everything queued with one sync, notifies the core, and repeats.
-    private func carryOutOrders(of host: Host) {
-        while let (lists, waitingSince) = host.takeDiskOrders() {
+    private func carryOutOrders(of driver: ServerDriver) {
+        while let (lists, waitingSince) = driver.takeDiskOrders() {
             var batch = Batch(waitingSince: waitingSince, takenAt: Clock.now.monotonicMilliseconds)
-            guard lists.allSatisfy({ carryOut($0, in: &batch, host) }), flush(&batch, host) else {
+            guard lists.allSatisfy({ carryOut($0, in: &batch, driver) }), flush(&batch, driver)
+            else {
                 return
             }
         }
     }
 
     /// - Returns: false if the server stops, or the failure is permanent.
-    private func carryOut(_ orders: [StepEffects.Disk], in batch: inout Batch, _ host: Host) -> Bool
-    {
+    private func carryOut(
+        _ orders: [StepEffects.Disk], in batch: inout Batch, _ driver: ServerDriver
+    ) -> Bool {
         var next = 0
         while true {
             append(orders, &next, &batch)
@@ -128,18 +130,18 @@ final class DiskThreads: Sendable {
             next += 1
             switch order {
             case .append(let first):
-                guard flush(&batch, host), enterEpoch(with: first, &batch, host) else {
+                guard flush(&batch, driver), enterEpoch(with: first, &batch, driver) else {
                     return false
                 }
-            case .rollLog: persist(host) { log throws(StorageError) in try log.roll() }
+            case .rollLog: persist(driver) { log throws(StorageError) in try log.roll() }
             case .writeSnapshot(let snapshot):
                 // The tree may be ahead of a lagging log, but a snapshot must not be.
-                guard flush(&batch, host) else { return false }
-                write(snapshot, host)
+                guard flush(&batch, driver) else { return false }
+                write(snapshot, driver)
             case .noteCommitted(let zxid): note(committed: zxid)
             case .quarantine, .finishRecovery, .saveEpochs, .saveSummary, .saveMembership,
                 .noteEnsembleExists, .truncate, .installSnapshot:
-                guard flush(&batch, host), carryOut(order, host) else { return false }
+                guard flush(&batch, driver), carryOut(order, driver) else { return false }
             }
         }
     }
@@ -175,12 +177,12 @@ final class DiskThreads: Sendable {
     }
 
     /// - Returns: false if the server stops, or the failure is permanent.
-    private func flush(_ batch: inout Batch, _ host: Host) -> Bool {
+    private func flush(_ batch: inout Batch, _ driver: ServerDriver) -> Bool {
         let start = Clock.now.monotonicMilliseconds
-        guard persist(host, { log throws(StorageError) in try log.flush() }) else { return false }
+        guard persist(driver, { log throws(StorageError) in try log.flush() }) else { return false }
         if let last = batch.last {
             measure(batch, flushedFrom: start, to: Clock.now.monotonicMilliseconds)
-            host.persisted(last)
+            driver.persisted(last)
         }
         batch = Batch(waitingSince: batch.waitingSince, takenAt: batch.takenAt)
         return true
@@ -191,7 +193,8 @@ final class DiskThreads: Sendable {
     /// - Returns: false if the server stops, or the failure is permanent.
     @discardableResult
     func persist(
-        _ host: Host, _ body: (inout TransactionLog<PosixFiles>) throws(StorageError) -> Void
+        _ driver: ServerDriver,
+        _ body: (inout TransactionLog<PosixFiles>) throws(StorageError) -> Void
     ) -> Bool {
         health.withLock { $0.busySince = Clock.now.monotonicMilliseconds }
         while true {
@@ -199,7 +202,7 @@ final class DiskThreads: Sendable {
                 try log.withLock { log throws(StorageError) in try body(&log) }
                 let isRecovered = health.withLock { $0.succeeded() }
                 if isRecovered {
-                    host.storage(isStalled: false)
+                    driver.storage(isStalled: false)
                     logger.notice("the log can be written again")
                 }
                 return true
@@ -208,10 +211,10 @@ final class DiskThreads: Sendable {
                     failed(error)
                     return false
                 }
-                if error.isOutOfRoom && makeRoom() { continue }
-                tell(error, host)
+                if error.isOutOfSpace && freeDiskSpace() { continue }
+                reportFailure(error, driver)
             }
-            if host.isStopped { return false }
+            if driver.isStopped { return false }
             sleep(Self.retrySeconds)
         }
     }
@@ -222,26 +225,26 @@ final class DiskThreads: Sendable {
     ///
     /// - Returns: false if there are none, or a snapshot is being written, which would take too
     ///   long to wait for.
-    private func makeRoom() -> Bool {
-        let hasRoom = snapshots.withLockIfAvailable { store in
+    private func freeDiskSpace() -> Bool {
+        let hasSpace = snapshots.withLockIfAvailable { store in
             do throws(StorageError) {
-                return try store.makeRoom()
+                return try store.freeDiskSpace()
             } catch {
                 logger.error("could not free disk space", metadata: ["error": "\(error)"])
                 return false
             }
         }
-        guard hasRoom == true else { return false }
+        guard hasSpace == true else { return false }
         logger.warning("the disk was full; deleted the replaced.* files")
         return true
     }
 
-    private func tell(_ error: StorageError, _ host: Host) {
-        let (isFirst, isTold) = health.withLock { health in
-            (health.failed(at: Clock.now.monotonicMilliseconds), health.isToldNow)
+    private func reportFailure(_ error: StorageError, _ driver: ServerDriver) {
+        let (isFirst, shouldReport) = health.withLock { health in
+            (health.failed(at: Clock.now.monotonicMilliseconds), health.isReportDue)
         }
-        if isFirst { host.storage(isStalled: true) }
-        if isTold {
+        if isFirst { driver.storage(isStalled: true) }
+        if shouldReport {
             logger.error(
                 "the log cannot be written; writes wait, reads continue, retrying",
                 metadata: ["error": "\(error)"])
@@ -268,14 +271,14 @@ final class DiskThreads: Sendable {
     }
 
     /// Checks whether a disk has stalled. To be called periodically from another thread.
-    func lookAtHealth(of host: Host) {
+    func lookAtHealth(of driver: ServerDriver) {
         let now = Clock.now.monotonicMilliseconds
         if dataDirHealth.withLock({ $0.newlyStalled(at: now) }) != nil {
             logger.error("the disk of dataDir is stalled; snapshots and elections will wait for it")
         }
         let stalledFor = health.withLock { $0.newlyStalled(at: now) }
         guard let stalledFor else { return }
-        host.storage(isStalled: true)
+        driver.storage(isStalled: true)
         logger.error(
             "the disk is stalled in a write or fsync; writes wait, reads continue",
             metadata: ["milliseconds": "\(stalledFor)"])
@@ -285,7 +288,7 @@ final class DiskThreads: Sendable {
     var isLogWritable: Bool { health.withLock { !$0.isStalled } }
     var isDataDirWritable: Bool { dataDirHealth.withLock { !$0.isStalled } }
 
-    private func write(_ snapshot: TreeSnapshot, _ host: Host) {
+    private func write(_ snapshot: TreeSnapshot, _ driver: ServerDriver) {
         let ordered = cancellations.load(ordering: .sequentiallyConsistent)
         snapshotThread.submit { state in
             guard case .active = state else { return }
@@ -317,7 +320,7 @@ final class DiskThreads: Sendable {
                     self.logger.error("snapshot failed", metadata: ["error": "\(error)"])
                 }
             }
-            host.enter { core, effects, now in
+            driver.enter { core, effects, now in
                 core.step(.snapshotEnded, at: now, into: &effects)
             }
         }

@@ -4,19 +4,19 @@ struct Health: Sendable {
     var busySince: Int64?
     /// Whether writes are currently failing to become durable.
     private(set) var isStalled = false
-    private var toldAt: Int64?
+    private var reportedAt: Int64?
     /// Whether the last failure should be logged.
-    private(set) var isToldNow = false
+    private(set) var isReportDue = false
 
     private static let stalledMilliseconds: Int64 = 5000
-    private static let tellAgainMilliseconds: Int64 = 10_000
+    private static let reportIntervalMilliseconds: Int64 = 10_000
 
     /// - Returns: whether the disk was stalled or failing before.
     mutating func succeeded() -> Bool {
         defer {
             busySince = nil
             isStalled = false
-            toldAt = nil
+            reportedAt = nil
         }
         return isStalled
     }
@@ -24,8 +24,8 @@ struct Health: Sendable {
     /// - Returns: whether this is the first failure since the last success.
     mutating func failed(at now: Int64) -> Bool {
         defer { isStalled = true }
-        isToldNow = toldAt.map { now - $0 >= Self.tellAgainMilliseconds } ?? true
-        if isToldNow { toldAt = now }
+        isReportDue = reportedAt.map { now - $0 >= Self.reportIntervalMilliseconds } ?? true
+        if isReportDue { reportedAt = now }
         return !isStalled
     }
 

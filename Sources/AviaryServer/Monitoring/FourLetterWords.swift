@@ -19,7 +19,7 @@ final class FourLetterWords: Sendable {
     let snapshotTransfers = Mutex(0)
     /// Makes the long lists, one at a time, which bounds their memory.
     private let lists: DispatchQueue
-    private var host: Host { monitor.host }
+    private var driver: ServerDriver { monitor.driver }
     private var configuration: ConfigurationText { monitor.configuration }
 
     init(
@@ -60,7 +60,7 @@ final class FourLetterWords: Sendable {
         lists.async { [self] in
             guard channel.isActive else { return }
             let bytes = ByteBuffer(string: answer(to: word, mask: nil, port: port) ?? "")
-            host.execute(on: channel.eventLoop) { completion(bytes) }
+            driver.execute(on: channel.eventLoop) { completion(bytes) }
         }
     }
 
@@ -101,7 +101,7 @@ final class FourLetterWords: Sendable {
             monitor.reset()
             return "Server stats reset.\n"
         case "crst":
-            host.enter { core, _, _ in core.resetConnectionStatistics() }
+            driver.enter { core, _, _ in core.resetConnectionStatistics() }
             return "Connection stats reset.\n"
         default: return nil
         }
@@ -121,7 +121,7 @@ final class FourLetterWords: Sendable {
 
     /// Deviation: a line is added while the log cannot be written, where Apache would have exited.
     /// Health checks can rely on no other command than `srvr`.
-    private var logLine: String { host.isLogWritable ? "" : "Log: not writable\n" }
+    private var logLine: String { driver.isLogWritable ? "" : "Log: not writable\n" }
 
     private func connections(brief: Bool) -> String {
         monitor.read { $0.connectionViews }.map { Self.line($0, brief: brief) + "\n" }.joined()
@@ -203,7 +203,7 @@ final class FourLetterWords: Sendable {
     func report() -> String { MonitorText(monitor.metrics).text + connections(brief: false) }
 
     private func digests() -> String {
-        host.enter { core, _, _ in core.digests }.map { zxid, digest in
+        driver.enter { core, _, _ in core.digests }.map { zxid, digest in
             String(zxid.rawValue, radix: 16) + ": \(digest)\n"
         }.joined()
     }

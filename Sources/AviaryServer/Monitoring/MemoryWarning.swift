@@ -12,13 +12,13 @@ struct MemoryWarning: Sendable {
 
     private var nextPercent = firstPercent
 
-    static func start(on loop: any EventLoop, _ host: Host) {
-        let logger = host.logger
+    static func start(on loop: any EventLoop, _ driver: ServerDriver) {
+        let logger = driver.logger
         let warning = Mutex(MemoryWarning())
         loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(Memory.intervalSeconds)) {
             _ in
             guard let resident = Memory.processBytes?.resident else { return }
-            let limit = host.refreshMemoryLimit()
+            let limit = driver.refreshMemoryLimit()
             guard warning.withLock({ $0.isDue(percent: resident * 100 / max(1, limit)) }) else {
                 return
             }

@@ -8,22 +8,22 @@ extension Metrics {
     /// Collects all metrics.
     ///
     /// - Parameter startedAt: in monotonic milliseconds.
-    init(_ host: Host, _ configuration: ConfigurationText, startedAt: Int64) {
+    init(_ driver: ServerDriver, _ configuration: ConfigurationText, startedAt: Int64) {
         self.init()
         text("version", AviaryVersion.zooKeeperText)
-        let now = host.enter { core, _, now in
+        let now = driver.enter { core, _, now in
             text("server_state", core.mode)
             add(core)
             addEnsemble(core, at: now)
             return now
         }
         gauge("uptime", now.monotonicMilliseconds - startedAt)
-        add(host.diskStatistics)
-        add(host.portStatistics)
+        add(driver.diskStatistics)
+        add(driver.portStatistics)
         // These metrics are specific to Aviary.
-        gauge("log_writable", host.isLogWritable ? 1 : 0)
-        gauge("data_dir_writable", host.isDataDirWritable ? 1 : 0)
-        let loss = host.possibleLoss
+        gauge("log_writable", driver.isLogWritable ? 1 : 0)
+        gauge("data_dir_writable", driver.isDataDirWritable ? 1 : 0)
+        let loss = driver.possibleLoss
         gauge("possible_data_loss", loss == nil ? 0 : 1)
         if let loss { gauge("possible_data_loss_after_zxid", loss.rawValue) }
         if let days = configuration.certificateDaysLeft {
@@ -32,7 +32,7 @@ extension Metrics {
             gauge("tls_crl_bytes", configuration.revocationByteCount)
             gauge("tls_crl_missing_entries", configuration.missingRevocationCount)
         }
-        if let count = host.droppedAuditLines { gauge("audit_lines_dropped", count) }
+        if let count = driver.droppedAuditLines { gauge("audit_lines_dropped", count) }
         let fullest = configuration.disks.min {
             Double($0.free) * Double($1.size) < Double($1.free) * Double($0.size)
         }
@@ -42,16 +42,16 @@ extension Metrics {
         }
         if let memory = Memory.processBytes { gauge("memory_resident_bytes", memory.resident) }
         gauge("memory_limit_bytes", configuration.configuration.core.effectiveMemoryLimit)
-        gauge("fsync_threshold_exceed_count", host.diskStatistics.slowSyncs)
+        gauge("fsync_threshold_exceed_count", driver.diskStatistics.slowSyncs)
         gauge("open_file_descriptor_count", OwnProcess.openFileCount)
         gauge("max_file_descriptor_count", OwnProcess.fileLimit)
-        host.enter { core, _, _ in addQuorumTimes(core) }
-        for queue in host.learnerQueues.all {
+        driver.enter { core, _, _ in addQuorumTimes(core) }
+        for queue in driver.learnerQueues.all {
             summary("learner_handler_qp_size", queue.sizes, of: "\(queue.learner)")
             distribution("learner_handler_qp_time_ms", queue.waits, of: "\(queue.learner)")
         }
-        distribution("jvm_pause_time_ms", host.pauses)
-        host.enter { core, _, _ in addNamespaces(core) }
+        distribution("jvm_pause_time_ms", driver.pauses)
+        driver.enter { core, _, _ in addNamespaces(core) }
         addIdle()
     }
 

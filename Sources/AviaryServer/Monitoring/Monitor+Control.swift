@@ -21,19 +21,19 @@ package protocol TreeObserver: Sendable {
 
 /// Everything that the admin server may do to a server besides reading it.
 extension Monitor {
-    package var isStopping: Bool { host.isStopped }
+    package var isStopping: Bool { driver.isStopped }
 
     package func resetConnectionStatistics() {
-        host.enter { core, _, _ in core.resetConnectionStatistics() }
+        driver.enter { core, _, _ in core.resetConnectionStatistics() }
     }
 
-    package func count(_ change: (inout PortStatistics) -> Void) { host.count(change) }
+    package func count(_ change: (inout PortStatistics) -> Void) { driver.count(change) }
 
-    package func countRefusedCredential() { host.countRefusedCredential() }
+    package func countRefusedCredential() { driver.countRefusedCredential() }
 
     /// Logs a problem with a connection, a few times a minute for each `kind`.
     package func report(_ kind: String, of remote: RemoteAddress, _ message: String) {
-        host.report(kind, of: remote, message)
+        driver.report(kind, of: remote, message)
     }
 
     /// Writes an operation that is not a transaction to the audit log.
@@ -42,33 +42,33 @@ extension Monitor {
         isSuccess: Bool
     ) {
         let identities = read { $0.auditIdentities(caller.identities) }
-        host.auditLog?.write(
+        driver.auditLog?.write(
             AuditEntry(
                 operation: operation, path: nil, session: session, identities: identities,
-                host: caller.remote.host, isSuccess: isSuccess), for: host)
+                host: caller.remote.host, isSuccess: isSuccess), for: driver)
     }
 
     /// Counts a login against the throttle. Returns false if the login is throttled.
     package func admit(_ attempt: LoginAttempt, isCorrect: Bool) -> Bool {
-        host.admit(attempt, isCorrect: isCorrect)
+        driver.admit(attempt, isCorrect: isCorrect)
     }
 
     package func admit(_ identities: [Identity]?, scheme: ByteString, from remote: RemoteAddress)
         -> Bool
     {
-        host.enter { core, effects, now in
+        driver.enter { core, effects, now in
             core.admit(identities, scheme: scheme, from: remote, at: now, into: &effects)
         }
     }
 
     /// Has no effect while another snapshot is being written.
     package func orderSnapshot() {
-        host.enter { core, effects, _ in core.orderSnapshot(into: &effects) }
+        driver.enter { core, effects, _ in core.orderSnapshot(into: &effects) }
     }
 
     /// Replaces a standalone server's tree. Returns false if another restore is in progress.
     package func restore(_ tree: TreeBox) -> Bool {
-        host.enter { core, effects, now in
+        driver.enter { core, effects, now in
             guard let tree = tree.take() else { return false }
             return core.restore(tree, at: now, into: &effects)
         }
@@ -76,12 +76,13 @@ extension Monitor {
 
     /// Sets the one observer of the tree, or removes it.
     package func observeChanges(_ observer: (any TreeObserver)?) {
-        host.treeObserver.withLock { $0 = observer }
-        host.enter { core, _, _ in core.observedChanges = observer.map { _ in ObservedChanges() } }
+        driver.treeObserver.withLock { $0 = observer }
+        driver.enter { core, _, _ in core.observedChanges = observer.map { _ in ObservedChanges() }
+        }
     }
 
     /// Renews the observer's budget of changes, and returns how many exceeded the previous budget.
     package func renewObservedChanges() -> Int {
-        host.enter { core, _, _ in core.observedChanges?.renew() ?? 0 }
+        driver.enter { core, _, _ in core.observedChanges?.renew() ?? 0 }
     }
 }

@@ -14,9 +14,9 @@ extension Monitor {
     package func status(
         of member: ServerID, on loop: any EventLoop
     ) -> EventLoopFuture<MemberStatus> {
-        let linkLoop = host.loops[0]
+        let linkLoop = driver.loops[0]
         return linkLoop.flatSubmit {
-            self.host.links.value?.status(of: member)
+            self.driver.links.value?.status(of: member)
                 ?? linkLoop.makeSucceededFuture(.rejected("it is no longer a member"))
         }.hop(to: loop)
     }

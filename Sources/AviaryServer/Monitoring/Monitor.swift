@@ -8,7 +8,7 @@ import Zab
 
 /// The source of the values that the four letter words, the admin server and Prometheus report.
 package final class Monitor: Sendable {
-    let host: Host
+    let driver: ServerDriver
     package let configuration: ConfigurationText
     private let startedAt: Int64
     private let history = Mutex(MetricHistory())
@@ -17,8 +17,8 @@ package final class Monitor: Sendable {
     /// The mask that `stmk` set. It has no effect; 306 is Apache's default.
     package let traceMask = Mutex<Int64>(306)
 
-    init(_ host: Host, _ configuration: ConfigurationText) {
-        self.host = host
+    init(_ driver: ServerDriver, _ configuration: ConfigurationText) {
+        self.driver = driver
         self.configuration = configuration
         startedAt = Clock.now.monotonicMilliseconds
     }
@@ -27,29 +27,29 @@ package final class Monitor: Sendable {
 
     /// Copies values out of the core. Clients wait meanwhile, so `body` must be short.
     package func read<Value>(_ body: (borrowing ServerCore) -> Value) -> Value {
-        host.state.withLock { body($0.core) }
+        driver.state.withLock { body($0.core) }
     }
 
     package var status: ServerStatus { read { ServerStatus($0, at: Clock.now) } }
 
     /// The event loops that serve clients.
-    package var loops: [any EventLoop] { host.loops }
-    package var diskStatistics: DiskStatistics { host.diskStatistics }
-    package var isLogWritable: Bool { host.isLogWritable }
+    package var loops: [any EventLoop] { driver.loops }
+    package var diskStatistics: DiskStatistics { driver.diskStatistics }
+    package var isLogWritable: Bool { driver.isLogWritable }
 
     package func learnerTraffic(on loop: any EventLoop) -> EventLoopFuture<[LearnerTraffic]> {
-        host.loops[0].submit { self.host.links.value?.learnerTraffic ?? [] }.hop(to: loop)
+        driver.loops[0].submit { self.driver.links.value?.learnerTraffic ?? [] }.hop(to: loop)
     }
 
     package var uptimeMilliseconds: Int64 { Clock.now.monotonicMilliseconds - startedAt }
 
-    package var metrics: Metrics { Metrics(host, configuration, startedAt: startedAt) }
+    package var metrics: Metrics { Metrics(driver, configuration, startedAt: startedAt) }
 
     /// Resets the statistics, except as Prometheus sees them.
     package func reset() {
         let before = metrics
         history.withLock { $0.carry(before) }
-        host.resetStatistics()
+        driver.resetStatistics()
     }
 
     /// The page for Prometheus.

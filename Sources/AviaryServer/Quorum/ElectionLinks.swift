@@ -45,7 +45,7 @@ final class ElectionLinks {
     private let loop: any EventLoop
     private var peers: [ServerID: Peer] = [:]
     private var touched: [ServerID] = []
-    private var strangers: [ObjectIdentifier: ElectionLink] = [:]
+    private var unidentified: [ObjectIdentifier: ElectionLink] = [:]
     private var lastAnonymous = ServerID(0)
     private var sparse = NoticePace(perMinute: 1)
     private var isStopped = false
@@ -66,13 +66,13 @@ final class ElectionLinks {
     func stop() {
         isStopped = true
         words = nil
-        for stranger in strangers.values { stranger.discard() }
+        for link in unidentified.values { link.discard() }
         for peer in peers.values {
             peer.link?.discard()
             peer.attempt?.cancel()
             peer.connectBackLimit?.cancel()
         }
-        strangers = [:]
+        unidentified = [:]
         peers = [:]
     }
 
@@ -211,7 +211,7 @@ final class ElectionLinks {
     // MARK: Incoming connections
 
     func accept(_ channel: any Channel, _ admits: @escaping MemberSecurity.Admission) throws {
-        guard !isStopped, strangers.count < settings.maximumStrangers else {
+        guard !isStopped, unidentified.count < settings.maximumUnidentified else {
             logger.log(
                 level: sparse.level(), "too many connections to the election port; refusing one",
                 metadata: ["remote": "\(channel.remote)"])
@@ -221,12 +221,12 @@ final class ElectionLinks {
             .userTimeout, value: settings.silenceLimit.socketMilliseconds)
         let link = ElectionLink(self, channel, admits: admits)
         try link.start(handshakeTimeout: settings.electionHandshakeTimeout)
-        strangers[ObjectIdentifier(link)] = link
+        unidentified[ObjectIdentifier(link)] = link
     }
 
     /// Handles the peer's initial message, and keeps or closes the link.
     func introduced(_ link: ElectionLink, _ message: InitialMessage) {
-        strangers[ObjectIdentifier(link)] = nil
+        unidentified[ObjectIdentifier(link)] = nil
         var server = message.server
         guard link.admits(server) else { return link.discard() }
         if server == Self.anonymous {
@@ -305,7 +305,7 @@ final class ElectionLinks {
     }
 
     func lost(_ link: ElectionLink) {
-        strangers[ObjectIdentifier(link)] = nil
+        unidentified[ObjectIdentifier(link)] = nil
         guard let server = link.server, peers[server]?.link === link else { return }
         peers[server]?.link = nil
         settle(server)

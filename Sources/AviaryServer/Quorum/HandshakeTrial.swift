@@ -10,7 +10,7 @@ import Zab
 /// Tries changed certificates on the other members' election ports before they are used. Only those
 /// members know their current certificates and trust stores.
 package struct HandshakeTrial: Sendable {
-    let host: Host
+    let driver: ServerDriver
     let own: ServerID
     let loop: any EventLoop
 
@@ -22,7 +22,7 @@ package struct HandshakeTrial: Sendable {
     /// reload if it is down, is unreachable with the old files too, or has a certificate that the
     /// new files revoke.
     func checkReload(from old: TLSContext, to new: TLSContext) throws(TLSFileError) {
-        let members = host.state.withLock { $0.core.ensemble?.members } ?? []
+        let members = driver.state.withLock { $0.core.ensemble?.members } ?? []
         let trials = members.filter { $0.id != own }.compactMap { member in
             member.addresses.first.map { (member.id, $0, handshake(with: $0, using: new)) }
         }

@@ -256,7 +256,7 @@ final class LearnerLink: ChannelInboundHandler {
     private func fail(_ reason: String) {
         if isOver { return }
         log(
-            isIntroduced ? .warning : links.levelForStrangers(),
+            isIntroduced ? .warning : links.levelForUnidentified(),
             "closing a learner's connection", reason: reason)
         end()
         writer.close()

@@ -30,10 +30,10 @@ final class LearnerLinks {
     private var links: [LinkID: LearnerLink] = [:]
     private var parked: [LinkID: LearnerLink] = [:]
     /// Links that are parked, or have not sent a packet.
-    private var strangers: Set<LinkID> = []
+    private var unidentified: Set<LinkID> = []
     private var touched: [LearnerLink] = []
     /// The learner that forwarded the latest request.
-    private var asker: LinkID?
+    private var requester: LinkID?
     private var sparse = NoticePace(perMinute: 1)
     private var isStopped = false
     /// Collects statistics of the send queues.
@@ -56,16 +56,18 @@ final class LearnerLinks {
     func accept(_ channel: any Channel, _ admits: @escaping MemberSecurity.Admission) throws {
         if isStopped || welcome == .refusing { throw MemberListener.Refusal() }
         let count = links.count + parked.count
-        guard strangers.count < settings.maximumStrangers, count < settings.maximumLearners else {
+        guard unidentified.count < settings.maximumUnidentified, count < settings.maximumLearners
+        else {
             logger.log(
-                level: levelForStrangers(), "too many connections to the quorum port; refusing one",
+                level: levelForUnidentified(),
+                "too many connections to the quorum port; refusing one",
                 metadata: ["remote": "\(channel.remote)"])
             throw MemberListener.Refusal()
         }
         lastLink += 1
         let link = LearnerLink(self, channel, id: LinkID(lastLink), settings, admits)
         try channel.pipeline.syncOperations.addHandler(link)
-        strangers.insert(link.id)
+        unidentified.insert(link.id)
         if welcome == .listening {
             announce(link)
         } else {
@@ -156,7 +158,7 @@ final class LearnerLinks {
     func flush() {
         // Flush the requesting learner first: it answers its client only once its own log has the
         // write.
-        if let asker, let index = touched.firstIndex(where: { $0.id == asker }) {
+        if let requester, let index = touched.firstIndex(where: { $0.id == requester }) {
             touched.swapAt(0, index)
         }
         for link in touched { link.flush() }
@@ -182,7 +184,7 @@ final class LearnerLinks {
     }
 
     private func discard(_ link: LearnerLink) {
-        strangers.remove(link.id)
+        unidentified.remove(link.id)
         events.withdraw { $0.isOfLearner(link.id) }
         link.discard()
     }
@@ -193,20 +195,20 @@ final class LearnerLinks {
 
     subscript(id: LinkID) -> LearnerLink? { links[id] }
 
-    func asked(_ link: LearnerLink) { asker = link.id }
+    func asked(_ link: LearnerLink) { requester = link.id }
 
     func introduced(_ link: LearnerLink) {
-        strangers.remove(link.id)
+        unidentified.remove(link.id)
     }
 
     func lost(_ link: LearnerLink) {
-        strangers.remove(link.id)
+        unidentified.remove(link.id)
         parked[link.id] = nil
         guard links.removeValue(forKey: link.id) != nil else { return }
         events.report(.quorum(.learnerLost(link.id)))
     }
 
-    func levelForStrangers() -> Logger.Level { sparse.level() }
+    func levelForUnidentified() -> Logger.Level { sparse.level() }
 }
 
 extension PeerLinks.Event {

@@ -43,7 +43,7 @@ final class LinkWriter {
     private(set) var queuedByteCount = 0
 
     private static let pieceByteCount = 256 << 10
-    private static let longestItem = 1 << 20
+    private static let maximumItemBytes = 1 << 20
 
     init(_ channel: any Channel) {
         self.channel = channel
@@ -90,7 +90,7 @@ final class LinkWriter {
     func flush() {
         settle()
         takeSample()
-        goOn()
+        writeQueued()
     }
 
     private func takeSample() {
@@ -110,7 +110,7 @@ final class LinkWriter {
     }
 
     func writabilityChanged() {
-        goOn()
+        writeQueued()
     }
 
     /// - Parameter resets: discards what the other side has not received yet.
@@ -129,7 +129,7 @@ final class LinkWriter {
         let count = collectedCount
         collectedCount = 0
         if case .packets(var last, let messages) = waiting.last,
-            last.readableBytes < Self.longestItem
+            last.readableBytes < Self.maximumItemBytes
         {
             // Removed first, so that the buffer is uniquely referenced and only the new bytes are
             // copied.
@@ -141,11 +141,11 @@ final class LinkWriter {
         }
     }
 
-    private func goOn() {
+    private func writeQueued() {
         while !isClosed {
             if stream != nil {
                 guard channel.isWritable, !isGoingOn else { return }
-                if writePiece() { return goOnLater() }
+                if writePiece() { return writeQueuedLater() }
             } else {
                 if waiting.isEmpty { return }
                 switch waiting.removeFirst() {
@@ -169,13 +169,13 @@ final class LinkWriter {
     }
 
     /// Yields to the event loop's other connections between two chunks.
-    private func goOnLater() {
+    private func writeQueuedLater() {
         isGoingOn = true
         // A task without a delay would run before the loop polls its sockets.
         let soon = TimeAmount.microseconds(20)
         channel.eventLoop.assumeIsolated().scheduleTask(in: soon) { [weak self] in
             self?.isGoingOn = false
-            self?.goOn()
+            self?.writeQueued()
         }
     }
 

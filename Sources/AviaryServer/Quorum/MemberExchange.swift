@@ -211,7 +211,7 @@ extension ByteBuffer {
     {
         do throws(WireError) {
             let next = try AuthenticationPacket.first(
-                in: readableBytesSpan, longestToken: KerberosAcceptor.maximumTokenBytes)
+                in: readableBytesSpan, maximumTokenBytes: KerberosAcceptor.maximumTokenBytes)
             guard let next else { return nil }
             moveReaderIndex(forwardBy: next.end)
             return next.packet

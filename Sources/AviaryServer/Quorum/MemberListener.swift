@@ -154,7 +154,7 @@ final class MemberListener {
                     channel.close(promise: nil)
                 }
             case .failure(let failure):
-                if failure.isRefusal { security.host?.countRefusedCredential() }
+                if failure.isRefusal { security.driver?.countRefusedCredential() }
                 security.refuse(nil, channel, security.text(of: failure, isCaller: true))
             }
         }
@@ -177,12 +177,12 @@ final class MemberListener {
         guard let sasl = security.sasl else { return try accept(channel, admission) }
         var exchange = sasl.acceptance(isElection: isElection)
         exchange.kerberos = security.kerberos?.acceptance { [security] in
-            security.host?.countRefusedCredential()
+            security.driver?.countRefusedCredential()
         }
         let remote = RemoteAddress(channel.remoteAddress)
         exchange.admit = { [security] user, isCorrect in
             let attempt = LoginAttempt(scheme: "sasl", user: user, from: remote)
-            return security.host?.admit(attempt, isCorrect: isCorrect) ?? true
+            return security.driver?.admit(attempt, isCorrect: isCorrect) ?? true
         }
         try authenticate(channel, exchange, admission)
     }

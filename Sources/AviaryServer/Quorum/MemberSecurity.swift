@@ -26,7 +26,7 @@ final class MemberSecurity {
     }
     let addresses: AddressBook
     /// Counts and throttles failed logins.
-    weak var host: Host?
+    weak var driver: ServerDriver?
     private let own: ServerID
     private let logger: Logger
     /// The members that this server has reached, by IP address.
@@ -96,7 +96,7 @@ final class MemberSecurity {
             guard let reason = tls.refusal(of: peer, as: server, among: members) else {
                 return true
             }
-            host?.countRefusedCredential()
+            driver?.countRefusedCredential()
             refuse(server, channel, reason)
             return false
         }

@@ -96,10 +96,11 @@ final class PeerLinks {
             "election", on: loop, exitCode: Self.electionPortExitCode, isElection: true,
             keepAlive: settings.tcpKeepAlive, security,
             .init(
-                arrivals: settings.maximumStrangers, handshake: settings.electionHandshakeTimeout),
+                arrivals: settings.maximumUnidentified, handshake: settings.electionHandshakeTimeout
+            ),
             logger: logger, accept: election.accept)
         let limits = MemberListener.Limits(
-            arrivals: settings.maximumStrangers, handshake: settings.initTime)
+            arrivals: settings.maximumUnidentified, handshake: settings.initTime)
         quorumPort = MemberListener(
             "quorum", on: loop, exitCode: 1, security, limits, logger: logger,
             accept: learners.acceptToLead)

@@ -17,7 +17,7 @@ struct ImportPlan {
         let lineNumber: Int
         /// Shows whether the line is still the one that was checked.
         let lineHash: Int
-        let attributes: WriteRehearsal.Attributes
+        let attributes: WriteDryRun.Attributes
         let dataByteCount: Int
     }
 
@@ -78,7 +78,7 @@ struct ImportPlan {
             if !options.skipsCounters {
                 counters = try await wanted.plan(afterCreating: created, client)
             }
-            try await rehearsal.run(counters: counters, client)
+            try await dryRun.run(counters: counters, client)
         } catch {
             throw failure(error)
         }
@@ -95,7 +95,7 @@ struct ImportPlan {
         while isOld, let line = try file.next() { isOld = ExportedNode.isOld(line.bytes) }
         try file.rewind()
         var counters = ChildCounters()
-        var shared: Set<WriteRehearsal.Attributes> = []
+        var shared: Set<WriteDryRun.Attributes> = []
         var doubtful: String?
         while let line = try file.next() {
             do throws(ShellError) {
@@ -158,18 +158,18 @@ struct ImportPlan {
         }
     }
 
-    private var rehearsal: WriteRehearsal {
-        var rehearsal = WriteRehearsal()
+    private var dryRun: WriteDryRun {
+        var dryRun = WriteDryRun()
         for entry in entries {
             let (target, byteCount) = (entry.target, entry.dataByteCount)
             if existing.contains(target) {
                 let acl = target == .root ? nil : entry.attributes.acl
-                rehearsal.overwrite(target, acl: acl, dataByteCount: byteCount)
+                dryRun.overwrite(target, acl: acl, dataByteCount: byteCount)
             } else {
-                rehearsal.create(target, entry.attributes, dataByteCount: byteCount)
+                dryRun.create(target, entry.attributes, dataByteCount: byteCount)
             }
         }
-        return rehearsal
+        return dryRun
     }
 
     private func refusal(at entry: Entry?, _ problem: String) -> ShellError {
@@ -178,7 +178,7 @@ struct ImportPlan {
     }
 
     private func failure(_ error: any Error) -> ShellError {
-        guard let found = error as? WriteRehearsal.Refusal else {
+        guard let found = error as? WriteDryRun.Refusal else {
             return (error as? ClientError).map(ShellError.init) ?? ShellError("\(error)")
         }
         return refusal(at: entries.first { $0.target == found.path }, found.problem)

@@ -77,7 +77,7 @@ final class StandardInput {
 @ShellActor
 final class PipedLines: LineSource {
     /// Longer lines are split at about this length.
-    private static let longest = 4 << 20
+    private static let maximumBytes = 4 << 20
 
     private let input = StandardInput()
     private var pending: [UInt8] = []
@@ -92,7 +92,7 @@ final class PipedLines: LineSource {
             if let end = pending[taken...].firstIndex(of: UInt8(ascii: "\n")) {
                 return take(upTo: end, through: end + 1)
             }
-            if isAtEnd || pending.count - taken >= Self.longest {
+            if isAtEnd || pending.count - taken >= Self.maximumBytes {
                 return pending.count == taken
                     ? nil : take(upTo: pending.count, through: pending.count)
             }

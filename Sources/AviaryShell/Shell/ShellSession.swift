@@ -82,17 +82,17 @@ final class ShellSession {
         } catch {
             throw error.code == .timedOut ? ShellError(error.cause) : ShellError(error)
         }
-        await untilTold { $0.isConnected }
+        await waitForState { $0.isConnected }
     }
 
     /// Closes the session, and waits until its final state is printed.
     func close() async {
         await zk.close()
-        await untilTold { _ in false }
+        await waitForState { _ in false }
     }
 
     /// Waits until a matching or final state has been printed.
-    private func untilTold(_ isWanted: (SessionState) -> Bool) async {
+    private func waitForState(_ isWanted: (SessionState) -> Bool) async {
         while !isWanted(state) && !state.isFinal && !isAtEnd {
             await withCheckedContinuation { continuation in
                 // The state may have changed since the loop's check.

@@ -21,10 +21,10 @@ final class ShellWatches {
 
     private struct Printed {
         let event: WatchEvent
-        /// The next unassigned watch number when the event was printed. `tellers` holds the watches
-        /// that have reported the event.
+        /// The next unassigned watch number when the event was printed. `reporters` holds the
+        /// watches that have reported the event.
         let newest: Int
-        var tellers: Set<Int>
+        var reporters: Set<Int>
     }
 
     /// Something to report: a change, or the removal of watches of one kind.
@@ -36,15 +36,15 @@ final class ShellWatches {
     }
 
     private let jobs: BackgroundJobs
-    private let tell: (News) -> Void
+    private let notify: (News) -> Void
     private var entries: [Entry] = []
     private var nextNumber = 0
     /// The last printed event for each path and event type.
     private var printed: [WatchEvent: Printed] = [:]
 
-    init(_ jobs: BackgroundJobs, tell: @escaping (News) -> Void) {
+    init(_ jobs: BackgroundJobs, notify: @escaping (News) -> Void) {
         self.jobs = jobs
-        self.tell = tell
+        self.notify = notify
     }
 
     func has(_ kind: Kind, _ path: Path) -> Bool {
@@ -71,21 +71,21 @@ final class ShellWatches {
         if entries[index].kind.isOneShot { entries.remove(at: index) }
         // ZooKeeper's shells re-register watches silently after a reconnect.
         if event.kind == .resync || !isNew(event, from: number) { return }
-        tell(News(type: event.kind, removed: nil, path: event.path, zxid: event.zxid))
+        notify(News(type: event.kind, removed: nil, path: event.path, zxid: event.zxid))
     }
 
     /// Whether no other watch has already reported this event. One change can trigger several
     /// watches.
     private func isNew(_ event: WatchEvent, from number: Int) -> Bool {
         let key = WatchEvent(kind: event.kind, path: event.path)
-        if var last = printed[key], number < last.newest, !last.tellers.contains(number),
+        if var last = printed[key], number < last.newest, !last.reporters.contains(number),
             last.event.zxid == event.zxid
         {
-            last.tellers.insert(number)
+            last.reporters.insert(number)
             printed[key] = last
             return false
         }
-        printed[key] = Printed(event: event, newest: nextNumber, tellers: [number])
+        printed[key] = Printed(event: event, newest: nextNumber, reporters: [number])
         return true
     }
 
@@ -94,10 +94,10 @@ final class ShellWatches {
         let gone = entries.filter { $0.path == path && kinds.contains($0.kind) }
         entries.removeAll { entry in gone.contains { $0.number == entry.number } }
         for entry in gone { entry.watch.cancel() }
-        var told = Kind.allCases.filter { kind in gone.contains { $0.kind == kind } }
+        var removedKinds = Kind.allCases.filter { kind in gone.contains { $0.kind == kind } }
         // Both kinds have the same event name, so report only one.
-        if told.suffix(2) == [.persistent, .recursive] { told.removeLast() }
-        for kind in told { tell(News(type: nil, removed: kind, path: path, zxid: nil)) }
+        if removedKinds.suffix(2) == [.persistent, .recursive] { removedKinds.removeLast() }
+        for kind in removedKinds { notify(News(type: nil, removed: kind, path: path, zxid: nil)) }
     }
 }
 

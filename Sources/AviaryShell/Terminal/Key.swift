@@ -10,7 +10,7 @@ enum Key: Hashable, Sendable {
 /// Decodes terminal input into keys. A key's bytes may arrive in several reads.
 struct KeyDecoder {
     /// Longer escape sequences are discarded.
-    private static let longestSequence = 16
+    private static let maximumSequenceBytes = 16
 
     private var pending: [UInt8] = []
 
@@ -75,7 +75,7 @@ struct KeyDecoder {
     /// - Returns: the key, if it is known, and the number of bytes consumed; nil if the sequence is
     ///   incomplete.
     private static func sequence(_ bytes: ArraySlice<UInt8>) -> (Key?, Int)? {
-        let bytes = Array(bytes.prefix(longestSequence))
+        let bytes = Array(bytes.prefix(maximumSequenceBytes))
         guard bytes.count > 1 else { return (.escape, 1) }
         switch bytes[1] {
         case UInt8(ascii: "b"): return (.wordLeft, 2)
@@ -86,7 +86,7 @@ struct KeyDecoder {
         default: return (.escape, 1)
         }
         guard let end = bytes.dropFirst(2).firstIndex(where: { (0x40...0x7e).contains($0) }) else {
-            return bytes.count == longestSequence ? (nil, longestSequence) : nil
+            return bytes.count == maximumSequenceBytes ? (nil, maximumSequenceBytes) : nil
         }
         let parameters = String(decoding: bytes[2..<end], as: UTF8.self)
         return (key(final: bytes[end], parameters), end + 1)

@@ -6,7 +6,7 @@ import AviaryText
 @ShellActor
 final class LineEditor: LineSource, ScreenLine {
     private enum Step {
-        case goOn
+        case keepEditing
         case line(String)
         case over
     }
@@ -71,7 +71,7 @@ final class LineEditor: LineSource, ScreenLine {
         }
         while let key = await nextKey() {
             switch await take(key) {
-            case .goOn: redraw()
+            case .keepEditing: redraw()
             case .line(let line):
                 finishLine()
                 return line
@@ -97,10 +97,10 @@ final class LineEditor: LineSource, ScreenLine {
             if let step = searchStep(key) { return step }
         } else if key == .tab {
             await complete()
-            return .goOn
+            return .keepEditing
         }
         lastKeyWasTab = false
-        if buffer.edit(key) { return .goOn }
+        if buffer.edit(key) { return .keepEditing }
         switch key {
         case .enter: return .line(buffer.text)
         case .endOfInput:
@@ -115,7 +115,7 @@ final class LineEditor: LineSource, ScreenLine {
             cursorRow = 0
         default: break
         }
-        return .goOn
+        return .keepEditing
     }
 
     // MARK: History
@@ -141,13 +141,13 @@ final class LineEditor: LineSource, ScreenLine {
         case .interrupt, .escape:
             buffer.replace(with: search.original)
             self.search = nil
-            return .goOn
+            return .keepEditing
         default:
             self.search = nil
             return nil
         }
         self.search = search
-        return .goOn
+        return .keepEditing
     }
 
     private func find(_ search: inout Search, upTo end: Int) {

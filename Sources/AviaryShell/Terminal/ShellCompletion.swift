@@ -12,7 +12,7 @@ final class ShellCompletion {
     }
 
     /// The timeout of a completion request.
-    private static let patience = Duration.seconds(2)
+    private static let timeLimit = Duration.seconds(2)
 
     private let shell: Shell
 
@@ -62,7 +62,7 @@ final class ShellCompletion {
         guard let session = shell.session, session.state.isConnected,
             let path = try? ShellPath.checked(parent),
             let names = try? await session.zk.submit(
-                .getChildren(path), timeout: Self.patience
+                .getChildren(path), timeout: Self.timeLimit
             ).value
         else { return }
         let matching = names.filter { $0.hasPrefix(begun) }.sorted(by: Shell.isOrdered)
@@ -72,7 +72,7 @@ final class ShellCompletion {
         if matching.count == 1 {
             // Append a slash if the node has children.
             let stat = try? await session.zk.submit(
-                .exists(Path(insertion)), timeout: Self.patience
+                .exists(Path(insertion)), timeout: Self.timeLimit
             ).value
             insertion += (stat?.numChildren ?? 0) > 0 ? "/" : " "
         }

@@ -34,9 +34,9 @@ package struct TreeCommand: AsyncParsableCommand {
             """)
 
     /// The maximum number of lines if no depth is given.
-    private static let roomLines = 500
+    private static let maximumLines = 500
 
-    @OptionGroup var asker: AuthenticatedServers
+    @OptionGroup var serverOptions: AuthenticatedServers
 
     @Option(
         help: ArgumentHelp(
@@ -73,7 +73,7 @@ package struct TreeCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let servers = try asker.options()
+        let servers = try serverOptions.options()
         if follow && !Terminal.isAttached {
             throw ToolExit.unusable(
                 "--follow needs a terminal; `aviary shell watch -r` prints changes into a pipe")
@@ -92,8 +92,8 @@ package struct TreeCommand: AsyncParsableCommand {
         var tree = OpenTree(Path(path))
         for path in expand { tree.reveal(Path(path)) }
         let reader = TreeReader(tree)
-        let room = follow ? Terminal().size.rows - 1 : Self.roomLines
-        try await reader.openLevels(depth, roomLines: room, zk)
+        let lineLimit = follow ? Terminal().size.rows - 1 : Self.maximumLines
+        try await reader.openLevels(depth, maximumLines: lineLimit, zk)
         if follow { return await TreeView(servers, reader).run(zk) }
         if reader.tree.nodes.isEmpty {
             let chroot = path == "/" ? zk.chroot : nil

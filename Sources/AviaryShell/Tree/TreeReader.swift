@@ -49,8 +49,8 @@ final class TreeReader {
         watches?.keep { tree.nodes[$0] != nil || $0 == tree.top }
     }
 
-    /// Opens `depth` levels from the top, or as many as fit in `roomLines`.
-    func openLevels(_ depth: Int?, roomLines: Int, _ zk: ZooKeeper) async throws(ClientError) {
+    /// Opens `depth` levels from the top, or as many as fit in `maximumLines`.
+    func openLevels(_ depth: Int?, maximumLines: Int, _ zk: ZooKeeper) async throws(ClientError) {
         var lineCount = 1
         var level = [tree.top]
         var isFirst = true
@@ -59,7 +59,7 @@ final class TreeReader {
             let inner = level.filter { childCount($0) > 0 }
             if inner.isEmpty { return }
             lineCount += inner.reduce(0) { $0 + min(childCount($1), OpenTree.pageCount + 1) }
-            if depth == nil && !isFirst && lineCount > roomLines { return }
+            if depth == nil && !isFirst && lineCount > maximumLines { return }
             isFirst = false
             let closed = inner.filter { !tree.isOpen($0) }
             for path in closed { tree.open(path) }

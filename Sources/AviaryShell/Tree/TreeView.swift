@@ -9,8 +9,8 @@ import UnixSignals
 final class TreeView {
     private static let help = "→ open  ← close  q end"
     /// The minimum interval between refreshes of a constantly changing tree.
-    private static let shortestPause = Duration.milliseconds(40)
-    private static let longestPause = Duration.seconds(1)
+    private static let minimumPause = Duration.milliseconds(40)
+    private static let maximumPause = Duration.seconds(1)
 
     private let servers: ServerOptions
     private let reader: TreeReader
@@ -75,10 +75,10 @@ final class TreeView {
         await followOnce(zk)
         while !Task.isCancelled {
             do {
-                try await Task.sleep(for: Self.longestPause)
+                try await Task.sleep(for: Self.maximumPause)
                 try await servers.withSession { zk in await followOnce(zk) }
             } catch {
-                tell("\(error)")
+                showStatus("\(error)")
             }
         }
     }
@@ -89,7 +89,7 @@ final class TreeView {
         reader.watches = watches
         jobs.start { [weak self] in
             for await state in zk.states {
-                self?.tell(state.isConnected ? nil : "no connection; this is what was there")
+                self?.showStatus(state.isConnected ? nil : "no connection; this is what was there")
             }
         }
         watches.mark([reader.tree.top])
@@ -109,14 +109,14 @@ final class TreeView {
             // reading.
             let pause = (ContinuousClock.now - start) * 4
             do {
-                try await Task.sleep(for: min(max(pause, Self.shortestPause), Self.longestPause))
+                try await Task.sleep(for: min(max(pause, Self.minimumPause), Self.maximumPause))
             } catch {
                 return
             }
         }
     }
 
-    private func tell(_ trouble: String?) {
+    private func showStatus(_ trouble: String?) {
         self.trouble = trouble
         draw()
     }
@@ -204,10 +204,10 @@ final class TreeView {
         if isOver { return }
         updateLines()
         let (rows, columns) = terminal.size
-        let room = max(1, rows - 1)
-        first = max(min(first, selected, max(0, lines.count - room)), selected - room + 1)
+        let available = max(1, rows - 1)
+        first = max(min(first, selected, max(0, lines.count - available)), selected - available + 1)
         var text = "\u{1b}[H"
-        for index in first..<min(first + room, lines.count) {
+        for index in first..<min(first + available, lines.count) {
             text += shown(lines[index], isSelected: index == selected, columns) + "\u{1b}[K\n"
         }
         drawOnTerminal(
@@ -234,9 +234,9 @@ final class TreeView {
                 if stat.isEphemeral { text += "  of session \(SessionID(stat.ephemeralOwner))" }
             }
         }
-        let room = columns - DisplayWidth.of(Self.help) - 3
-        let head = DisplayWidth.prefix(text, columns: max(0, room))
-        let gap = String(repeating: " ", count: max(0, room - DisplayWidth.of(head)) + 2)
+        let available = columns - DisplayWidth.of(Self.help) - 3
+        let head = DisplayWidth.prefix(text, columns: max(0, available))
+        let gap = String(repeating: " ", count: max(0, available - DisplayWidth.of(head)) + 2)
         return output.dim(String(DisplayWidth.prefix(head + gap + Self.help, columns: columns - 1)))
     }
 }

@@ -68,7 +68,7 @@ extension ProtocolChecker {
 
     mutating func crashed(_ member: Int) {
         replicas[member].isServing = false
-        resigned(member)
+        roleEnded(member)
     }
 
     /// Checks that a member that restarts with this last zxid still has everything that was

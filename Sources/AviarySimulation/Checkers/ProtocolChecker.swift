@@ -86,7 +86,7 @@ struct ProtocolChecker {
         replicas[member].epoch = epoch
     }
 
-    mutating func resigned(_ member: Int) { replicas[member].epoch = nil }
+    mutating func roleEnded(_ member: Int) { replicas[member].epoch = nil }
 
     /// Records that a quorum has a leader's history, which is thereby committed (BROADCAST).
     mutating func established(_ epoch: UInt32, by member: Int) {

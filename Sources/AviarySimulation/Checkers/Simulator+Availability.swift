@@ -77,14 +77,14 @@ extension Simulator {
     /// stopped.
     private func checkMinority() {
         for member in members where isServing(member) {
-            let heard = members.filter {
+            let reachable = members.filter {
                 $0.server != nil && $0.pausedUntil == nil
                     && !network.isCut(from: $0.index, to: member.index, at: now)
             }
             let isCutOff =
                 member.role == .leading
-                ? member.server?.core.ensemble?.verifier.isQuorum(heard.map(\.id)) == false
-                : heard.count == 1 && now - member.heardLeaderAt > Self.progressLimit
+                ? member.server?.core.ensemble?.verifier.isQuorum(reachable.map(\.id)) == false
+                : reachable.count == 1 && now - member.leaderContactAt > Self.progressLimit
             if isCutOff {
                 fail(.minorityStopsServing, "\(member.id) serves without a quorum: \(roles)")
             }

@@ -236,7 +236,7 @@ extension SimulatedClient: WireClient {
     ) throws(WireError) {
         var reader = reader
         if header.xid == SpecialXid.notification {
-            return hear(try WatchNotice(from: &reader), header.zxid, simulator)
+            return receiveNotice(try WatchNotice(from: &reader), header.zxid, simulator)
         }
         if isReadOnly { return try takeReadOnly(header, simulator) }
         if header.zxid > .zero {

@@ -184,7 +184,7 @@ extension SimulatedClient {
         }
     }
 
-    func hear(_ notice: WatchNotice, _ zxid: Zxid, _ simulator: Simulator) {
+    func receiveNotice(_ notice: WatchNotice, _ zxid: Zxid, _ simulator: Simulator) {
         simulator.note("\(name) hears event \(notice.type) at \(notice.path), zxid \(zxid)")
         simulator.statistics[.eventsReceived] += 1
         // A newly elected server still sends read-only clients events for the history that it

@@ -148,7 +148,8 @@ package final class StandaloneServer {
         timeline.schedule(at: due) { self.timerFired(due) }
     }
 
-    /// After a pause the server reads from its clients before it expires sessions, as `Host` does.
+    /// After a pause the server reads from its clients before it expires sessions, as
+    /// `ServerDriver` does.
     private func timerFired(_ due: Int64) {
         guard due == timerAt else { return }
         if sleeper.isAsleep {

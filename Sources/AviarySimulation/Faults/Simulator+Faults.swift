@@ -4,9 +4,10 @@ import Zab
 
 /// Fault injection.
 extension Simulator {
-    func makeMischief() {
+    func injectRandomFault() {
         guard now < faultsEnd else { return heal() }
-        schedule(.mischief, in: min(knobs.tick / 2 + upTo(Int64(knobs.faultGap)), faultsEnd - now))
+        schedule(
+            .injectFault, in: min(knobs.tick / 2 + upTo(Int64(knobs.faultGap)), faultsEnd - now))
         if knobs.hasOnlyLoad { return addLoad() }
         if isPowerFailing { return failPower() }
         if knobs.hasIdleClient, oneIn(5), let wire = clients.last?.wire {
@@ -121,7 +122,7 @@ extension Simulator {
                 wire[.acceptor].node == index,
                 wire.state == .open, !wire[.initiator].isGone
             else { continue }
-            hear(theEndOf: wire, .initiator)
+            receiveEnd(of: wire, .initiator)
         }
     }
 

@@ -14,13 +14,13 @@ extension Simulator {
         switch random.below(4) {
         case 0: stop(learner)
         case 1: replaceDisk(of: learner, by: .empty)
-        case 2: pauseAll(for: upTo(Self.longestJointPause))
+        case 2: pauseAll(for: upTo(Self.maximumJointPause))
         default: break
         }
     }
 
     /// With the backlog of a narrow link, this stays below `syncLimit`.
-    private static let longestJointPause: Int64 = 4_000_000
+    private static let maximumJointPause: Int64 = 4_000_000
 
     private func pauseAll(for length: Int64) {
         // A server grants itself one grace period at a time, or a starved one would never act.

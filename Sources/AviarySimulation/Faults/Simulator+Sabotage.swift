@@ -57,7 +57,7 @@ extension Simulator {
     static let foreignCheckXid = Int32.max
 
     /// The recovered state, with any injected bug applied.
-    func mistaken(_ recovered: QuorumPeer.Recovered) -> QuorumPeer.Recovered {
+    func withInjectedBug(_ recovered: QuorumPeer.Recovered) -> QuorumPeer.Recovered {
         var recovered = recovered
         if recovered.condition == .suspect, sabotage == .ignoresGaps {
             recovered.condition = .complete
@@ -75,18 +75,18 @@ extension Simulator {
     }
 
     /// What a leader with the injected bug logs and proposes instead.
-    func mistaken(_ proposal: Proposal, by server: LiveServer) -> Proposal {
+    func withInjectedBug(_ proposal: Proposal, by server: LiveServer) -> Proposal {
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
         guard sabotage != nil, let right = try? LogEntry(from: &reader),
-            let wrong = mistaken(right)
+            let wrong = withInjectedBug(right)
         else { return proposal }
         var bytes = ByteBuffer()
         wrong.write(to: &bytes)
-        server.mistakes[proposal.zxid] = bytes
+        server.corruptedProposals[proposal.zxid] = bytes
         return Proposal(zxid: wrong.header.zxid, bytes: bytes)
     }
 
-    private func mistaken(_ entry: LogEntry) -> LogEntry? {
+    private func withInjectedBug(_ entry: LogEntry) -> LogEntry? {
         var entry = entry
         switch sabotage {
         case .proposesForeignRequests:
@@ -121,16 +121,16 @@ extension Simulator {
     }
 
     /// The messages that are sent to a learner instead, with any injected bug applied.
-    func mistaken(
+    func withInjectedBug(
         _ message: LeaderMessage, to wire: Wire, by server: LiveServer
     ) -> [LeaderMessage] {
         switch (sabotage, message) {
         case (nil, _): return [message]
         case (.skipsHistory, _): return withoutOne(message, on: wire)
         case (_, .proposal(let zxid, let bytes)):
-            return [.proposal(zxid, server.mistakes[zxid] ?? bytes)]
+            return [.proposal(zxid, server.corruptedProposals[zxid] ?? bytes)]
         case (_, .inform(let zxid, let bytes)):
-            return [.inform(zxid, server.mistakes[zxid] ?? bytes)]
+            return [.inform(zxid, server.corruptedProposals[zxid] ?? bytes)]
         default: return [message]
         }
     }

@@ -49,7 +49,7 @@ package struct Scenario: Sendable {
     }
 
     /// What is wrong with a line.
-    package struct Mistake: Error, Hashable {
+    package struct ParseError: Error, Hashable {
         package let line: Int
         package let message: String
 
@@ -59,13 +59,13 @@ package struct Scenario: Sendable {
         }
     }
 
-    package init(_ text: String) throws(Mistake) {
+    package init(_ text: String) throws(ParseError) {
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
         for (number, line) in lines.enumerated() {
             let words = line.split(separator: " ").map(String.init)
             guard let first = words.first, !first.hasPrefix("#") else { continue }
             guard take(first, Array(words.dropFirst())) else {
-                throw Mistake(line: number + 1, message: "\"\(line)\" is not understood")
+                throw ParseError(line: number + 1, message: "\"\(line)\" is not understood")
             }
         }
     }
@@ -90,8 +90,8 @@ package struct Scenario: Sendable {
             guard let count else { return false }
             expected.append(count)
         case ("breaks", 1):
-            guard let mistake = Sabotage(rawValue: rest[0]) else { return false }
-            breaks = mistake
+            guard let bug = Sabotage(rawValue: rest[0]) else { return false }
+            breaks = bug
         default: return false
         }
         return true

@@ -25,14 +25,14 @@ final class SimulatedMember {
     /// When its last step ends.
     var busyUntil: Int64 = 0
     /// The events that are queued while the member is paused or busy, in order.
-    var backlog: Deque<Happening> = []
+    var backlog: Deque<SimulationEvent> = []
     var diskStalledUntil: Int64 = 0
     var diskFaultsUntil: Int64 = 0
     var diskSlowUntil: Int64 = 0
     var diskFullUntil: Int64 = 0
     /// Until when its link from the leader builds up a backlog.
     var linkSlowUntil: Int64 = 0
-    var heardLeaderAt: Int64 = 0
+    var leaderContactAt: Int64 = 0
     var portBlockedUntil: Int64 = 0
     /// The commit point left in the lineage file after the member's files were damaged. Cleared at
     /// the next start.
@@ -130,7 +130,7 @@ final class LiveServer {
     var acknowledged = Zxid.zero
     var isStalled = false
     /// When the last disk report so far will have reached the core.
-    var toldUntil: Int64 = 0
+    var lastReportAt: Int64 = 0
     /// A failure has left the in-memory state untrustworthy.
     var mustStop = false
     var state: MemberState
@@ -166,7 +166,7 @@ final class LiveServer {
     /// The tree's zxid when its digest was last compared.
     var seen = Zxid.none
     /// On a leader: the time of each session's last activity.
-    var heard: [SessionID: Int64] = [:]
+    var lastContact: [SessionID: Int64] = [:]
     var leadsSince: Int64 = 0
     /// Sessions from earlier epochs whose clients have not connected to this leader or its
     /// learners.
@@ -174,7 +174,7 @@ final class LiveServer {
     /// Sessions that this server has proposed to close because they timed out.
     var expired: Set<SessionID> = []
     /// For sabotage: the bytes that this server sends in place of each proposal.
-    var mistakes: [Zxid: ByteBuffer] = [:]
+    var corruptedProposals: [Zxid: ByteBuffer] = [:]
     /// On a learner: the sessions that were active since the last ping.
     var touched: [SessionID] = []
 
@@ -202,9 +202,9 @@ final class LiveServer {
     var last: Zxid { core.tree.lastProcessedZxid }
 
     /// Records a session's activity, at the leader or at a learner that will report it.
-    func hear(_ session: SessionID, at now: Int64) {
+    func touch(_ session: SessionID, at now: Int64) {
         if core.role == .leading {
-            heard[session] = now
+            lastContact[session] = now
         } else if !touched.contains(session) {
             touched.append(session)
         }

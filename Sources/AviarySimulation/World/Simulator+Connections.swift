@@ -33,7 +33,9 @@ extension Simulator {
             core.receive(&input, on: id, at: now, into: &effects)
         }
         wire[.acceptor].input = input
-        if server.core.statistics.packetsReceived > before { heardClient(of: wire, at: server) }
+        if server.core.statistics.packetsReceived > before {
+            noteClientContact(of: wire, at: server)
+        }
         take(server.core.takeOutbox(of: id, at: members[server.member].now(at: now)), wire, server)
     }
 
@@ -64,13 +66,13 @@ extension Simulator {
     // MARK: Session activity
 
     /// Records session activity when a server receives a request from a client.
-    private func heardClient(of wire: Wire, at server: LiveServer) {
+    private func noteClientContact(of wire: Wire, at server: LiveServer) {
         guard let client = wire.client as? SimulatedClient, client.wire === wire,
             let session = client.establishedSession
         else { return }
-        server.hear(session, at: now)
-        let since = wire.heard.flatMap { isRecent($0.upperBound) ? $0.lowerBound : nil }
-        wire.heard = (since ?? now)...now
+        server.touch(session, at: now)
+        let since = wire.contactPeriod.flatMap { isRecent($0.upperBound) ? $0.lowerBound : nil }
+        wire.contactPeriod = (since ?? now)...now
     }
 
     /// Whether a client that was heard at this time keeps its session alive, with room for clock drift.
@@ -83,7 +85,8 @@ extension Simulator {
         // Guarantee 2 assumes a timeout of 2.6 s or more.
         guard knobs.realTimeouts, timeout >= 3_000_000, !mayHaveTwoHistories,
             let wire = clients.first(where: { $0.establishedSession == session })?.wire,
-            let heard = wire.heard, isRecent(heard.upperBound), heard.lowerBound <= now - timeout,
+            let contactPeriod = wire.contactPeriod, isRecent(contactPeriod.upperBound),
+            contactPeriod.lowerBound <= now - timeout,
             !wire[.acceptor].isGone
         else { return }
         let member = members[wire[.acceptor].node]
@@ -94,21 +97,21 @@ extension Simulator {
 
     /// Records the session activity that a learner reports to its leader, or an observer to its
     /// observer master.
-    func heard(_ message: LearnerMessage, on wire: Wire, at server: LiveServer) {
+    func noteSessionContacts(_ message: LearnerMessage, on wire: Wire, at server: LiveServer) {
         switch message {
         case .ping:
             // Count the pings whose last byte has been consumed by now.
             let read = wire.takenByAcceptor - wire[.acceptor].input.readableBytes
             while let first = wire.touches.first, first.behind <= read {
                 wire.touches.removeFirst()
-                for session in first.sessions { server.hear(session, at: now) }
+                for session in first.sessions { server.touch(session, at: now) }
             }
         case .revalidate(let session, _):
             statistics[.revalidations] += 1
-            server.heard[session] = now
+            server.lastContact[session] = now
             server.inherited.remove(session)
         case .request(let request) where request.type == OpCode.createSession.rawValue:
-            server.heard[request.session] = now
+            server.lastContact[request.session] = now
         case .request: statistics[.writesForwarded] += 1
         case .ack(let first, let count): takeAcknowledgement(first, count: count, on: wire)
         default: break
@@ -122,8 +125,8 @@ extension Simulator {
         if knobs.hasExternalClients { return }
         let member = members[server.member]
         let timeout = Int64(knobs.sessionTimeoutMilliseconds) * 1000
-        let heard = max(server.heard[session] ?? server.leadsSince, server.leadsSince)
-        let silence = member.clock.monotonic(at: now) - member.clock.monotonic(at: heard)
+        let lastContact = max(server.lastContact[session] ?? server.leadsSince, server.leadsSince)
+        let silence = member.clock.monotonic(at: now) - member.clock.monotonic(at: lastContact)
         note("\(member.id) lets \(session) expire, silent for \(silence / 1000) ms")
         checkDisconnected(session, timeout: timeout)
         if silence + 1000 < timeout {

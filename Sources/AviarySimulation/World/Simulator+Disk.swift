@@ -201,11 +201,11 @@ extension Simulator {
 
     /// Delivers a report to the core after a short delay, in order.
     func report(_ report: DiskReport, to server: LiveServer) {
-        server.toldUntil = max(server.toldUntil, now + upTo(400))
-        schedule(.told(report, server.member, life: server.life), at: server.toldUntil)
+        server.lastReportAt = max(server.lastReportAt, now + upTo(400))
+        schedule(.diskReport(report, server.member, life: server.life), at: server.lastReportAt)
     }
 
-    func tell(_ report: DiskReport, to server: LiveServer) {
+    func deliverDiskReport(_ report: DiskReport, to server: LiveServer) {
         switch report {
         case .truncated(let zxid, let box):
             guard let tree = box.take() else { return }
@@ -274,6 +274,6 @@ extension Simulator {
         guard sabotage == .waitsForSnapshots, !server.snapshots.isEmpty else {
             return report(answer, to: server)
         }
-        schedule(.told(answer, server.member, life: server.life), at: server.snapshotEndsAt)
+        schedule(.diskReport(answer, server.member, life: server.life), at: server.snapshotEndsAt)
     }
 }

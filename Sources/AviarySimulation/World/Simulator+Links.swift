@@ -103,7 +103,7 @@ extension Simulator {
     }
 
     private func disconnectLearners(of server: LiveServer) {
-        checker.resigned(server.member)
+        checker.roleEnded(server.member)
         server.listensAt = nil
         server.welcome = .parking
         for wire in server.learners { close(wire, by: .acceptor) }
@@ -130,12 +130,12 @@ extension Simulator {
                 note(
                     "\(Knobs.id(of: wire[.initiator].node)) -> "
                         + "\(members[server.member].id) \(message.words)")
-                heard(message, on: wire, at: server)
+                noteSessionContacts(message, on: wire, at: server)
             }
-            let heard = messages
+            let incoming = messages
             step(server) { core, now, effects in
                 core.step(
-                    .quorum(.receivedFromLearner(heard, wire.leaderLink)), at: now,
+                    .quorum(.receivedFromLearner(incoming, wire.leaderLink)), at: now,
                     into: &effects)
             }
         }
@@ -149,7 +149,7 @@ extension Simulator {
 
     private func send(_ message: LeaderMessage, on wire: Wire, of server: LiveServer) {
         var bytes = ByteBuffer()
-        for message in mistaken(message, to: wire, by: server) { message.write(to: &bytes) }
+        for message in withInjectedBug(message, to: wire, by: server) { message.write(to: &bytes) }
         noteOwed(message, on: wire)
         enqueue(bytes, from: .acceptor, on: wire)
     }
@@ -234,8 +234,8 @@ extension Simulator {
             takePackets(wire, .initiator) { packets throws(WireError) in
                 try packets.takeMessages(packetDecoder, into: &messages)
             }
-            let heard = messages.flatMap { sabotaged($0, on: wire) }
-            deliver(heard, wire, link, server)
+            let incoming = messages.flatMap { sabotaged($0, on: wire) }
+            deliver(incoming, wire, link, server)
             guard wire.snapshot == nil else { continue }
             let isPartial = !wire[.initiator].isGone && wire[.initiator].input.readableBytes > 0
             if isPartial { receivePart(link, server) }
@@ -246,7 +246,7 @@ extension Simulator {
     /// A read may end in the middle of a message or a snapshot.
     private func receivePart(_ link: LinkID, _ server: LiveServer) {
         if sabotage == .ignoresPartialMessages { return }
-        members[server.member].heardLeaderAt = now
+        members[server.member].leaderContactAt = now
         step(server) { core, now, effects in
             core.step(.quorum(.leaderProgressed(link)), at: now, into: &effects)
         }
@@ -263,7 +263,7 @@ extension Simulator {
             noteHistory(message, on: wire)
             count(message, to: server)
         }
-        members[server.member].heardLeaderAt = now
+        members[server.member].leaderContactAt = now
         if case .snap(let zxid) = messages.last {
             wire.snapshot = (
                 zxid, TreeReader(hashSeed: random.next(), extendedTypes: knobs.hasExternalClients)

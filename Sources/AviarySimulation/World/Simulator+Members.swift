@@ -68,7 +68,7 @@ extension Simulator {
         let log = TransactionLog(
             files: SimulatedFiles(disk: member.logDisk), preallocateBytes: knobs.preallocateBytes,
             sizeLimitBytes: knobs.logSizeLimitBytes, lastZxid: tree.lastProcessedZxid)
-        let recovered = mistaken(startup.recovered)
+        let recovered = withInjectedBug(startup.recovered)
         var quorum = member.quorum
         quorum.ensemble = startup.membership.committed
         quorum.proposedEnsemble = startup.membership.proposed
@@ -129,7 +129,7 @@ extension Simulator {
         checker.crashed(index)
         dropLinks(of: server)
         // Deliver the member's queued events, which now find it down.
-        for happening in backlog { perform(happening) }
+        for event in backlog { perform(event) }
         schedule(.start(index), in: knobs.tick / 10 + upTo(Int64(knobs.faultLength)))
     }
 
@@ -187,7 +187,7 @@ extension Simulator {
         swap(&disk, &server.effects.disk)
         swap(&peers, &server.effects.peers)
         swap(&listed, &server.effects.clients)
-        for notice in server.effects.notices { hear(notice, of: server) }
+        for notice in server.effects.notices { handleNotice(notice, of: server) }
         server.effects.notices.removeAll()
         journal.mix(Int64(disk.count) << 32 | Int64(peers.count) << 16 | Int64(listed.count))
         for order in disk {
@@ -195,7 +195,7 @@ extension Simulator {
                 server.orders.append(order)
                 continue
             }
-            if wasLeading { proposal = mistaken(proposal, by: server) }
+            if wasLeading { proposal = withInjectedBug(proposal, by: server) }
             observe(proposal, of: server, isOwn: wasLeading)
             server.orders.append(.append(proposal))
         }
@@ -214,7 +214,7 @@ extension Simulator {
         }
     }
 
-    private func hear(_ notice: StepEffects.Notice, of server: LiveServer) {
+    private func handleNotice(_ notice: StepEffects.Notice, of server: LiveServer) {
         let id = members[server.member].id
         switch notice {
         case .digestMismatch(let zxid):

@@ -150,7 +150,7 @@ extension Simulator {
             return scheduleArrival(wire, side, at: now + upTo(Int64(knobs.linkDelay)))
         }
         switch first.segment {
-        case .end: hear(theEndOf: wire, side)
+        case .end: receiveEnd(of: wire, side)
         case .drained:
             wire.pipes[side.rawValue].segments.removeFirst()
             scheduleArrival(wire, side)
@@ -200,7 +200,7 @@ extension Simulator {
         }
     }
 
-    func hear(theEndOf wire: Wire, _ side: Wire.Side) {
+    func receiveEnd(of wire: Wire, _ side: Wire.Side) {
         wire[side].isGone = true
         switch wire.purpose {
         case .client:

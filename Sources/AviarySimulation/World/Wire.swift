@@ -111,7 +111,7 @@ final class Wire {
     // At a server's end of a client's connection.
     var connection: ConnectionID?
     /// Since when the server has heard from the client without a long gap, and when it last did.
-    var heard: ClosedRange<Int64>?
+    var contactPeriod: ClosedRange<Int64>?
 
     init(id: Int, purpose: Purpose, from initiator: End, to acceptor: End, at time: Int64) {
         self.id = id

@@ -61,18 +61,18 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
     /// The error from the operating system or the decoder.
     package let cause: String?
     /// The disk is full, or the user's disk quota is exhausted.
-    package let isOutOfRoom: Bool
+    package let isOutOfSpace: Bool
 
     package init(
         _ code: Code, _ message: String, file: String? = nil, offset: Int? = nil,
-        cause: String? = nil, isOutOfRoom: Bool = false
+        cause: String? = nil, isOutOfSpace: Bool = false
     ) {
         self.code = code
         self.message = message
         self.file = file
         self.offset = offset
         self.cause = cause
-        self.isOutOfRoom = isOutOfRoom
+        self.isOutOfSpace = isOutOfSpace
     }
 
     package var description: String { message }

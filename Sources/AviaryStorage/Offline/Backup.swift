@@ -188,7 +188,7 @@ package struct Backup: Sendable {
         _ target: borrowing Target, _ source: Recovery.Settings
     ) throws(StorageError) -> DataTree {
         var recovery = Recovery(source)
-        let tree = try recovery.rehearse(snapshots: target, logs: target)
+        let tree = try recovery.dryRun(snapshots: target, logs: target)
         guard recovery.repairs.isEmpty, tree.lastProcessedZxid >= lastCopied ?? .zero else {
             throw StorageError(
                 .corrupt,

@@ -53,7 +53,7 @@ package struct Restoration: Sendable {
         recovery = Recovery(limited)
         var tree: DataTree
         do throws(StorageError) {
-            tree = try recovery.rehearse(snapshots: files, logs: logFiles)
+            tree = try recovery.dryRun(snapshots: files, logs: logFiles)
         } catch {
             guard let limit = limited.limit, error.code == .missing else { throw error }
             throw try outside(limit, because: error.message, files, logFiles)

@@ -12,7 +12,7 @@ package struct Recovery: Sendable {
         /// `snapshot.trust.empty`: logs without any snapshot are replayed on an empty tree.
         package var trustsEmpty = false
         /// The last transaction to apply; nil means no limit. Logs cannot be repaired under a
-        /// limit, so only `rehearse` accepts one.
+        /// limit, so only `dryRun` accepts one.
         package var limit: Zxid?
         /// How many of the log's last entries are kept in `history`.
         package var historyLimit = 0
@@ -111,7 +111,7 @@ package struct Recovery: Sendable {
 
     /// A dry run of `recover`: returns the same tree, and lists the `repairs` without changing any
     /// file.
-    package mutating func rehearse<Files: FileSystem & ~Copyable>(
+    package mutating func dryRun<Files: FileSystem & ~Copyable>(
         snapshots files: borrowing Files, logs logFiles: borrowing Files
     ) throws(StorageError) -> DataTree {
         var tree = try decide(files, logFiles)

@@ -92,7 +92,7 @@ extension SnapshotStore where Files: ~Copyable {
             return file
         } catch {
             let error = give(up: unfinished, after: error)
-            guard error.isOutOfRoom, try makeRoom() else { throw error }
+            guard error.isOutOfSpace, try freeDiskSpace() else { throw error }
             return try writeReceived(snapshot, didWrite: didWrite)
         }
     }
@@ -100,7 +100,7 @@ extension SnapshotStore where Files: ~Copyable {
     /// Deletes all replaced files to free disk space.
     ///
     /// - Returns: whether any files were deleted.
-    package mutating func makeRoom() throws(StorageError) -> Bool {
+    package mutating func freeDiskSpace() throws(StorageError) -> Bool {
         let hadSnapshots = try ReplacedFiles.removeAll(&files)
         return try ReplacedFiles.removeAll(&logFiles) || hadSnapshots
     }

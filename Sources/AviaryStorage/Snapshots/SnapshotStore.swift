@@ -82,7 +82,7 @@ package struct SnapshotStore<Files: FileSystem & ~Copyable>: ~Copyable {
         } catch let second {
             return StorageError(
                 error.code, "\(error.message); nor could it be removed: \(second.message)",
-                file: error.file, cause: error.cause, isOutOfRoom: error.isOutOfRoom)
+                file: error.file, cause: error.cause, isOutOfSpace: error.isOutOfSpace)
         }
     }
 }

@@ -92,7 +92,7 @@ package struct MemberStartup: Sendable {
         let hasPeers = try prepare(in: files)
         do throws(StorageError) {
             try Repair.checkNoneIsUnfinished(in: files)
-            let tree = try recovery.rehearse(snapshots: files, logs: logFiles)
+            let tree = try recovery.dryRun(snapshots: files, logs: logFiles)
             try examine(tree, in: files, hasPeers: hasPeers)
             return tree
         } catch {

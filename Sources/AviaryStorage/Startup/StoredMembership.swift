@@ -15,7 +15,7 @@ package struct StoredMembership: Hashable, Sendable {
 
     package static let name = "membership"
     private static let separator = "\n--\n"
-    private static let maximumByteCount = 4 * EnsembleConfiguration.longestText
+    private static let maximumByteCount = 4 * EnsembleConfiguration.maximumTextBytes
 
     package init(committed: EnsembleConfiguration, proposed: EnsembleConfiguration? = nil) {
         self.committed = committed

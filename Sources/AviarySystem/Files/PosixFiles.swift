@@ -276,6 +276,6 @@ extension StorageError {
         let reason = Errno(code).description
         self.init(
             .failed, "\(what): \(reason); \(remedy)", file: file == "" ? nil : file, cause: reason,
-            isOutOfRoom: code == ENOSPC || code == EDQUOT)
+            isOutOfSpace: code == ENOSPC || code == EDQUOT)
     }
 }

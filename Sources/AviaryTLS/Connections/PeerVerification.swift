@@ -84,14 +84,16 @@ final class HandshakeSizeLimit: ChannelInboundHandler, RemovableChannelHandler {
     private static let maximumBytes = 20 << 10
 
     private let verification: PeerVerification
-    private var room = maximumBytes
+    private var remainingBytes = maximumBytes
 
     init(_ verification: PeerVerification) { self.verification = verification }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var rest = unwrapInboundIn(data)
-        if room > 0, let allowed = rest.readSlice(length: min(room, rest.readableBytes)) {
-            room -= allowed.readableBytes
+        if remainingBytes > 0,
+            let allowed = rest.readSlice(length: min(remainingBytes, rest.readableBytes))
+        {
+            remainingBytes -= allowed.readableBytes
             context.fireChannelRead(wrapInboundOut(allowed))
         }
         if verification.hasBegun {

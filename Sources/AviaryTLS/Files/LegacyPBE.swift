@@ -19,7 +19,7 @@ struct LegacyPBE {
         guard let cipher = algorithm.children.first?.objectIdentifier,
             let keyLength = Self.keyLengths[cipher], parameters.count == 2,
             let rounds = try? Int(derEncoded: parameters[1]),
-            (1...PBES2.mostRounds).contains(rounds)
+            (1...PBES2.maximumRounds).contains(rounds)
         else { return nil }
         salt = parameters[0].octets
         self.rounds = rounds

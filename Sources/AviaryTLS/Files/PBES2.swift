@@ -11,7 +11,7 @@ struct PBES2 {
     private let initialVector: [UInt8]
 
     /// `keytool` uses 10,000 iterations and openssl 2,048; the strictest advice is 1,300,000.
-    static let mostRounds = 2_000_000
+    static let maximumRounds = 2_000_000
 
     /// Parses the algorithm's parameters. Returns nil for any other algorithm.
     init?(_ algorithm: ASN1Node) {
@@ -25,7 +25,7 @@ struct PBES2 {
         else { return nil }
         let parameters = derivation[1].children
         guard parameters.count >= 2, let rounds = try? Int(derEncoded: parameters[1]),
-            (1...Self.mostRounds).contains(rounds)
+            (1...Self.maximumRounds).contains(rounds)
         else { return nil }
         let function = parameters.last?.children.first?.objectIdentifier ?? .hmacSHA1
         guard let hash = Self.hashes[function] else { return nil }

@@ -59,7 +59,7 @@ package struct StoreFile: Sendable, Hashable {
     /// The effective password; nil if none is set.
     func secret() throws(TLSFileError) -> String? {
         guard let passwordPath else { return password?.exposed }
-        let bytes = try FileBytes.read(passwordPath, limit: Self.longestSecret)
+        let bytes = try FileBytes.read(passwordPath, limit: Self.maximumSecretBytes)
         guard var text = String(validating: bytes, as: UTF8.self) else {
             throw TLSFileError(passwordPath, "is not UTF-8 text; save the password as UTF-8")
         }
@@ -68,15 +68,15 @@ package struct StoreFile: Sendable, Hashable {
         return text
     }
 
-    private static let longestSecret = 64 << 10
+    private static let maximumSecretBytes = 64 << 10
 }
 
 enum FileBytes {
     /// A system's whole CA bundle is under 1 MiB.
-    static let longestStore = 64 << 20
+    static let maximumStoreBytes = 64 << 20
 
     static func read(
-        _ path: String, limit: Int = longestStore
+        _ path: String, limit: Int = maximumStoreBytes
     ) throws(TLSFileError) -> [UInt8] {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {

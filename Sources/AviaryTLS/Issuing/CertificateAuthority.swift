@@ -32,7 +32,7 @@ package struct CertificateAuthority: Sendable {
     /// The CA's validity in days (20 years).
     private static let ownDays = 7300.0
     /// A certificate's validity in days; Apple's systems reject longer periods.
-    private static let longestDays = 825.0
+    private static let maximumDays = 825.0
     /// How far certificates are backdated, to allow for clock skew.
     static let leeway: TimeInterval = 3600
 
@@ -139,7 +139,7 @@ package struct CertificateAuthority: Sendable {
         let own = Certificate.PrivateKey(P256.Signing.PrivateKey())
         let issuer = SubjectKeyIdentifier(hash: key.publicKey)
         let start = Date().addingTimeInterval(-Self.leeway)
-        let end = start.addingTimeInterval(Self.longestDays * Self.day - 1)
+        let end = start.addingTimeInterval(Self.maximumDays * Self.day - 1)
         let issued = try Certificate(
             version: .v3, serialNumber: Certificate.SerialNumber(), publicKey: own.publicKey,
             notValidBefore: start, notValidAfter: min(end, certificate.notValidAfter),

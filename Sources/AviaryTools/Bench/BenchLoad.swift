@@ -80,20 +80,20 @@ struct BenchLoad: Sendable {
     /// How many requests of one connection wait for their replies.
     private final class Outstanding: Sendable {
         private let count = Atomic<Int>(0)
-        private let most: Int
+        private let limit: Int
 
-        init(atMost most: Int) {
-            self.most = most
+        init(atMost limit: Int) {
+            self.limit = limit
         }
 
-        var isFull: Bool { count.load(ordering: .relaxed) >= most }
+        var isFull: Bool { count.load(ordering: .relaxed) >= limit }
         func add() { count.add(1, ordering: .relaxed) }
         func remove() { count.subtract(1, ordering: .relaxed) }
     }
 
     private func ask(_ connection: BenchConnection, at rate: Int) async {
         let (sent, continuation) = AsyncStream.makeStream(of: Sent.self)
-        let outstanding = Outstanding(atMost: plan.mostOutstanding)
+        let outstanding = Outstanding(atMost: plan.maximumOutstanding)
         await withDiscardingTaskGroup { group in
             group.addTask {
                 for await one in sent {

@@ -83,7 +83,7 @@ struct BenchPlan: Sendable {
 
     /// The limit of outstanding requests on one connection when the servers fall behind the rate.
     /// It is high enough to measure a long stall in full, and keeps all requests within 256 MiB.
-    var mostOutstanding: Int {
+    var maximumOutstanding: Int {
         let bytes = (size + 100) * (workload == .multi ? operations : 1)
         return max(1, min(10_000, (256 << 20) / connections / bytes))
     }

@@ -10,13 +10,13 @@ struct BenchProgress: Sendable {
         self.plan = plan
     }
 
-    func tell(_ text: String) { Progress.draw(text) }
+    func showText(_ text: String) { Progress.draw(text) }
 
     func show(_ interval: BenchInterval, errors: Int) {
         let latency = interval.latency
         let elapsed = BenchWords.fixed(Double(interval.milliseconds) / 1000, 1)
         let total = BenchWords.fixed(Double(plan.nanoseconds) / 1e9, 1)
-        tell(
+        showText(
             "\(elapsed) of \(total) s   \(BenchWords.rate(interval.throughput))   "
                 + "p50 \(BenchWords.time(latency.p50))   p99 \(BenchWords.time(latency.p99))   "
                 + Words.count(errors, "error"))

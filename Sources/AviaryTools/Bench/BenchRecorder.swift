@@ -49,11 +49,11 @@ final class BenchRecorder: Sendable {
     /// significant digits.
     static var noLatencies: Latencies {
         Latencies(
-            lowestDiscernibleValue: 1000, highestTrackableValue: longestNanoseconds,
+            lowestDiscernibleValue: 1000, highestTrackableValue: maximumNanoseconds,
             numberOfSignificantValueDigits: .three)
     }
 
-    private static let longestNanoseconds: UInt64 = 3_600_000_000_000
+    private static let maximumNanoseconds: UInt64 = 3_600_000_000_000
 
     init(_ plan: BenchPlan, from begin: Int64) {
         kinds = plan.workload.kinds
@@ -70,7 +70,7 @@ final class BenchRecorder: Sendable {
         let isCounted = window.contains(hasRate ? begin : now)
         let isInTime = window.contains(now)
         guard isCounted || isInTime else { return }
-        let latency = min(UInt64(clamping: now - begin), Self.longestNanoseconds)
+        let latency = min(UInt64(clamping: now - begin), Self.maximumNanoseconds)
         let index = kinds.firstIndex(of: kind) ?? 0
         state.withLock { state in
             if isCounted { state.totals.latencies[index].record(latency) }
@@ -94,7 +94,7 @@ final class BenchRecorder: Sendable {
     /// waited; otherwise, the slower the servers, the more of their latency would be omitted.
     func missed(_ count: Int, since due: Int64) {
         guard window.contains(due) else { return }
-        let latency = min(UInt64(window.upperBound - due), Self.longestNanoseconds)
+        let latency = min(UInt64(window.upperBound - due), Self.maximumNanoseconds)
         state.withLock { _ = $0.totals.missed.record(latency, count: UInt64(count)) }
     }
 

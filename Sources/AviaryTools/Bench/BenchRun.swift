@@ -63,7 +63,7 @@ struct BenchRun: Sendable {
     }
 
     private func connect(_ zk: ZooKeeper) async throws(BenchFailure) {
-        progress.tell("connecting")
+        progress.showText("connecting")
         do throws(ClientError) {
             if plan.waitsForStart {
                 try await zk.waitUntilConnected(timeout: plan.connectTimeout)
@@ -122,9 +122,9 @@ struct BenchRun: Sendable {
     private func measure(
         _ nodes: BenchNodes, _ connections: [BenchConnection], _ zk: ZooKeeper
     ) async throws -> BenchResult {
-        progress.tell("making \(Words.count(nodes.prepared.count, "node"))")
+        progress.showText("making \(Words.count(nodes.prepared.count, "node"))")
         try await nodes.prepare(zk)
-        progress.tell("opening \(Words.count(connections.count, "session"))")
+        progress.showText("opening \(Words.count(connections.count, "session"))")
         try await open(connections)
         let begin = BenchClock.now()
         let recorder = BenchRecorder(plan, from: begin)
@@ -169,7 +169,7 @@ struct BenchRun: Sendable {
         let window = recorder.window
         let length = max(Self.shortestInterval, plan.nanoseconds / Self.intervals)
         var intervals: [BenchInterval] = []
-        progress.tell("warming up")
+        progress.showText("warming up")
         var due = window.lowerBound + length
         while due + length <= window.upperBound {
             do throws(CancellationError) {

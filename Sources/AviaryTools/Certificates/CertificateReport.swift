@@ -20,7 +20,7 @@ struct CertificateReport {
 
     private var sections: [Section] = []
     /// The TLS settings for probing ports: no client certificate, unless the files are a client's.
-    private var asker = TLSSettings()
+    private var clientTLS = TLSSettings()
 
     var isRight: Bool { count(.wrong) == 0 }
 
@@ -57,7 +57,7 @@ struct CertificateReport {
         for file in clients {
             try addFile("\(ensemble.path)/\(file.holder)/client.properties", clients: [])
         }
-        asker = ensemble.administratorSettings
+        clientTLS = ensemble.administratorSettings
     }
 
     private mutating func addFile(
@@ -76,7 +76,7 @@ struct CertificateReport {
             let findings = settings.findings()
             sections.append(
                 Section(title: file, lines: findings.map { Line(side: "client", finding: $0) }))
-            if let own = try? settings.settings() { asker = own }
+            if let own = try? settings.settings() { clientTLS = own }
             return
         }
         let (configuration, _) = try ForeignConfiguration.read(file, in: folder)
@@ -112,7 +112,7 @@ struct CertificateReport {
     }
 
     mutating func ask(_ host: Host) async throws {
-        let findings = try await PortQuestion(host: host, client: asker).findings()
+        let findings = try await PortProbe(host: host, client: clientTLS).findings()
         sections.append(
             Section(
                 title: host.description,

@@ -31,20 +31,20 @@ struct Deployment {
     init(of ensemble: SecuredEnsemble) async throws {
         let servers = try ensemble.servers().filter { !$0.isRevoked }.map(\.server)
         let (client, authority) = (ensemble.administratorSettings, ensemble[.clients])
-        let questions = servers.map { server in
+        let probes = servers.map { server in
             let host = Host(name: server.host, port: server.securePort)
-            return Task { try await PortQuestion(host: host, client: client).send("conf") }
+            return Task { try await PortProbe(host: host, client: client).send("conf") }
         }
-        for (server, question) in zip(servers, questions) {
+        for (server, probe) in zip(servers, probes) {
             do {
-                reports.append((server.folder, Self.report(try await question.value, authority)))
+                reports.append((server.folder, Self.report(try await probe.value, authority)))
             } catch {
                 reports.append((server.folder, .unknown("cannot be asked: \(error)")))
             }
         }
     }
 
-    private static func report(_ meeting: PortQuestion.Meeting, _ authority: EnsembleCA) -> Report {
+    private static func report(_ meeting: PortProbe.Meeting, _ authority: EnsembleCA) -> Report {
         guard let shown = meeting.look.certificates.first else {
             return .unknown("cannot be reached")
         }

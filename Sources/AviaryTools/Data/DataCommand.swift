@@ -58,8 +58,8 @@ struct VerifyDataCommand: ParsableCommand {
             let directories = try ServerDirectories(dataDir, logDir: logDir)
             let files = try Place.open(try directories.snapshots(), progress)
             let logs = try Place.open(try directories.logs(), progress)
-            var start = StartRehearsal(directories)
-            let tree = try rehearse(&start, files, logs)
+            var start = StartupDryRun(directories)
+            let tree = try dryRunStartup(&start, files, logs)
             try directories.requireLog()
             let epoch = try EpochFiles.epoch(EpochFiles.names[0], in: files)
             progress.finish()
@@ -79,8 +79,8 @@ struct VerifyDataCommand: ParsableCommand {
     }
 
     /// Retries once, because files may briefly look damaged while a server writes them.
-    private func rehearse(
-        _ start: inout StartRehearsal, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
+    private func dryRunStartup(
+        _ start: inout StartupDryRun, _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> DataTree {
         do throws(StorageError) {
             return try start.run(files, logs)
@@ -124,7 +124,7 @@ struct VerifyDataCommand: ParsableCommand {
     }
 
     private func report(
-        _ start: StartRehearsal, _ snapshot: TreeSnapshot, notes: [String], _ output: Output
+        _ start: StartupDryRun, _ snapshot: TreeSnapshot, notes: [String], _ output: Output
     ) {
         let (recovery, members) = (start.recovery, start.member?.membership.committed.ids)
         let summary = TreeSummary(snapshot)

@@ -48,7 +48,7 @@ struct QuorumRecovery: ~Copyable {
         let lock = try DirectoryLock(PosixFiles(reading: directories.snapshots()))
         let files = ServerFiles(try PosixFiles(reading: directories.snapshots()))
         let logs = ServerFiles(try PosixFiles(reading: directories.logs()))
-        var start = StartRehearsal(directories)
+        var start = StartupDryRun(directories)
         let flaw = try Self.flaw(in: directories, &start, files, logs)
         guard let startup = start.member else { preconditionFailure("a member was rehearsed") }
         let membership = startup.membership
@@ -87,7 +87,7 @@ struct QuorumRecovery: ~Copyable {
     ///
     /// - Throws: `missing` if the member has no data, and no sign of ever having had any.
     private static func flaw(
-        in directories: ServerDirectories, _ start: inout StartRehearsal,
+        in directories: ServerDirectories, _ start: inout StartupDryRun,
         _ files: borrowing ServerFiles, _ logs: borrowing ServerFiles
     ) throws(StorageError) -> StorageError? {
         var flaw: StorageError?

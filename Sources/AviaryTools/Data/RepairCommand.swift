@@ -102,7 +102,7 @@ struct RepairCommand: ParsableCommand {
         _ directories: ServerDirectories, _ files: borrowing ServerFiles,
         _ logs: borrowing ServerFiles
     ) throws(StorageError) -> StorageError? {
-        var start = StartRehearsal(directories)
+        var start = StartupDryRun(directories)
         do throws(StorageError) {
             _ = try start.run(files, logs)
             return nil

@@ -142,7 +142,7 @@ package struct RestoreCommand: ParsableCommand {
                 dryRun
                 ? try Restoration.epochFiles(epoch: epoch, epochsFrom: files)
                 : try target.write(
-                    tree, epoch: epoch, epochsFrom: files, makeRoom: members.carryOut)
+                    tree, epoch: epoch, epochsFrom: files, clearDirectory: members.carryOut)
             progress.finish()
             report(
                 Result(restoration, tree.snapshot, last, time, epoch, members, epochFiles: epochs),

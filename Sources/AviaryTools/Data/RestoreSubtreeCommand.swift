@@ -83,7 +83,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
             try await servers.withSession { zk in try await run(restore, zk) }
         } catch let error as ExitCode {
             throw error
-        } catch let refusal as WriteRehearsal.Refusal {
+        } catch let refusal as WriteDryRun.Refusal {
             let advice =
                 refusal.cause?.refusal == .noAuth
                 ? "; run the command again as the superuser, with --client-dir or --auth" : ""
@@ -121,7 +121,7 @@ struct RestoreSubtreeCommand: AsyncParsableCommand {
         if let problem = try await restore.obstacle(in: zk) { throw ToolExit.unusable(problem) }
         let changes = try await restore.plan(zk)
         let counters = skipCounters ? nil : try await restore.planCounters(after: changes, zk)
-        try await restore.rehearse(changes, counters, zk)
+        try await restore.checkByDryRun(changes, counters, zk)
         for note in counters?.notes ?? [] { writeToStandardError("aviary: \(note)\n") }
         if !dryRun {
             try await restore.apply(changes, counters, zk)

@@ -29,12 +29,12 @@ struct RestoredDirectory {
     /// Fills `version-2` under another name first, so that a server never starts on half of it. The
     /// files get the owner of the directory that they go into.
     ///
-    /// - Parameter makeRoom: called once the new files are verified, before they are renamed into
-    ///   place.
+    /// - Parameter clearDirectory: called once the new files are verified, before they are renamed
+    ///   into place.
     /// - Returns: the names of the epoch files.
     func write(
         _ tree: borrowing DataTree, epoch: Int64?, epochsFrom files: borrowing ServerFiles,
-        makeRoom: () throws(StorageError) -> Void = {}
+        clearDirectory: () throws(StorageError) -> Void = {}
     ) throws(StorageError) -> [String] {
         let target = NewDirectory("\(dataDir)/\(Recovery.versionDirectory)")
         let owner = Owner(of: target.path)
@@ -44,7 +44,7 @@ struct RestoredDirectory {
                 tree.snapshot, epoch: epoch, epochsFrom: files, to: &copy)
             try SelfContainedMark.write(upTo: tree.lastProcessedZxid, in: &copy)
             var recovery = Recovery(.tools)
-            let written = try recovery.rehearse(snapshots: copy, logs: copy)
+            let written = try recovery.dryRun(snapshots: copy, logs: copy)
             guard written.digest == tree.digest, written.nodeCount == tree.nodeCount else {
                 throw StorageError(
                     .corrupt, "the snapshot written to \(dataDir) is corrupt; check the disk")
@@ -52,7 +52,7 @@ struct RestoredDirectory {
             let paths = try copy.list().map { "\(target.temporaryPath)/\($0.name)" }
             try owner.take(paths + [target.temporaryPath] + owner.missing.dropFirst())
             if owner.missing.isEmpty { try owner.copyMode(to: target.temporaryPath) }
-            try makeRoom()
+            try clearDirectory()
             try target.complete()
             return epochs
         } catch {
@@ -67,7 +67,7 @@ struct RestoredDirectory {
         _ aside: SetAside
     ) throws(StorageError) {
         do throws(StorageError) {
-            _ = try write(tree, epoch: epoch, epochsFrom: files, makeRoom: aside.carryOut)
+            _ = try write(tree, epoch: epoch, epochsFrom: files, clearDirectory: aside.carryOut)
         } catch {
             guard aside.moves.contains(where: { Files.exists($0.to) }) else { throw error }
             throw StorageError(

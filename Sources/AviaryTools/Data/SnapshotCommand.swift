@@ -131,7 +131,7 @@ package struct SnapshotCommand: ParsableCommand {
             let directories = try ServerDirectories(path, logDir: logDir)
             try directories.requireLog()
             let logs = try Place.open(try directories.logs(), progress)
-            tree = try recovery.rehearse(snapshots: files, logs: logs)
+            tree = try recovery.dryRun(snapshots: files, logs: logs)
         } else {
             tree = try recovery.loadNewestSnapshot(in: files)
         }

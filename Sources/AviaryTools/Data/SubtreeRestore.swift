@@ -13,7 +13,7 @@ struct SubtreeRestore: Sendable {
         let acl: [ACL]
         let stat: StatPersisted
 
-        fileprivate var attributes: WriteRehearsal.Attributes {
+        fileprivate var attributes: WriteDryRun.Attributes {
             let ttl = stat.owner.ttlMilliseconds.map { Duration.milliseconds($0) }
             let mode: CreateMode =
                 ttl != nil ? .persistentWithTTL : stat.owner.isContainer ? .container : .persistent
@@ -122,20 +122,20 @@ struct SubtreeRestore: Sendable {
             afterCreating: changes.filter { $0.action == .create }.map(\.node.path), zk)
     }
 
-    /// - Throws: `WriteRehearsal.Refusal` if the servers would refuse one of the changes.
-    func rehearse(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper)
+    /// - Throws: `WriteDryRun.Refusal` if the servers would refuse one of the changes.
+    func checkByDryRun(_ changes: [Change], _ counters: ChildCounters.Plan?, _ zk: ZooKeeper)
         async throws
     {
-        var rehearsal = WriteRehearsal()
+        var dryRun = WriteDryRun()
         for change in changes {
             let (node, byteCount) = (change.node, change.node.data?.count ?? 0)
             switch change.action {
-            case .create: rehearsal.create(node.path, node.attributes, dataByteCount: byteCount)
-            case .overwrite: rehearsal.overwrite(node.path, acl: node.acl, dataByteCount: byteCount)
+            case .create: dryRun.create(node.path, node.attributes, dataByteCount: byteCount)
+            case .overwrite: dryRun.overwrite(node.path, acl: node.acl, dataByteCount: byteCount)
             case .keep: break
             }
         }
-        try await rehearsal.run(counters: counters, zk)
+        try await dryRun.run(counters: counters, zk)
     }
 
     /// Applies the changes. If a client has changed a node since the plan was made, this fails

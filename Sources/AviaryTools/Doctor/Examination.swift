@@ -100,7 +100,7 @@ struct Examination: Sendable {
             port > 0,
             visit.facts.reach == .answers, !host.isSocket
         {
-            let secure = PortQuestion(
+            let secure = PortProbe(
                 host: Host(name: host.name, port: port), client: TLSSettings())
             visit.facts.certificateDaysLeft = await secure.certificateDaysLeft()
         }
@@ -110,8 +110,8 @@ struct Examination: Sendable {
     /// Whether Apache's admin server answers other machines.
     private func isAdminOpen(_ host: Host) async -> Bool {
         if host.isSocket || HostAddresses.isLoopback(host.name) { return false }
-        let question = FourLetterQuestion(host: host.name, port: 8080)
-        let answer = await question.ask("GET /commands/ruok HTTP/1.0\r\n\r\n")
+        let adminProbe = FourLetterProbe(host: host.name, port: 8080)
+        let answer = await adminProbe.ask("GET /commands/ruok HTTP/1.0\r\n\r\n")
         return answer?.contains("\"command\"") ?? false
     }
 }

@@ -135,7 +135,7 @@ extension EnsembleConfiguration.Member {
         guard halves.count == 2, let id = Int64(halves[0]) else {
             throw ValidationError("write a server as N=host:2888:3888, not as \"\(line)\"")
         }
-        do throws(MemberLine.Mistake) {
+        do throws(MemberLine.ParseError) {
             self = try MemberLine.member(ServerID(id), String(halves[1]), allowsSeveral: true)
         } catch {
             throw ValidationError("the line of server \(id) \(error.reason)")

@@ -243,7 +243,7 @@ struct EnsembleRun: Sendable {
         let locator = MemberLocator(
             configuration: members, source: client.probe.hosts[0], isEncrypted: true)
         guard let address = locator.listedAddress(of: newcomer, isEncrypted: true),
-            await PortQuestion(host: address, client: TLSSettings()).certificateDaysLeft() == nil
+            await PortProbe(host: address, client: TLSSettings()).certificateDaysLeft() == nil
         else { return }
         throw EnsembleRefusal(
             reason:

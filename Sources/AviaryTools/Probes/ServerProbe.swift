@@ -49,7 +49,7 @@ struct ServerProbe: Sendable {
         var sample = MemberSample()
         var reach = MemberFacts.Reach.answers
         do throws(ConnectionFailure) {
-            let answer = try await question(endpoint).answer(to: "srvr")
+            let answer = try await fourLetterProbe(endpoint).answer(to: "srvr")
             if answer.isEmpty { throw .closed }
             sample.take(answer, to: "srvr")
             if sample.mode == nil, !sample.isWithoutQuorum { throw .unreadable }
@@ -104,12 +104,12 @@ struct ServerProbe: Sendable {
     private func answer(to word: String, _ endpoint: MemberLocator.Endpoint, _ sample: MemberSample)
         async -> String?
     {
-        let answer = await question(endpoint).ask(word)
+        let answer = await fourLetterProbe(endpoint).ask(word)
         let isLocal = endpoint.host.isSocket || HostAddresses.isLoopback(endpoint.host.name)
         guard let answer, MemberSample.isRefusal(answer), isLocal, sample.version?.isAviary == true
         else { return answer }
         // Earlier releases close the connection.
-        return await question(endpoint).ask("diag" + word).flatMap { $0.isEmpty ? nil : $0 }
+        return await fourLetterProbe(endpoint).ask("diag" + word).flatMap { $0.isEmpty ? nil : $0 }
             ?? answer
     }
 
@@ -127,8 +127,8 @@ struct ServerProbe: Sendable {
         }
     }
 
-    private func question(_ endpoint: MemberLocator.Endpoint) -> FourLetterQuestion {
-        FourLetterQuestion(
+    private func fourLetterProbe(_ endpoint: MemberLocator.Endpoint) -> FourLetterProbe {
+        FourLetterProbe(
             host: endpoint.host.name, port: endpoint.host.port,
             over: endpoint.isEncrypted ? transport : .tcp)
     }

@@ -56,13 +56,13 @@ package struct ReplyHeader: WireRecord, Hashable {
 
 extension ByteBuffer {
     /// The initial capacity of an output buffer: enough for several replies, and cheap to allocate.
-    private static let firstRoom = 1024
+    private static let initialCapacity = 1024
 
     /// Starts a reply frame; finish it with `endFrame`.
     ///
     /// - Returns: the frame's start offset.
     package mutating func beginReply(_ header: ReplyHeader) -> Int {
-        makeFirstRoom()
+        allocateIfEmpty()
         let start = writerIndex
         writeFields(byteCount: frameLengthByteCount + ReplyHeader.byteCount) { fields in
             fields.write(Int32(0))
@@ -78,7 +78,7 @@ extension ByteBuffer {
     package mutating func writeReply(
         _ header: ReplyHeader, byteCount: Int = 0, body: (inout JuteFields) -> Void = { _ in }
     ) {
-        makeFirstRoom()
+        allocateIfEmpty()
         let byteCount = ReplyHeader.byteCount + byteCount
         writeFields(byteCount: frameLengthByteCount + byteCount) { fields in
             fields.write(Int32(byteCount))
@@ -87,8 +87,8 @@ extension ByteBuffer {
         }
     }
 
-    private mutating func makeFirstRoom() {
-        if capacity == 0 { self = ByteBufferAllocator().buffer(capacity: Self.firstRoom) }
+    private mutating func allocateIfEmpty() {
+        if capacity == 0 { self = ByteBufferAllocator().buffer(capacity: Self.initialCapacity) }
     }
 }
 

@@ -78,7 +78,7 @@ let frameLengthByteCount = 4
     /// The encoded size of a nullable buffer.
     package static func byteCount(of source: [UInt8]?) -> Int { 4 + (source?.count ?? 0) }
 
-    @inlinable package func hasRoom(for source: RawSpan) -> Bool {
+    @inlinable package func hasCapacity(for source: RawSpan) -> Bool {
         unsafe Self.byteCount(of: source) <= bytes.count - count
     }
 
@@ -131,8 +131,8 @@ extension ByteBuffer {
 
     /// Gives `write` a region of at least `byteCount` bytes, which it need not fill.
     package mutating func writeFields(atLeast byteCount: Int, _ write: (inout JuteFields) -> Void) {
-        _ = unsafe writeWithUnsafeMutableBytes(minimumWritableBytes: byteCount) { room in
-            var fields = unsafe JuteFields(room)
+        _ = unsafe writeWithUnsafeMutableBytes(minimumWritableBytes: byteCount) { storage in
+            var fields = unsafe JuteFields(storage)
             write(&fields)
             return fields.count
         }

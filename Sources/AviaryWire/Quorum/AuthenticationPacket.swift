@@ -27,7 +27,7 @@ package struct AuthenticationPacket: Hashable, Sendable {
 
     /// The packet at the start of some bytes and where it ends, or nil if it has not all arrived.
     package static func first(
-        in bytes: RawSpan, longestToken: Int
+        in bytes: RawSpan, maximumTokenBytes: Int
     ) throws(WireError) -> (packet: AuthenticationPacket, end: Int)? {
         let headLength = 16
         guard bytes.byteCount >= headLength else { return nil }
@@ -40,7 +40,7 @@ package struct AuthenticationPacket: Hashable, Sendable {
         guard let status = Status(rawValue: code) else { throw .unknownType(code) }
         let length = try reader.readInt()
         // A server that does not authenticate sends no token.
-        guard length >= -1, length <= longestToken else { throw .lengthOutOfBounds(length) }
+        guard length >= -1, length <= maximumTokenBytes else { throw .lengthOutOfBounds(length) }
         guard length > 0 else { return (AuthenticationPacket(status), headLength) }
         guard reader.remaining >= Int(length) else { return nil }
         let end = headLength + Int(length)

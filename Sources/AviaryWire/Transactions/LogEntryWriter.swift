@@ -13,8 +13,10 @@ package struct LogEntryWriter: ~Copyable {
     package init(_ header: TxnHeader, bodyByteCount: Int, reusing buffer: consuming ByteBuffer) {
         self.header = header
         bytes = consume buffer
-        let room = LogEntry.frameByteCount + bodyByteCount + Self.spareByteCount
-        if bytes.capacity < room { bytes = ByteBufferAllocator().buffer(capacity: room) }
+        let neededBytes = LogEntry.frameByteCount + bodyByteCount + Self.spareByteCount
+        if bytes.capacity < neededBytes {
+            bytes = ByteBufferAllocator().buffer(capacity: neededBytes)
+        }
         if header.type == .multi {
             bytes.writeFields(byteCount: TxnHeader.byteCount + Self.countByteCount) { fields in
                 header.write(to: &fields)

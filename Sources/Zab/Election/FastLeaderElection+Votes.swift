@@ -3,22 +3,23 @@ import AviaryWire
 /// How the votes of other voters are answered and counted.
 extension FastLeaderElection {
     mutating func receive(
-        _ heard: Notification, from sender: ServerID, at now: Instant, into effects: inout [Effect]
+        _ incoming: Notification, from sender: ServerID, at now: Instant,
+        into effects: inout [Effect]
     ) {
-        if heard.state == .looking, state != .looking || heard.electionEpoch < round {
+        if incoming.state == .looking, state != .looking || incoming.electionEpoch < round {
             effects.append(.send(notification, to: sender))
         }
         guard state == .looking else { return }
         let cast = CastVote(
-            vote: Vote(heard), electionEpoch: heard.electionEpoch, state: heard.state,
-            version: heard.version)
-        if heard.state == .looking { established.removeVote(of: sender) }
-        switch verdict(on: heard, from: sender, at: now) {
+            vote: Vote(incoming), electionEpoch: incoming.electionEpoch, state: incoming.state,
+            version: incoming.version)
+        if incoming.state == .looking { established.removeVote(of: sender) }
+        switch verdict(on: incoming, from: sender, at: now) {
         case .counts: break
         case .notAVoter, .conflict, .obsolete: return
         case .passedOver, .behind: return withdrawVote(of: sender, for: cast)
         }
-        if membership.isVoter, heard.state == .looking, heard.electionEpoch == round,
+        if membership.isVoter, incoming.state == .looking, incoming.electionEpoch == round,
             vote.isBetter(than: cast.vote, in: membership.verifier)
         {
             // The sender entered LOOKING after this server's vote was sent, and missed it.
@@ -26,14 +27,16 @@ extension FastLeaderElection {
         }
         if finalizeAt != nil {
             // Apache servers restart the finalize wait at each vote, so this server does too.
-            if heard.summary == nil { finalizeAt = now.adding(milliseconds: settings.finalizeWait) }
+            if incoming.summary == nil {
+                finalizeAt = now.adding(milliseconds: settings.finalizeWait)
+            }
             // Once a quorum agrees, only a better vote delays the decision.
             guard
                 cast.vote.isBetter(than: vote, in: membership.verifier)
                     || cast.agrees(with: ownCast)
             else { return }
         }
-        switch heard.state {
+        switch incoming.state {
         case .looking: count(cast, of: sender, at: now, into: &effects)
         case .observing: break
         case .following, .leading: join(cast, of: sender, at: now, into: &effects)

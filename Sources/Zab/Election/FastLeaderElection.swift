@@ -112,18 +112,18 @@ package struct FastLeaderElection: Hashable, Sendable {
 
     package mutating func step(_ event: Event, at now: Instant, into effects: inout [Effect]) {
         switch event {
-        case .received(let heard, let sender):
+        case .received(let incoming, let sender):
             guard membership.verifier.voters.contains(sender) else {
-                if heard.state == .looking { answerNonVoter(sender, at: now, into: &effects) }
+                if incoming.state == .looking { answerNonVoter(sender, at: now, into: &effects) }
                 return
             }
-            peers.record(heard, from: sender)
-            reportConflict(with: sender, heard, into: &effects)
-            if state == .looking, hasLostCandidate(heard, from: sender) {
+            peers.record(incoming, from: sender)
+            reportConflict(with: sender, incoming, into: &effects)
+            if state == .looking, hasLostCandidate(incoming, from: sender) {
                 vote(in: round &+ 1, at: now, into: &effects)
             }
             if !reconsiderAbstaining(at: now, into: &effects) {
-                receive(heard, from: sender, at: now, into: &effects)
+                receive(incoming, from: sender, at: now, into: &effects)
             }
         case .found(let server):
             // The server has restarted, or the network is back. A first connection implies neither.
@@ -168,14 +168,14 @@ package struct FastLeaderElection: Hashable, Sendable {
         guard state == .looking, isAbstaining != mustAbstain(at: now) else { return false }
         isAbstaining.toggle()
         vote(in: round, at: now, into: &effects)
-        for (sender, heard) in peers.votes.sorted(by: { $0.key < $1.key }) {
-            receive(heard, from: sender, at: now, into: &effects)
+        for (sender, incoming) in peers.votes.sorted(by: { $0.key < $1.key }) {
+            receive(incoming, from: sender, at: now, into: &effects)
         }
         return true
     }
 
     private mutating func reportConflict(
-        with sender: ServerID, _ heard: Notification, into effects: inout [Effect]
+        with sender: ServerID, _ incoming: Notification, into effects: inout [Effect]
     ) {
         guard conflicts(with: sender), let theirs = peers.summaries[sender] else {
             conflicting.remove(sender)
@@ -184,7 +184,7 @@ package struct FastLeaderElection: Hashable, Sendable {
         let conflict = QuorumPeer.Conflict(
             other: sender, committed: own.committed, theirs: max(theirs.committed, theirs.last))
         if conflicting.insert(sender).inserted { effects.append(.report(.conflict(conflict))) }
-        if state == .looking, heard.state != .looking, !isExcluded {
+        if state == .looking, incoming.state != .looking, !isExcluded {
             isExcluded = true
             effects.append(.report(.excluded(conflict)))
         }

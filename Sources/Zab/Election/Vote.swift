@@ -74,8 +74,8 @@ struct VoteTally: Hashable, Sendable {
 }
 
 extension Vote {
-    init(_ heard: Notification) {
-        self.init(leader: heard.leader, zxid: heard.zxid, peerEpoch: heard.peerEpoch)
+    init(_ incoming: Notification) {
+        self.init(leader: incoming.leader, zxid: incoming.zxid, peerEpoch: incoming.peerEpoch)
     }
 
     func isBehind(_ other: Vote) -> Bool { (peerEpoch, zxid) < (other.peerEpoch, other.zxid) }

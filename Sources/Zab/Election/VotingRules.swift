@@ -27,8 +27,8 @@ struct FailedLeaders: Hashable, Sendable {
 /// Whose votes count, and what this server votes for initially; see "Elections" in
 /// docs/protocol.md.
 extension FastLeaderElection {
-    func verdict(on heard: Notification, from sender: ServerID, at now: Instant) -> VoteVerdict {
-        let (vote, verifier) = (Vote(heard), membership.verifier)
+    func verdict(on incoming: Notification, from sender: ServerID, at now: Instant) -> VoteVerdict {
+        let (vote, verifier) = (Vote(incoming), membership.verifier)
         // A newly added voter that does not know of its promotion votes for nobody, but its round
         // still counts.
         let isForNobody = vote.leader == Vote.nobody.leader
@@ -39,7 +39,8 @@ extension FastLeaderElection {
             return vote.zxid > initialVote.zxid ? .obsolete : .counts
         }
         // A vote that is worse than this server's own is never adopted, so it is answered and counted as usual.
-        guard heard.state == .looking, !isForNobody, vote.isBetter(than: initialVote, in: verifier)
+        guard incoming.state == .looking, !isForNobody,
+            vote.isBetter(than: initialVote, in: verifier)
         else { return .counts }
         if passesOver(vote.leader, at: now) { return .passedOver }
         return yieldsUntil != nil && vote.isBehind(position) ? .behind : .counts
@@ -68,10 +69,11 @@ extension FastLeaderElection {
 
     /// This server, and the reachable voters that have voted in this election.
     var attendance: Attendance {
-        let heard = membership.verifier.voters.filter {
+        let responders = membership.verifier.voters.filter {
             $0 == settings.server || peers.votes[$0] != nil && !peers.unreachable.contains($0)
         }
-        return peers.attendance(of: heard, with: own, of: settings.server, in: membership.verifier)
+        return peers.attendance(
+            of: responders, with: own, of: settings.server, in: membership.verifier)
     }
 
     var lacksEnsembleToJoin: Bool {
@@ -118,11 +120,11 @@ extension FastLeaderElection {
 
     /// Whether the preferred candidate cannot lead any more: it abstains, has come back with another disk, or has decided
     /// for another leader in this round.
-    func hasLostCandidate(_ heard: Notification, from sender: ServerID) -> Bool {
+    func hasLostCandidate(_ incoming: Notification, from sender: ServerID) -> Bool {
         guard sender == vote.leader, sender != settings.server else { return false }
-        if heard.state == .following { return heard.electionEpoch == round }
-        let last = LogSummary(of: sender, in: heard)?.last ?? vote.zxid
-        return heard.state == .looking
-            && (conflicts(with: sender) || last < vote.zxid || heard.zxid == .none)
+        if incoming.state == .following { return incoming.electionEpoch == round }
+        let last = LogSummary(of: sender, in: incoming)?.last ?? vote.zxid
+        return incoming.state == .looking
+            && (conflicts(with: sender) || last < vote.zxid || incoming.zxid == .none)
     }
 }

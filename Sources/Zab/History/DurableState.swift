@@ -242,7 +242,7 @@ struct DurableState: Sendable {
     }
 
     /// Records the leader's commit point. The log must be a prefix of that leader's history.
-    mutating func hasHeard(committed zxid: Zxid) {
+    mutating func learn(committed zxid: Zxid) {
         committed = max(committed, min(zxid, persisted))
     }
 

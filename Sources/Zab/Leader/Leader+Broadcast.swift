@@ -8,7 +8,7 @@ extension Leader {
         into effects: inout [QuorumPeer.Effect]
     ) -> Bool {
         guard let links = broadcast(proposal, at: now, &durable) else {
-            resign(.zxidsUsedUp)
+            stepDown(.zxidsUsedUp)
             return false
         }
         if let next = proposal.configuration { durable.propose(next, into: &effects) }
@@ -52,7 +52,7 @@ extension Leader {
         if handlers[index].timed == nil { handlers[index].timed = (zxid, now) }
     }
 
-    mutating func hear(
+    mutating func receiveBroadcast(
         _ message: LearnerMessage, from index: Int, at now: Instant,
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -132,11 +132,11 @@ extension Leader {
         // A sync is answered before later proposals are committed, so that its client gets
         // responses in request order.
         while let sync = pendingSyncs.first, sync.zxid < reached {
-            tell(committed: sync.zxid, durable, into: &effects)
+            announce(committed: sync.zxid, durable, into: &effects)
             answerSyncs(upTo: sync.zxid, isConfirmed: true, into: &effects)
         }
         if handlers.contains(where: \.isForwarded) {
-            tell(committed: reached, durable, into: &effects)
+            announce(committed: reached, durable, into: &effects)
         }
         lastCommitted = reached
         answerSyncs(upTo: reached, into: &effects)
@@ -144,7 +144,7 @@ extension Leader {
     }
 
     /// Sends the new commits to serving followers as COMMIT, and to observers as INFORM.
-    private mutating func tell(
+    private mutating func announce(
         committed end: Zxid, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {

@@ -27,7 +27,7 @@ extension Leader {
             guard isVoter || handlers[index].hasHeartbeats, !handlers[index].isObserver else {
                 return turnAway(index, .epochAhead(accepted), durable, into: &effects)
             }
-            return resign(.voterAhead(info.server, epoch: accepted))
+            return stepDown(.voterAhead(info.server, epoch: accepted))
         }
         reportDuplicate(of: index, into: &effects)
         dropOlderLink(than: index, into: &effects)
@@ -72,10 +72,10 @@ extension Leader {
         // A learner may have entered an epoch before its leader did, but is not ahead if their logs
         // end at the same zxid.
         let isAhead = last != initialZxid && (currentEpoch, last) > (initialEpoch, initialZxid)
-        let heard = peers.summaries.filter { peers.votes[$0.key] != nil }
+        let responders = peers.summaries.filter { peers.votes[$0.key] != nil }
         let mayBeExempt =
             !durable.membership.mayLead(handlers[index].server)
-            && rulesOutProposal(durable, by: heard.map { (id: $0.key, summary: $0.value) })
+            && rulesOutProposal(durable, by: responders.map { (id: $0.key, summary: $0.value) })
         if stage == .inviting, isFresh, isAhead, !mayBeExempt {
             return disconnect(index, .shouldLead(last), into: &effects)
         }

@@ -7,18 +7,18 @@ extension Leader {
     ) {
         extendQuorumDeadline(durable, at: now)
         if min(quorumDeadline, establishment?.deadline ?? quorumDeadline) <= now {
-            return resign(.noQuorum)
+            return stepDown(.noQuorum)
         }
         guard let nextPing, nextPing <= now else { return }
         self.nextPing = now.adding(milliseconds: settings.pingInterval)
         timeline.record(durable.appended, at: now, horizon: settings.syncTime)
         guard durable.checkDisk(against: timeline, settings, at: now),
             !isHoldingUpQuorum(durable, at: now)
-        else { return resign(.diskStalled) }
+        else { return stepDown(.diskStalled) }
         dropSilent(at: now, into: &effects)
         if isHandedOver() { return }
         if isBroadcasting {
-            guard hasQuorum(durable, at: now) else { return resign(.noQuorum) }
+            guard hasQuorum(durable, at: now) else { return stepDown(.noQuorum) }
             commit(&durable, into: &effects)
             sendCommitsToJoiners(into: &effects)
             dropUnheardIfStalled(at: now, into: &effects)
@@ -46,7 +46,7 @@ extension Leader {
     /// A learner whose message is still arriving counts as alive.
     mutating func receivedBytes(from link: LinkID, at now: Instant) {
         guard let index = index(of: link), handlers[index].phase == .active else { return }
-        noteHeard(index, at: now)
+        noteReceived(index, at: now)
         noteAlive(index, at: now)
     }
 
@@ -92,7 +92,7 @@ extension Leader {
         guard isBroadcasting, epoch == requested, durable.membership.proposed == nil,
             othersAreQuorum(servers { $0.phase == .active && !$0.isObserver }, durable)
         else { return }
-        resign(.handOverRequested)
+        stepDown(.handOverRequested)
     }
 
     // MARK: The disk
@@ -141,7 +141,7 @@ extension Leader {
             effects.append(.sendToLearners(.digestMismatch, differing.map(\.link)))
         } else if verifier.isQuorum(differing.map(\.server)) {
             durable.condition = .suspect
-            resign(.digestMismatch)
+            stepDown(.digestMismatch)
         }
     }
 }

@@ -10,7 +10,7 @@ extension Leader {
     ) {
         // Accessed in place: an iterator would copy each message.
         let messages = messages.span
-        for index in messages.indices where resignation == nil {
+        for index in messages.indices where stepDownReason == nil {
             precondition(
                 index == 0 || messages[index - 1].isAcknowledgement
                     || !messages[index].isAcknowledgement,
@@ -32,9 +32,9 @@ extension Leader {
             }
             return
         }
-        noteHeard(index, at: now)
+        noteReceived(index, at: now)
         if handlers[index].phase == .active {
-            hear(message, from: index, at: now, &durable, into: &effects)
+            receiveBroadcast(message, from: index, at: now, &durable, into: &effects)
         } else {
             receive(message, fromJoining: index, at: now, &durable, into: &effects)
         }

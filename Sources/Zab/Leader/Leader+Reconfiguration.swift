@@ -109,7 +109,7 @@ extension Leader {
     /// one heartbeat for the packets to arrive.
     mutating func isHandedOver() -> Bool {
         guard let successor else { return false }
-        if successor.isKnown { resign(.replaced(by: successor.id)) }
+        if successor.isKnown { stepDown(.replaced(by: successor.id)) }
         self.successor?.isKnown = true
         return true
     }

@@ -27,7 +27,7 @@ extension Leader {
         establishment?.deadline = now.adding(milliseconds: settings.initTime)
         for index in handlers.indices
         where [.introduced, .synchronized].contains(handlers[index].phase) {
-            noteHeard(index, at: now)
+            noteReceived(index, at: now)
         }
     }
 
@@ -133,15 +133,15 @@ extension Leader {
     /// but followers of version 3.8.0 disconnect if a commit for that history arrives after
     /// NEWLEADER.
     private func catchUp(_ index: Int, into effects: inout [QuorumPeer.Effect]) {
-        var told = max(handlers[index].synchronizedTo, epochZxid)
-        for change in changes where change.zxid > told {
+        var sentUpTo = max(handlers[index].synchronizedTo, epochZxid)
+        for change in changes where change.zxid > sentUpTo {
             sendCommits(
-                after: told, upTo: Zxid(change.zxid.rawValue - 1), to: index, into: &effects)
+                after: sentUpTo, upTo: Zxid(change.zxid.rawValue - 1), to: index, into: &effects)
             send(
                 .commitAndActivate(change.zxid, leader: change.leader), to: index, into: &effects)
-            told = change.zxid
+            sentUpTo = change.zxid
         }
-        sendCommits(after: told, upTo: lastCommitted, to: index, into: &effects)
+        sendCommits(after: sentUpTo, upTo: lastCommitted, to: index, into: &effects)
     }
 
     private func sendCommits(

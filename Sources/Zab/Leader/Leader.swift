@@ -90,7 +90,7 @@ struct Leader: LearnerMaster, Sendable {
     var duplicates: Set<ServerID> = []
     var acknowledgementTimes = AcknowledgementTimes()
     /// Why this leader has stepped down.
-    private(set) var resignation: QuorumPeer.Resignation?
+    private(set) var stepDownReason: QuorumPeer.Resignation?
 
     /// A standalone server, whose epoch never changes.
     init(alone settings: QuorumSettings, lastZxid: Zxid) {
@@ -151,15 +151,17 @@ struct Leader: LearnerMaster, Sendable {
         if next == .broadcasting { establishment = nil }
     }
 
-    mutating func resign(_ reason: QuorumPeer.Resignation) {
-        if resignation == nil { resignation = reason }
+    mutating func stepDown(_ reason: QuorumPeer.Resignation) {
+        if stepDownReason == nil { stepDownReason = reason }
     }
 
     // MARK: Links
 
     mutating func lost(_ link: LinkID) {
         if let index = index(of: link) { handlers.remove(at: index) }
-        if let successor, handlers.allSatisfy(\.isObserver) { resign(.replaced(by: successor.id)) }
+        if let successor, handlers.allSatisfy(\.isObserver) {
+            stepDown(.replaced(by: successor.id))
+        }
     }
 
     /// The learners to which proposals are forwarded.
@@ -193,7 +195,7 @@ struct Leader: LearnerMaster, Sendable {
     ///
     /// Source: Leader's quitting on a disloyal voter, ZooKeeper 3.9.5, which waits for
     /// `leader.maxTimeToWaitForEpoch` first, and by default for `initLimit`.
-    mutating func heard(
+    mutating func receiveVote(
         _ vote: Notification, from server: ServerID, at now: Instant,
         _ durable: borrowing DurableState
     ) {
@@ -207,19 +209,21 @@ struct Leader: LearnerMaster, Sendable {
             return
         }
         self.establishment?.dissenters.insert(server)
-        resignIfHopeless(durable, at: now)
+        stepDownIfQuorumImpossible(durable, at: now)
     }
 
     mutating func voterLost(_ server: ServerID, at now: Instant, _ durable: borrowing DurableState)
     {
         peers.unreachable.insert(server)
-        resignIfHopeless(durable, at: now)
+        stepDownIfQuorumImpossible(durable, at: now)
     }
 
     mutating func voterFound(_ server: ServerID) { peers.unreachable.remove(server) }
 
     /// Steps down if the connected voters and those that may still connect are not enough.
-    private mutating func resignIfHopeless(_ durable: borrowing DurableState, at now: Instant) {
+    private mutating func stepDownIfQuorumImpossible(
+        _ durable: borrowing DurableState, at now: Instant
+    ) {
         guard let establishment else { return }
         let present = servers { $0.phase >= .introduced }
         let verifier = durable.membership.verifier
@@ -232,7 +236,7 @@ struct Leader: LearnerMaster, Sendable {
         let isEnough =
             stage == .synchronizing
             ? verifier.isQuorum(hoped) : attendance.basis(mayFound: peers.mayFound(at: now)) != nil
-        if !isEnough { resign(.notWanted) }
+        if !isEnough { stepDown(.notWanted) }
     }
 
     /// Checks the invariants that hold after every event.

@@ -37,7 +37,7 @@ extension LearnerMaster {
         guard progress > handlers[index].catchUp.progress else { return false }
         let server = handlers[index].server
         handlers[index].catchUp.advance(to: progress, of: server, at: now, into: &effects)
-        noteHeard(index, at: now)
+        noteReceived(index, at: now)
         return true
     }
 
@@ -79,7 +79,7 @@ extension LearnerMaster {
     }
 
     /// Restarts the learner's timeout.
-    mutating func noteHeard(_ index: Int, at now: Instant) {
+    mutating func noteReceived(_ index: Int, at now: Instant) {
         let limit = handlers[index].phase < .active ? settings.initTime : settings.syncTime
         handlers[index].deadline = now.adding(milliseconds: limit)
     }

@@ -3,7 +3,7 @@ import DequeModule
 
 /// Source: Follower.processPacket, Observer.processPacket and SendAckRequestProcessor, 3.9.5.
 extension Learner {
-    mutating func hear(
+    mutating func receiveBroadcast(
         _ message: LeaderMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
@@ -24,11 +24,11 @@ extension Learner {
             applyCommitted(at: now, &durable, into: &effects)
         case .inform(let zxid, let bytes):
             append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
-            if resignation == nil { noteCommits(zxid) }
+            if stepDownReason == nil { noteCommits(zxid) }
             applyCommitted(at: now, &durable, into: &effects)
         case .informAndActivate(let zxid, let leader, let bytes):
             append(Proposal(zxid: zxid, bytes: bytes), &durable, into: &effects)
-            if resignation == nil { noteCommits(zxid) }
+            if stepDownReason == nil { noteCommits(zxid) }
             activate(zxid, leader: leader, &durable, into: &effects)
             applyCommitted(at: now, &durable, into: &effects)
         case .ping(let zxid):
@@ -40,7 +40,7 @@ extension Learner {
         case .confirm(let round): send(.ping(Zxid(round: round), touched: []), into: &effects)
         case .digestMismatch:
             durable.condition = .suspect
-            resign(.digestMismatch)
+            stepDown(.digestMismatch)
         case .revalidated, .extensions: effects.append(.receivedFromLeader(message))
         case .sync:
             late.append((committed, message))
@@ -54,7 +54,7 @@ extension Learner {
     /// so that serving never begins with a stale tree.
     mutating func checkDisk(at now: Instant, _ durable: inout DurableState) {
         timeline.record(durable.appended, at: now, horizon: settings.syncTime)
-        if !durable.checkDisk(against: timeline, settings, at: now) { resign(.diskStalled) }
+        if !durable.checkDisk(against: timeline, settings, at: now) { stepDown(.diskStalled) }
     }
 
     /// Continues after more of the log has become durable.
@@ -144,7 +144,9 @@ extension Learner {
         }
         apply(upTo: end, &durable, into: &effects)
         // Leave only after the client that requested the reconfiguration has been answered.
-        if let leaves, leaves.after <= durable.applied { resign(.reconfigured(leader: leaves.for)) }
+        if let leaves, leaves.after <= durable.applied {
+            stepDown(.reconfigured(leader: leaves.for))
+        }
     }
 
     /// Commits the configuration that a transaction proposed, and notes its designated leader.
@@ -152,7 +154,7 @@ extension Learner {
         _ zxid: Zxid, leader: ServerID, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        guard resignation == nil, let next = durable.membership.proposed, next.version == zxid
+        guard stepDownReason == nil, let next = durable.membership.proposed, next.version == zxid
         else {
             return
         }
@@ -166,7 +168,7 @@ extension Learner {
         upTo end: Zxid, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         guard end > durable.applied else { return }
-        observerMaster?.tell(appliedUpTo: end, durable, into: &effects)
+        observerMaster?.announce(appliedUpTo: end, durable, into: &effects)
         durable.commit(upTo: end, into: &effects)
         observerMaster?.synchronizeWaiting(durable, into: &effects)
     }

@@ -13,7 +13,7 @@ extension Learner {
         // Accessed in place: an iterator would copy each message.
         let messages = messages.span
         for index in messages.indices {
-            guard link == self.link, resignation == nil else { return }
+            guard link == self.link, stepDownReason == nil else { return }
             receive(messages[index], at: now, &durable, into: &effects)
         }
     }
@@ -22,7 +22,7 @@ extension Learner {
         _ message: LeaderMessage, at now: Instant, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
-        defer { heard(at: now) }
+        defer { renewSilenceDeadline(at: now) }
         if !isActive, case .ping(let zxid) = message {
             lastPing.zxid = zxid
             if stage == .synchronized { checkDisk(at: now, &durable) }
@@ -42,7 +42,7 @@ extension Learner {
             // As if the link were slow: the leader is held back, or drops this learner at `syncLimit`.
             held.append(message)
             receivedBytes(at: now, durable, into: &effects)
-        case .active: hear(message, at: now, &durable, into: &effects)
+        case .active: receiveBroadcast(message, at: now, &durable, into: &effects)
         case .connecting, .savingAccepted: refuse(message)
         }
     }
@@ -60,7 +60,7 @@ extension Learner {
         if leaderTimeout != nil { nextHeartbeat = now.adding(milliseconds: settings.pingInterval) }
         let lost = durable.condition.lostHistory
         if let summary, !summary.covers(lost ?? durable.summary), settings.applies(.leaderCheck) {
-            return resign(.committedMissing(conflict(durable, theirs: summary.last)))
+            return stepDown(.committedMissing(conflict(durable, theirs: summary.last)))
         }
         if let summary, durable.beginRecovery(joining: summary, into: &effects) {
             // The leader took this member for complete, and must now apply rule 3.
@@ -79,7 +79,7 @@ extension Learner {
             acknowledgeEpoch(-1, at: now, durable, into: &effects)
         } else {
             // Only the learner guards against a stale leader.
-            resign(.epochPassed(durable.acceptedEpoch))
+            stepDown(.epochPassed(durable.acceptedEpoch))
         }
     }
 
@@ -101,7 +101,7 @@ extension Learner {
 
     /// Leaves the leader after a message that is invalid in this stage.
     mutating func refuse(_ message: LeaderMessage) {
-        resign(.unexpected("\(caseName(message)) while \(caseName(stage))"))
+        stepDown(.unexpected("\(caseName(message)) while \(caseName(stage))"))
     }
 
     private func conflict(_ durable: borrowing DurableState, theirs: Zxid) -> QuorumPeer.Conflict {
@@ -137,7 +137,7 @@ extension Learner {
             acknowledgeEpoch(durable.historyEpoch, at: now, durable, into: &effects)
         case .savingCurrent:
             acknowledgeHistory(at: now, into: &effects)
-            heard(at: now)
+            renewSilenceDeadline(at: now)
         default: preconditionFailure("epochs are saved where they are waited for")
         }
     }
@@ -187,7 +187,7 @@ extension Learner {
         let mayLag =
             durable.servedEpoch == epoch && Int64(end.epoch) == epoch
             && failures < Self.attemptsAtLaggingLeader
-        resign(mayLag ? .leaderLost : .committedMissing(conflict(durable, theirs: end)))
+        stepDown(mayLag ? .leaderLost : .committedMissing(conflict(durable, theirs: end)))
         return false
     }
 
@@ -219,7 +219,7 @@ extension Learner {
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
         precondition(stage == .truncating || stage == .installingSnapshot, "it was replaced")
-        durable.hasHeard(committed: leaderSummary?.committed ?? .zero)
+        durable.learn(committed: leaderSummary?.committed ?? .zero)
         stage = .synchronizing
         committed = durable.appended
         receiveHeld(at: now, &durable, into: &effects)
@@ -228,7 +228,7 @@ extension Learner {
     mutating func receiveHeld(
         at now: Instant, _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        while resignation == nil, !isActive || nextBatch == nil, let message = held.popFirst() {
+        while stepDownReason == nil, !isActive || nextBatch == nil, let message = held.popFirst() {
             receive(message, at: now, &durable, into: &effects)
         }
     }
@@ -270,7 +270,7 @@ extension Learner {
             // UPTODATE may have been queued for longer than `syncLimit`, in which case the data
             // before it is equally stale.
             if acknowledgedAt.adding(milliseconds: settings.syncTime) < now {
-                return resign(.leaderSilent)
+                return stepDown(.leaderSilent)
             }
             serve(at: now, &durable, into: &effects)
         case .ping, .confirm, .echo, .digestMismatch, .sync, .revalidated, .extensions, .unknown:
@@ -290,7 +290,7 @@ extension Learner {
         guard isNext || isFirst else {
             // Synchronizing from the log again would give the same gap.
             if stage == .synchronizing { return askForSnapshot(into: &effects) }
-            resign(.unexpected("proposal \(proposal.zxid) after \(last)"))
+            stepDown(.unexpected("proposal \(proposal.zxid) after \(last)"))
             return
         }
         durable.append(proposal, into: &effects)
@@ -305,7 +305,7 @@ extension Learner {
             if zxid <= covered { continue }
             guard pending.first == zxid else {
                 let expected = pending.first.map { "\($0)" } ?? "none"
-                resign(.unexpected("commit of \(zxid) in place of \(expected)"))
+                stepDown(.unexpected("commit of \(zxid) in place of \(expected)"))
                 return
             }
             pending.removeFirst()
@@ -323,7 +323,7 @@ extension Learner {
     ) {
         durable.hasEstablished(epoch)
         joinMembers(&durable, into: &effects)
-        if resignation != nil { return }
+        if stepDownReason != nil { return }
         stage = .active
         (nextHeartbeat, nextBatch) = (nil, nil)
         send(.ack(Zxid(epoch: epoch)), into: &effects)
@@ -369,6 +369,6 @@ extension Learner {
         guard membership.mayChange else { return }
         let isElsewhere =
             membership.isObserver != isObserver || !membership.committed.voters.contains(leader)
-        if isElsewhere { resign(.leaderLost) }
+        if isElsewhere { stepDown(.leaderLost) }
     }
 }

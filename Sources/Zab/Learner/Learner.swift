@@ -56,7 +56,7 @@ struct Learner: Sendable {
     private var attempts = 0
     /// Whether there is a connection to the leader's election port. If so, the leader is alive and
     /// will open its quorum port.
-    var isLeaderHeard: Bool
+    var isLeaderReachable: Bool
     private let round: Int64
     private var retryAt: Instant?
     /// When the leader times out.
@@ -111,7 +111,7 @@ struct Learner: Sendable {
     let vote: Vote
     /// The observer master; nil unless this is a follower that serves observers.
     var observerMaster: ObserverMaster?
-    private(set) var resignation: QuorumPeer.Resignation?
+    private(set) var stepDownReason: QuorumPeer.Resignation?
 
     init(
         of leader: ServerID, _ settings: QuorumSettings, by election: FastLeaderElection,
@@ -125,7 +125,7 @@ struct Learner: Sendable {
             membership.isObserver && settings.usesObserverMasters
             ? membership.committed.voters : [leader]
         round = election.round
-        isLeaderHeard = !election.peers.unreachable.contains(leader)
+        isLeaderReachable = !election.peers.unreachable.contains(leader)
         link = lastLink
         let ticks = settings.connectToLearnerMasterLimit
         connectDeadline = now.adding(
@@ -157,8 +157,8 @@ struct Learner: Sendable {
         return min(silenceDeadline, other, observerMaster?.deadline ?? other)
     }
 
-    mutating func resign(_ reason: QuorumPeer.Resignation) {
-        if resignation == nil { resignation = reason }
+    mutating func stepDown(_ reason: QuorumPeer.Resignation) {
+        if stepDownReason == nil { stepDownReason = reason }
     }
 
     func send(_ message: LearnerMessage, into effects: inout [QuorumPeer.Effect]) {
@@ -193,34 +193,34 @@ struct Learner: Sendable {
             isObserver
                 ? .observerInfo(info, accepted: accepted) : .followerInfo(info, accepted: accepted),
             into: &effects)
-        heard(at: now)
+        renewSilenceDeadline(at: now)
     }
 
     /// Retries a leader that is not listening yet: an Apache leader opens its port some time after
     /// it was elected. Source: Learner.connectToLeader, ZooKeeper 3.9.5, which gives up after some
     /// attempts in any case.
     mutating func lost(at now: Instant) {
-        let isExpected = isLeaderHeard || attempts < settings.leaderConnectAttempts
+        let isExpected = isLeaderReachable || attempts < settings.leaderConnectAttempts
         guard stage == .connecting, isExpected, connectDeadline > now else {
-            resign(.leaderLost)
+            stepDown(.leaderLost)
             return
         }
         retryAt = now.adding(milliseconds: settings.leaderConnectDelay)
     }
 
-    mutating func heard(
+    mutating func receiveVote(
         _ vote: Notification, from server: ServerID, at now: Instant,
         _ durable: borrowing DurableState
     ) {
         guard vote.state == .looking else { return }
         if stage != .connecting {
             if isLeaderStalled(at: now, durable), canElect(with: server, vote, durable) {
-                resign(.leaderStalled)
+                stepDown(.leaderStalled)
             }
         } else if server == leader {
             // A leader that votes for another server, or has begun a later round, will not open its
             // quorum port.
-            if vote.leader != leader || vote.electionEpoch > round { resign(.leaderLost) }
+            if vote.leader != leader || vote.electionEpoch > round { stepDown(.leaderLost) }
         } else if leaderTimeout != nil, vote.leader == server {
             // Another voter is ready for a new election, so waiting longer may hold up a quorum.
             silenceDeadline = min(silenceDeadline, promptDeadline)
@@ -255,7 +255,7 @@ struct Learner: Sendable {
     /// Reconnects to the same leader as a learner without a log, to force a snapshot.
     mutating func askForSnapshot(into effects: inout [QuorumPeer.Effect]) {
         guard request != .snapshotWithoutPromise else {
-            resign(.historyRefused)
+            stepDown(.historyRefused)
             return
         }
         request = .snapshotWithoutPromise
@@ -284,7 +284,7 @@ struct Learner: Sendable {
         if let retryAt, retryAt <= min(now, silenceDeadline) {
             connect(into: &effects)
         } else if silenceDeadline <= now {
-            resign(.leaderSilent)
+            stepDown(.leaderSilent)
         } else if let nextHeartbeat, nextHeartbeat <= now {
             self.nextHeartbeat = now.adding(milliseconds: settings.pingInterval)
             if !isActive {
@@ -306,7 +306,7 @@ struct Learner: Sendable {
     mutating func receivedBytes(
         at now: Instant, _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
-        heard(at: now)
+        renewSilenceDeadline(at: now)
         progressed(at: now, into: &effects)
         guard isActive, lastPing.answeredAt.adding(milliseconds: 2 * settings.pingInterval) <= now
         else { return }
@@ -345,7 +345,7 @@ struct Learner: Sendable {
         }
     }
 
-    mutating func heard(at now: Instant) {
+    mutating func renewSilenceDeadline(at now: Instant) {
         var limit = isPatient(stage) ? settings.initTime : settings.syncTime
         if let leaderTimeout { limit = isActive ? leaderTimeout : max(leaderTimeout, startupLimit) }
         let current = echoedAt?.adding(milliseconds: settings.syncTime) ?? now

@@ -56,7 +56,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
                 continue
             }
             if case .ping(let zxid, _) = message { handlers[index].received = zxid }
-            noteHeard(index, at: now)
+            noteReceived(index, at: now)
             receive(message, from: index, at: now, durable, into: &effects)
         }
         if nextPing == nil { nextPing = now.adding(milliseconds: settings.pingInterval) }
@@ -170,7 +170,7 @@ struct ObserverMaster: LearnerMaster, Sendable {
     /// Sends the observers the transactions that are about to be applied.
     ///
     /// - Parameter durable: the state before they are applied.
-    mutating func tell(
+    mutating func announce(
         appliedUpTo end: Zxid, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {

@@ -19,7 +19,7 @@ extension EnsembleConfiguration {
 
     /// Parses a configuration from another server. An ensemble has already accepted it, so only
     /// what voting needs is validated.
-    package init(received text: ByteString) throws(MemberLine.Mistake) {
+    package init(received text: ByteString) throws(MemberLine.ParseError) {
         try self.init(lines: text.description.split(whereSeparator: \.isNewline), text: text)
     }
 
@@ -28,7 +28,7 @@ extension EnsembleConfiguration {
     ///   - text: the original text of the lines.
     package init(
         lines: [Substring], version: Zxid? = nil, text: ByteString? = nil
-    ) throws(MemberLine.Mistake) {
+    ) throws(MemberLine.ParseError) {
         var members: [Member] = []
         var groups: [Group] = []
         var weights: [ServerID: Int64] = [:]
@@ -38,12 +38,14 @@ extension EnsembleConfiguration {
             else { continue }
             let (key, value) = try Self.halves(of: line)
             if key == "version" {
-                guard let number = Int64(value, radix: 16) else { throw Self.mistake(line) }
+                guard let number = Int64(value, radix: 16) else { throw Self.parseError(line) }
                 written = Zxid(number)
                 continue
             }
             let parts = key.split(separator: ".", maxSplits: 1)
-            guard parts.count == 2, let number = Int64(parts[1]) else { throw Self.mistake(line) }
+            guard parts.count == 2, let number = Int64(parts[1]) else {
+                throw Self.parseError(line)
+            }
             switch parts[0] {
             case "server":
                 members.removeAll { $0.id.rawValue == number }
@@ -53,9 +55,9 @@ extension EnsembleConfiguration {
                 let servers = value.split(separator: ":").compactMap { Int64($0) }
                 groups.append(Group(id: number, servers: servers.map { ServerID($0) }))
             case "weight":
-                guard let weight = Int64(value) else { throw Self.mistake(line) }
+                guard let weight = Int64(value) else { throw Self.parseError(line) }
                 weights[ServerID(number)] = weight
-            default: throw Self.mistake(line)
+            default: throw Self.parseError(line)
             }
         }
         self.init(
@@ -64,26 +66,27 @@ extension EnsembleConfiguration {
         try checkVotes()
     }
 
-    private static func halves(of line: Substring) throws(MemberLine.Mistake) -> (String, String) {
+    private static func halves(of line: Substring) throws(MemberLine.ParseError) -> (String, String)
+    {
         let halves = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        guard halves.count == 2 else { throw mistake(line) }
+        guard halves.count == 2 else { throw parseError(line) }
         return (
             halves[0].filter { !$0.isWhitespace }, String(halves[1].filter { !$0.isWhitespace })
         )
     }
 
-    private static func mistake(_ line: Substring) -> MemberLine.Mistake {
-        MemberLine.Mistake(
+    private static func parseError(_ line: Substring) -> MemberLine.ParseError {
+        MemberLine.ParseError(
             reason: "\"\(line.onOneLine)\" is no line of a configuration; write server.N=…, "
                 + "group.N=… or weight.N=…")
     }
 
     /// Checks that there is a voter and that, with groups, every voter is in exactly one.
-    private func checkVotes() throws(MemberLine.Mistake) {
-        if voters.isEmpty { throw MemberLine.Mistake(reason: "has no voter") }
+    private func checkVotes() throws(MemberLine.ParseError) {
+        if voters.isEmpty { throw MemberLine.ParseError(reason: "has no voter") }
         if groups.isEmpty { return }
         guard groups.flatMap(\.servers).sorted() == voters else {
-            throw MemberLine.Mistake(reason: "has not every voter in one group")
+            throw MemberLine.ParseError(reason: "has not every voter in one group")
         }
     }
 }

@@ -143,7 +143,7 @@ package struct EnsembleConfiguration: Sendable, Hashable {
     }
 
     /// The maximum text length that fits into an election notification.
-    package static let longestText = Notification.maximumLength - 44
+    package static let maximumTextBytes = Notification.maximumLength - 44
 
     /// A copy of this configuration with another version.
     package func versioned(_ version: Zxid) -> EnsembleConfiguration {

@@ -7,7 +7,7 @@ package import AviaryWire
 /// Source: QuorumPeer.QuorumServer, ZooKeeper 3.10.
 package enum MemberLine {
     /// Why a line is invalid, phrased as a continuation of the quoted line.
-    package struct Mistake: Error, Hashable {
+    package struct ParseError: Error, Hashable {
         package var reason: String
 
         package init(reason: String) {
@@ -21,16 +21,16 @@ package enum MemberLine {
     /// - Parameter allowsSeveral: whether `|` may separate addresses.
     package static func member(
         _ id: ServerID, _ text: String, allowsSeveral: Bool
-    ) throws(Mistake) -> EnsembleConfiguration.Member {
+    ) throws(ParseError) -> EnsembleConfiguration.Member {
         let fields = text.split(separator: ";", omittingEmptySubsequences: false)
         guard fields.count <= 3 else {
-            throw Mistake(
+            throw ParseError(
                 reason: "has more than two ; in it; write one before the client port, and one "
                     + "before the secure client port")
         }
         let parts = fields[0].split(separator: "|", omittingEmptySubsequences: false)
         guard parts.count == 1 || allowsSeveral else {
-            throw Mistake(
+            throw ParseError(
                 reason: "has several addresses; write multiAddress.enabled=true too, or keep one")
         }
         var addresses: [Address] = []
@@ -40,7 +40,7 @@ package enum MemberLine {
             addresses.append(address)
             guard let role else { continue }
             guard isObserver == nil || isObserver == role else {
-                throw Mistake(reason: "has two roles; write one, behind the last address")
+                throw ParseError(reason: "has two roles; write one, behind the last address")
             }
             isObserver = role
         }
@@ -54,7 +54,7 @@ package enum MemberLine {
         )
         let announced = addresses.map(\.electionText.utf8.count).reduce(addresses.count - 1, +)
         guard announced <= InitialMessage.maximumAddressLength else {
-            throw Mistake(
+            throw ParseError(
                 reason: "has addresses too long to announce; write shorter or fewer names, "
                     + "\(InitialMessage.maximumAddressLength) bytes in all")
         }
@@ -63,10 +63,10 @@ package enum MemberLine {
 
     private static func address(
         _ text: String
-    ) throws(Mistake) -> (Address, isObserver: Bool?) {
+    ) throws(ParseError) -> (Address, isObserver: Bool?) {
         let (host, rest) = try Self.host(of: text)
         guard rest.count == 2 || rest.count == 3 else {
-            throw Mistake(
+            throw ParseError(
                 reason: "has \(rest.count + 1) parts between colons where 3 or 4 belong; "
                     + "write host:2888:3888 or host:2888:3888:observer, "
                     + "an IPv6 address in brackets")
@@ -76,7 +76,7 @@ package enum MemberLine {
         let election = try Self.port(
             rest[1], "election port", in: 1...65_535, example: "host:2888:3888")
         guard quorum != election else {
-            throw Mistake(
+            throw ParseError(
                 reason: "has one port for both quorum and election; write two, "
                     + "as in host:2888:3888")
         }
@@ -86,12 +86,12 @@ package enum MemberLine {
         )
     }
 
-    private static func isObserver(_ role: Substring) throws(Mistake) -> Bool {
+    private static func isObserver(_ role: Substring) throws(ParseError) -> Bool {
         switch role.lowercased() {
         case "participant": false
         case "observer": true
         default:
-            throw Mistake(
+            throw ParseError(
                 reason: "has the role \"\(role.onOneLine)\", which is not known; "
                     + "write participant or observer")
         }
@@ -100,7 +100,7 @@ package enum MemberLine {
     /// Parses a client address. A port without a host means all interfaces.
     private static func client(
         _ text: Substring, _ kind: String, example port: String, after others: String = ""
-    ) throws(Mistake) -> Client {
+    ) throws(ParseError) -> Client {
         let start = "host:2888:3888;\(others)"
         let (name, example) = ("\(kind) port", start + port)
         guard text.contains(":") else {
@@ -108,7 +108,7 @@ package enum MemberLine {
         }
         let (host, rest) = try Self.host(of: String(text))
         guard rest.count == 1 else {
-            throw Mistake(
+            throw ParseError(
                 reason: "has a \(kind) address that is not one; write \(example) or "
                     + "\(start)127.0.0.1:\(port), an IPv6 address in brackets")
         }
@@ -117,14 +117,14 @@ package enum MemberLine {
     }
 
     /// The host without its brackets, and the colon-separated fields after it.
-    private static func host(of text: String) throws(Mistake) -> (String, rest: [Substring]) {
+    private static func host(of text: String) throws(ParseError) -> (String, rest: [Substring]) {
         guard text.first == "[" else {
             let parts = text.split(separator: ":", omittingEmptySubsequences: false)
             let isName = !parts[0].unicodeScalars.contains {
                 $0.value <= 0x20 || $0 == "[" || $0 == "]"
             }
             guard !parts[0].isEmpty && isName else {
-                throw Mistake(
+                throw ParseError(
                     reason: "has \"\(parts[0].onOneLine)\" where a host belongs; write the name "
                         + "or address of a machine, as in zoo1.example.com:2888:3888")
             }
@@ -132,13 +132,14 @@ package enum MemberLine {
         }
         let bracketed = text.dropFirst().prefix { $0 != "]" }
         guard HostText.isIPv6(String(bracketed)) else {
-            throw Mistake(
+            throw ParseError(
                 reason: "has no IPv6 address in its brackets; write one, as in "
                     + "[2001:db8::1]:2888:3888, and names without brackets")
         }
         let rest = text[bracketed.endIndex...].dropFirst()
         guard rest.first == ":" else {
-            throw Mistake(reason: "has no port behind its brackets; write [\(bracketed)]:2888:3888")
+            throw ParseError(
+                reason: "has no port behind its brackets; write [\(bracketed)]:2888:3888")
         }
         return (
             String(bracketed),
@@ -148,9 +149,9 @@ package enum MemberLine {
 
     private static func port(
         _ text: Substring, _ name: String, in range: ClosedRange<Int>, example: String
-    ) throws(Mistake) -> Int {
+    ) throws(ParseError) -> Int {
         guard let port = Int(text), range.contains(port) else {
-            throw Mistake(
+            throw ParseError(
                 reason: "has \"\(text.onOneLine)\" where the \(name) belongs; write a number "
                     + "from \(range.lowerBound) to \(range.upperBound), as in \(example)")
         }

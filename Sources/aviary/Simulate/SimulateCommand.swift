@@ -84,12 +84,12 @@ struct SimulateCommand: ParsableCommand {
 
     func run() throws {
         let output = Output()
-        let told = try scenario.map(read)
+        let parsedScenario = try scenario.map(read)
         TrapNotice.install()
         var runs = SimulationRuns(isSingle: isSingle)
         var next = seed
         repeat {
-            runSeed(next, told, &runs, output)
+            runSeed(next, parsedScenario, &runs, output)
             next &+= 1
         } while (runs.failures.isEmpty || keepGoing) && goesOn(runs)
         runs.progress.finish()
@@ -109,7 +109,7 @@ struct SimulateCommand: ParsableCommand {
         } catch {
             throw ValidationError("\(file) \(error.reason).")
         }
-        do throws(Scenario.Mistake) {
+        do throws(Scenario.ParseError) {
             return try Scenario(text)
         } catch {
             throw ValidationError("\(file), line \(error.line): \(error.message).")
@@ -140,12 +140,12 @@ struct SimulateCommand: ParsableCommand {
         // Reruns the seed with a journal, to show the events before the violation.
         let again = Simulator(
             seed: seed, scenario: scenario, sabotage: sabotage, journalLines: Self.linesShown)
-        let told = again.run()
-        runs.failed(told)
+        let traced = again.run()
+        runs.failed(traced)
         if json { return }
         runs.progress.finish()
         if !isSingle { describe(simulator, output) }
-        report(told, output)
+        report(traced, output)
         output.flush()
     }
 
@@ -170,9 +170,10 @@ struct SimulateCommand: ParsableCommand {
             output.bad("violated: \(violation.invariant.rawValue)")
                 + " with seed \(outcome.seed) after \(violation.time / 1000) ms")
         output.line("  \(violation.detail)")
-        let mistake = sabotage.map { " --sabotage \($0.rawValue)" } ?? ""
+        let sabotageOption = sabotage.map { " --sabotage \($0.rawValue)" } ?? ""
         let file = scenario.map { " --scenario \($0)" } ?? ""
-        output.line("  again: aviary simulate --seed \(outcome.seed)\(file)\(mistake) --trace")
+        output.line(
+            "  again: aviary simulate --seed \(outcome.seed)\(file)\(sabotageOption) --trace")
     }
 }
 

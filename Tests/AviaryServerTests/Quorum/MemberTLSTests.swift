@@ -144,7 +144,7 @@ struct MemberTLSTests {
     }
 
     @Test func `so many handshakes go on at once and no more`() async throws {
-        let settings = PeerLinkSettings.test.with { $0.maximumStrangers = 2 }
+        let settings = PeerLinkSettings.test.with { $0.maximumUnidentified = 2 }
         let peer = try await LinkPeer(
             1, settings, tls: try Self.tls("server.pem", "sslQuorum=true"))
         try await withPeers(peer) {

@@ -34,13 +34,13 @@ extension Recipe {
             for round in 1...2 {
                 try await trial.pause(upTo: 100)
                 come.value += 1
-                let count = trial.memberCount - (trial.mistake == .countsShort ? 1 : 0)
+                let count = trial.memberCount - (trial.bug == .countsShort ? 1 : 0)
                 try await DoubleBarrier(zk, at: Trial.path, count: count).run {
                     trial.note("member \(number) has entered")
                     trial.expect(
                         come.value >= round * trial.memberCount,
                         "member \(number) enters with \(come.value)")
-                    if trial.mistake == .leavesEarly { return }
+                    if trial.bug == .leavesEarly { return }
                     try await trial.pause(upTo: 100)
                     done.value += 1
                 }

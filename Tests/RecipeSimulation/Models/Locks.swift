@@ -22,11 +22,11 @@ extension Recipe {
                         // Cleanup may take half a second for each of at most two locks.
                         let excess = .now - start - (timeout ?? .zero)
                         trial.expect(
-                            excess < .milliseconds(1100) || trial.mistake != nil,
+                            excess < .milliseconds(1100) || trial.bug != nil,
                             "a timeout is \(excess) late")
                     }
                 }
-                if trial.mistake == nil {
+                if trial.bug == nil {
                     try await trial.sometimesCancelling(attempt)
                 } else {
                     try await attempt()
@@ -39,7 +39,7 @@ extension Recipe {
     private static let lock = Recipe(name: "lock", faults: .expiry) { trial in
         let holders = Holders(trial)
         try await takeTurns(trial) { number, zk, timeout in
-            if let wrong = WrongLock(zk, trial.mistake) {
+            if let wrong = WrongLock(zk, trial.bug) {
                 return try await wrong.withLock(timeout: timeout) {
                     try await holders.hold(number, token: $0)
                 }

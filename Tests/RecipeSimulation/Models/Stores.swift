@@ -69,7 +69,7 @@ extension Recipe {
         let early = try await store.get(Tally.self, "t")
         try await store.transaction { transaction in
             var tally = try await transaction.get(Tally.self, "t")
-            if trial.mistake == .readsBefore, let early { tally = early }
+            if trial.bug == .readsBefore, let early { tally = early }
             tally.count += 1
             try await transaction.update(tally)
         }

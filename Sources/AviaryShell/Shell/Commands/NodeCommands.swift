@@ -5,7 +5,7 @@ extension Command {
     /// Commands that modify a single node.
     static let nodeCommands = [create, set, delete]
 
-    private static let longestTTL: Int64 = 0xff_ffff_ffff
+    private static let maximumTTL: Int64 = 0xff_ffff_ffff
 
     private static let create = Command(
         "create", "[-s] [-e] [-c] [-t ttl] path [data] [acl]",
@@ -19,8 +19,8 @@ extension Command {
     ) { shell, invocation async throws(ShellError) in
         let (mode, ttl) = try createMode(invocation)
         let path = try invocation.path(0, isSequential: invocation.has("s"))
-        if let ttl, ttl < 1 || ttl > longestTTL {
-            throw ShellError("ttl must be positive and cannot be larger than: \(longestTTL)")
+        if let ttl, ttl < 1 || ttl > maximumTTL {
+            throw ShellError("ttl must be positive and cannot be larger than: \(maximumTTL)")
         }
         var acl = ACL.openToAll
         if let text = invocation.argument(2) {

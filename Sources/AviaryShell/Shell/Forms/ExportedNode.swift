@@ -29,7 +29,7 @@ struct ExportedNode {
         }
     }
 
-    var attributes: WriteRehearsal.Attributes {
+    var attributes: WriteDryRun.Attributes {
         .init(acl: acl, mode: mode, ttl: ttl.map { .milliseconds($0) })
     }
 

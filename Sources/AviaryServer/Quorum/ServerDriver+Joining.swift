@@ -7,7 +7,7 @@ import NIOCore
 import Synchronization
 import Zab
 
-extension Host {
+extension ServerDriver {
     /// Opens the ports for the other members, if there are any.
     func join(
         _ configuration: ServerConfiguration, _ tls: MemberTLS?, _ sasl: MemberSASL?,
@@ -38,7 +38,7 @@ extension Host {
                     deliver: { self.receive($0) }))
             self.links.value?.ownLine = membership.committed.member(membership.server)
             self.links.value?.moveClientPorts = clients.move
-            self.links.value?.security.host = self
+            self.links.value?.security.driver = self
             self.links.value?.learnerQueues = self.learnerQueues
             self.links.value?.leader.unsyncedBytes = { self.unsyncedBytes }
         }

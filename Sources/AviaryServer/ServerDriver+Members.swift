@@ -7,7 +7,7 @@ import Zab
 
 /// The parts that only ensemble members use: disk completions for the quorum peer, and the peer
 /// links on loop 0.
-extension Host {
+extension ServerDriver {
     /// Reports a completed disk operation to the quorum peer, in request order.
     func done(_ event: QuorumPeer.Event) {
         loops[0].execute {
@@ -76,7 +76,7 @@ extension Host {
                     "no leader",
                     metadata: ["reason": "\(waiting.explanation(at: Instant(milliseconds: now)))"])
             }
-            guard let ensemble, waited >= Self.patienceMilliseconds,
+            guard let ensemble, waited >= Self.gracePeriodMilliseconds,
                 let missing = self.links.value?.missing(of: ensemble.voters)
             else { return }
             let voters = ensemble.voters
@@ -91,11 +91,11 @@ extension Host {
         }
     }
 
-    private static let patienceMilliseconds: Int64 = 5000
+    private static let gracePeriodMilliseconds: Int64 = 5000
     /// A member that joins a running ensemble finds its leader within this time.
     private static let waitingMilliseconds: Int64 = 900
 
-    func tell(_ role: QuorumPeer.Role) {
+    func announce(_ role: QuorumPeer.Role) {
         switch role {
         case .looking: logger.notice("in leader election; not serving clients")
         case .leading: logger.notice("elected leader")

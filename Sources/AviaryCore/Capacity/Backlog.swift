@@ -20,7 +20,7 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
             elements.prepend(consume first)
             return nil
         }
-        if elements.isEmpty { giveBackRoom() }
+        if elements.isEmpty { releaseSpareCapacity() }
         return consume first
     }
 
@@ -31,7 +31,7 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
 
     mutating func removeLast() {
         _ = elements.removeLast()
-        if elements.isEmpty { giveBackRoom() }
+        if elements.isEmpty { releaseSpareCapacity() }
     }
 
     mutating func removeAll(where isUnwanted: (Element) -> Bool = { _ in true }) {
@@ -39,7 +39,7 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
             let element = elements.removeFirst()
             if !isUnwanted(element) { elements.append(element) }
         }
-        if elements.isEmpty { giveBackRoom() }
+        if elements.isEmpty { releaseSpareCapacity() }
     }
 
     mutating func updateAll(_ update: (inout Element) -> Void) {
@@ -47,8 +47,8 @@ struct Backlog<Element: Sendable>: ~Copyable, Sendable {
     }
 
     /// Releases excess capacity, since a deque never shrinks by itself.
-    private mutating func giveBackRoom() {
-        if elements.capacity * MemoryLayout<Element>.stride > Room.bytesKept {
+    private mutating func releaseSpareCapacity() {
+        if elements.capacity * MemoryLayout<Element>.stride > Capacity.bytesKept {
             elements = UniqueDeque()
         }
     }

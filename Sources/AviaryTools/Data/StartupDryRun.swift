@@ -4,7 +4,7 @@ import AviaryStorage
 import AviaryWire
 
 /// A dry run of a server's startup, in memory and with the server's own code.
-struct StartRehearsal {
+struct StartupDryRun {
     private let configuration: ServerConfiguration?
     private(set) var recovery = Recovery(.tools)
     /// The member's startup state; nil unless the `zoo.cfg` is a member's. It is set even if the
@@ -21,7 +21,7 @@ struct StartRehearsal {
     {
         guard var settings = try configuration?.startupSettings() else {
             recovery = Recovery(try standaloneSettings(files))
-            return try recovery.rehearse(snapshots: files, logs: logs)
+            return try recovery.dryRun(snapshots: files, logs: logs)
         }
         settings.recovery.extendedTypes = true
         settings.recovery.historyLimit = 0

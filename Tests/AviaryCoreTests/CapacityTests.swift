@@ -5,7 +5,7 @@ import Testing
 @testable import AviaryCore
 
 /// Memory that comes back when a crowd has gone.
-struct RoomTests {
+struct CapacityTests {
     /// In a process of its own, since what is allocated is counted for the whole process.
     @Test func `a crowd of sessions that is gone leaves no memory behind`() async {
         await #expect(processExitsWith: .success) {
@@ -24,22 +24,22 @@ struct RoomTests {
     @Test func `a table grows only when it has no vacancy, and ends with what is in use`() {
         var random = SeededRandom(seed: 5)
         var table: ContiguousArray<Bool> = []
-        var vacancies = Vacancies()
+        var freeList = FreeList()
         var model: Set<Int> = []
         for step in 0..<20_000 {
             // It grows and shrinks in turns.
             let grows = random.below(10) < (step / 2000 % 2 == 0 ? 7 : 3)
             if grows || model.isEmpty {
-                let hadVacancy = model.count < table.count
-                let number = vacancies.take(below: table.count).map { Int($0) } ?? table.count
-                #expect((number < table.count) == hadVacancy)
+                let hadFreeSlot = model.count < table.count
+                let number = freeList.take(below: table.count).map { Int($0) } ?? table.count
+                #expect((number < table.count) == hadFreeSlot)
                 #expect(model.insert(number).inserted)
                 if number == table.count { table.append(true) } else { table[number] = true }
             } else if let number = model.sorted().dropFirst(random.below(model.count)).first {
                 model.remove(number)
                 table[number] = false
                 table.cutEnd { !$0 }
-                vacancies.add(UInt32(number), below: table.count)
+                freeList.add(UInt32(number), below: table.count)
             }
             #expect(table.count == (model.max() ?? -1) + 1)
         }
@@ -59,7 +59,7 @@ struct RoomTests {
         for key in 0..<100_000 { dictionary[key] = -key }
         for key in 5..<100_000 {
             dictionary[key] = nil
-            dictionary.giveBackRoom()
+            dictionary.releaseSpareCapacity()
         }
         #expect(dictionary == [0: 0, 1: -1, 2: -2, 3: -3, 4: -4])
         #expect(dictionary.capacity < 20_000)

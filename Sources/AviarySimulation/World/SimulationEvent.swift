@@ -4,7 +4,7 @@ import Zab
 
 /// A simulator event. Members and clients are numbered from 0; `life` identifies one run of a
 /// member's process.
-enum Happening {
+enum SimulationEvent {
     case start(Int)
     case resume(Int)
     /// With the time for which it was set, by the member's clock.
@@ -12,7 +12,7 @@ enum Happening {
     // The disk.
     case disk(Int, life: Int)
     case snapshots(Int, life: Int)
-    case told(DiskReport, Int, life: Int)
+    case diskReport(DiskReport, Int, life: Int)
     // Links.
     case listen(Int, life: Int)
     case dialed(Int, Int)
@@ -27,7 +27,7 @@ enum Happening {
     case arriveMore(Wire)
     case client(Int)
     // The world.
-    case mischief
+    case injectFault
     /// The scenario's fault with this index.
     case scripted(Int)
     case inspect
@@ -41,7 +41,7 @@ enum Happening {
         case .timer: 3
         case .disk: 4
         case .snapshots: 5
-        case .told: 6
+        case .diskReport: 6
         case .dialed: 7
         case .vote: 8
         case .voterLost: 9
@@ -51,7 +51,7 @@ enum Happening {
         case .arrive: 13
         case .outbox: 14
         case .client: 15
-        case .mischief: 16
+        case .injectFault: 16
         case .inspect: 18
         case .scripted: 20
         case .arriveMore: 19
@@ -64,7 +64,7 @@ enum Happening {
     var node: Int? {
         switch self {
         case .start(let member), .timer(let member, _, _), .disk(let member, _),
-            .snapshots(let member, _), .told(_, let member, _), .outbox(_, let member, _),
+            .snapshots(let member, _), .diskReport(_, let member, _), .outbox(_, let member, _),
             .listen(let member, _):
             member
         case .vote(_, let to): to
@@ -72,7 +72,7 @@ enum Happening {
         case .opened(let wire), .announce(let wire), .unpark(let wire), .arriveMore(let wire):
             wire[.acceptor].node
         case .arrive(let wire, let side): wire[side].node
-        case .resume, .dialed, .client, .mischief, .scripted, .inspect, .probe: nil
+        case .resume, .dialed, .client, .injectFault, .scripted, .inspect, .probe: nil
         }
     }
 }

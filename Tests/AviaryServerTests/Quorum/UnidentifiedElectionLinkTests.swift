@@ -8,7 +8,7 @@ import Zab
 @testable import AviaryServer
 
 /// What anybody may send to an election port, and what it costs.
-struct ElectionStrangerTests {
+struct UnidentifiedElectionLinkTests {
     @Test func `a frame of a length that cannot be ends the link`() async throws {
         let peer = try await LinkPeer(1)
         try await withPeers(peer) {
@@ -109,10 +109,10 @@ struct ElectionStrangerTests {
     }
 
     @Test func `so many strangers are let in and no more, until one goes`() async throws {
-        let peer = try await LinkPeer(1, .test.with { $0.maximumStrangers = 3 })
+        let peer = try await LinkPeer(1, .test.with { $0.maximumUnidentified = 3 })
         try await withPeers(peer) {
-            var strangers: [RawLink] = []
-            for _ in 0..<3 { strangers.append(try RawLink(connectingTo: peer.electionPort)) }
+            var unidentified: [RawLink] = []
+            for _ in 0..<3 { unidentified.append(try RawLink(connectingTo: peer.electionPort)) }
             for _ in 0..<5 {
                 #expect(try RawLink(connectingTo: peer.electionPort).isClosed)
             }
@@ -121,8 +121,8 @@ struct ElectionStrangerTests {
             #expect(peer.logs.count(.debug, message) == 4)
 
             // Who says who it is makes room.
-            strangers[0].introduce(9)
-            strangers[0].send(.round(1))
+            unidentified[0].introduce(9)
+            unidentified[0].send(.round(1))
             try await peer.wait(for: "vote 1 from 9")
             let next = try RawLink(connectingTo: peer.electionPort)
             next.introduce(8)

@@ -1,5 +1,5 @@
 /// What is done wrong on purpose, to see that it is found.
-enum Mistake: String, CaseIterable {
+enum InjectedBug: String, CaseIterable {
     /// The server tells nobody of what they watch.
     case losesEvents = "loses-events"
     /// Whoever is woken up takes the lock without another look.

@@ -1,6 +1,6 @@
 /// A free list of table indices, which are reused before the table grows. The table may be
 /// truncated in the meantime.
-struct Vacancies: Sendable {
+struct FreeList: Sendable {
     private var numbers: [UInt32] = []
 
     /// - Parameter end: the table's size, which may grow only after this has returned nil.
@@ -14,7 +14,7 @@ struct Vacancies: Sendable {
 
     mutating func add(_ number: UInt32, below end: Int) {
         if number < end { numbers.append(number) }
-        if Room.isSpare(numbers.count, for: end, of: MemoryLayout<UInt32>.stride) {
+        if Capacity.isSpare(numbers.count, for: end, of: MemoryLayout<UInt32>.stride) {
             numbers = numbers.filter { $0 < end }
         }
     }
@@ -31,7 +31,7 @@ extension ContiguousArray {
 
     mutating func cut(to end: Int) {
         if end >= count { return }
-        if Room.isSpare(capacity, for: end, of: MemoryLayout<Element>.stride) {
+        if Capacity.isSpare(capacity, for: end, of: MemoryLayout<Element>.stride) {
             self = ContiguousArray(self[..<end])
         } else {
             removeLast(count - end)

@@ -8,7 +8,7 @@ import Zab
 @testable import AviaryServer
 
 /// What anybody may send to a quorum port, or from one, and what it costs.
-struct QuorumStrangerTests {
+struct UnidentifiedQuorumLinkTests {
     private static func hello(_ server: Int64) -> LearnerMessage {
         let info = LearnerInfo(server: ServerID(server), configurationVersion: .zero)
         return .followerInfo(info, accepted: .zero)
@@ -84,16 +84,16 @@ struct QuorumStrangerTests {
     }
 
     @Test func `so many strangers are let in and no more`() async throws {
-        let leader = try await LinkPeer(2, .test.with { $0.maximumStrangers = 2 })
+        let leader = try await LinkPeer(2, .test.with { $0.maximumUnidentified = 2 })
         try await withPeers(leader) {
             try await leader.order(.listen)
-            let strangers = [
+            let unidentified = [
                 try RawLink(connectingTo: leader.quorumPort),
                 try RawLink(connectingTo: leader.quorumPort),
             ]
             try await leader.wait(for: "learner 1", "learner 2")
             #expect(try RawLink(connectingTo: leader.quorumPort).isClosed)
-            strangers[0].send(Self.hello(1))
+            unidentified[0].send(Self.hello(1))
             try await leader.wait("an introduction") { $0.contains { $0.hasSuffix("says info 1") } }
             let next = try RawLink(connectingTo: leader.quorumPort)
             next.send(Self.hello(7))

@@ -4,7 +4,7 @@ import AviaryWire
 import Logging
 import Synchronization
 
-extension Host {
+extension ServerDriver {
     /// Passes the current memory limit to the core, and returns it.
     @discardableResult
     func refreshMemoryLimit() -> Int {

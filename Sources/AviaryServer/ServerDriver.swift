@@ -15,7 +15,7 @@ import Zab
 /// lock is released, or two threads could carry them out in the wrong order. And each connection
 /// has one outbox for replies and events alike, emptied only by its own loop: a client never sees
 /// new data before the event that announces it.
-final class Host: Sendable {
+final class ServerDriver: Sendable {
     struct State: ~Copyable {
         var core: ServerCore
         var effects = StepEffects()
@@ -113,13 +113,14 @@ final class Host: Sendable {
     /// Passes the bytes of a socket read to the core.
     ///
     /// - Returns: the outbox to send immediately, and the work spent on the input.
-    func receive(_ input: inout ByteBuffer, on id: ConnectionID, isHeard: Bool = true) -> (
+    func receive(_ input: inout ByteBuffer, on id: ConnectionID, hasNewInput: Bool = true) -> (
         outbox: ServerCore.Outbox, work: Int
     ) {
         var wakeUps = WakeUps()
         let turn = state.withLock { state in
             let now = Clock.now
-            state.core.receive(&input, on: id, isHeard: isHeard, at: now, into: &state.effects)
+            state.core.receive(
+                &input, on: id, hasNewInput: hasNewInput, at: now, into: &state.effects)
             let outbox = state.core.takeOutbox(of: id, at: now)
             file(&state, &wakeUps)
             return (outbox: outbox, work: state.core.turnWork)
@@ -351,10 +352,10 @@ final class Host: Sendable {
             loops[loop].execute { self.emptyOutboxes(ofLoop: loop) }
         }
         if let due = wakeUps.timer { scheduleTimer(due) }
-        for notice in wakeUps.notices { tell(notice) }
+        for notice in wakeUps.notices { announce(notice) }
     }
 
-    private func tell(_ notice: StepEffects.Notice) {
+    private func announce(_ notice: StepEffects.Notice) {
         switch notice {
         case .digestMismatch(let zxid):
             logger.error(
@@ -395,7 +396,7 @@ final class Host: Sendable {
         case .treeChanged(let type, let path, let zxid, let audience):
             treeObserver.withLock { $0 }?.treeChanged(type, path, zxid, audience)
         case .kerberosToken(let id): checkKerberosToken(of: id)
-        case .roleChanged(let role): tell(role)
+        case .roleChanged(let role): announce(role)
         case .quorum(let report):
             if case .writesMayBeLost(let last, _) = report { lastLoss.withLock { $0 = last } }
             logger.log(report, dataArguments: disk.dataArguments)

@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 
 /// Probes the TLS setup of one client port, on Aviary or Apache. No session is opened.
-struct PortQuestion: Sendable {
+struct PortProbe: Sendable {
     let host: Host
     /// The probing client's settings; without files it is anonymous.
     let client: TLSSettings
@@ -102,7 +102,7 @@ struct PortQuestion: Sendable {
     /// Probes a port that does not speak TLS.
     private func plain() async -> TLSFinding {
         do throws(ConnectionFailure) {
-            let answer = try await FourLetterQuestion(host: host.name, port: host.port)
+            let answer = try await FourLetterProbe(host: host.name, port: host.port)
                 .answer(to: "srvr")
             if answer.contains("ersion") || answer.contains("not currently serving") {
                 return TLSFinding(

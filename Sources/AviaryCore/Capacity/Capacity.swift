@@ -1,6 +1,6 @@
 /// The policy by which long-lived tables release capacity after a load spike.
 @usableFromInline
-package enum Room {
+package enum Capacity {
     /// Capacity below this is kept: a busy server's queues fill and drain many times a second.
     @usableFromInline static let bytesKept = 128 << 10
 
@@ -15,9 +15,9 @@ package enum Room {
 extension Dictionary {
     /// Shrinks the dictionary if it is mostly empty. Call after a removal.
     @inlinable
-    package mutating func giveBackRoom() {
+    package mutating func releaseSpareCapacity() {
         let stride = MemoryLayout<Key>.stride + MemoryLayout<Value>.stride
-        guard Room.isSpare(capacity, for: count, of: stride) else { return }
+        guard Capacity.isSpare(capacity, for: count, of: stride) else { return }
         var smaller = Self(minimumCapacity: 2 * count)
         for (key, value) in self { smaller[key] = value }
         self = smaller
@@ -28,7 +28,7 @@ extension Array {
     /// Removes all elements, and keeps the capacity unless the array was unusually large.
     @inlinable
     package mutating func removeAllForReuse() {
-        let isCrowd = count * MemoryLayout<Element>.stride > Room.bytesKept
-        removeAll(keepingCapacity: !isCrowd)
+        let isLarge = count * MemoryLayout<Element>.stride > Capacity.bytesKept
+        removeAll(keepingCapacity: !isLarge)
     }
 }

@@ -6,7 +6,7 @@ import AviaryText
 /// The servers decide, not a copy of their rules: one write of each kind is sent in a form that
 /// passes all other checks, and then must fail. That leaves a failed transaction in the log, and
 /// changes no node.
-package struct WriteRehearsal: Sendable {
+package struct WriteDryRun: Sendable {
     /// What decides whether a node may be created, apart from its parent and size.
     package struct Attributes: Hashable, Sendable {
         package let acl: [ACL]
@@ -98,10 +98,10 @@ package struct WriteRehearsal: Sendable {
                 path == .root
                 ? Place(base: .root, standIn: nil, isChanging: false)
                 : place(below: parent, newACLs)
-            try await rehearse(created[path]?.attributes, at: place, for: path, &seen, zk)
+            try await tryWrite(created[path]?.attributes, at: place, for: path, &seen, zk)
         }
         for (parent, _) in counters?.advances ?? [] {
-            try await rehearse(nil, at: place(below: parent, newACLs), for: parent, &seen, zk)
+            try await tryWrite(nil, at: place(below: parent, newACLs), for: parent, &seen, zk)
         }
     }
 
@@ -114,7 +114,7 @@ package struct WriteRehearsal: Sendable {
     }
 
     /// - Parameter attributes: those of a new node; nil for a step of a counter.
-    private func rehearse(
+    private func tryWrite(
         _ attributes: Attributes?, at place: Place, for path: Path, _ seen: inout Set<Kind>,
         _ zk: ZooKeeper
     ) async throws {
@@ -226,7 +226,7 @@ package struct WriteRehearsal: Sendable {
 }
 
 extension Multi {
-    fileprivate mutating func create(_ path: Path, _ attributes: WriteRehearsal.Attributes) {
+    fileprivate mutating func create(_ path: Path, _ attributes: WriteDryRun.Attributes) {
         create(path, nil, acl: attributes.acl, mode: attributes.mode, ttl: attributes.ttl)
     }
 }

@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 
 /// Sends one four letter word to a server, and reads the answer.
-struct FourLetterQuestion: Sendable {
+struct FourLetterProbe: Sendable {
     let host: Host
     let transport: Transport
     private static let limit = TimeAmount.seconds(3)
@@ -68,7 +68,7 @@ final class WordExchange: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     /// The limit on an answer's size, which is more than any server sends.
-    private static let longestAnswer = 1 << 20
+    private static let maximumResponseBytes = 1 << 20
 
     private let word: String
     private let ended: (_ answer: String, _ failure: (any Error)?) -> Void
@@ -89,7 +89,7 @@ final class WordExchange: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         text.writeImmutableBuffer(unwrapInboundIn(data))
-        if text.readableBytes > Self.longestAnswer { context.close(promise: nil) }
+        if text.readableBytes > Self.maximumResponseBytes { context.close(promise: nil) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
