@@ -101,7 +101,7 @@ extension ClientError: CustomStringConvertible {
         if let failedOperation { text += " (operation \(failedOperation))" }
         text += ": \(cause)"
         if outcome == .unknown {
-            text += "; it may have been done or not: read before you write again"
+            text += "; it may or may not have been applied: read before you write again"
         }
         return text
     }
@@ -113,7 +113,7 @@ extension ClientError: CustomStringConvertible {
         switch code {
         case .refused(let reason): reason.explanation
         case .refusedWithUnknownCode(let code): "the server refused it with code \(code)"
-        case .connectionLost: "the connection broke; the session goes on with another"
+        case .connectionLost: "the connection was lost; the client is reconnecting"
         case .timedOut: "no answer in the time given"
         case .cancelled: "cancelled"
         case .sessionExpired:
@@ -123,7 +123,7 @@ extension ClientError: CustomStringConvertible {
         case .queueFull:
             "too many requests are waiting; await some, or raise maximumOutstanding or "
                 + "maximumQueuedBytes"
-        case .invalidArgument: "this cannot be asked for"
+        case .invalidArgument: "an argument is invalid"
         case .protocolViolation: "the server's answer cannot be read; is it a ZooKeeper server?"
         }
     }
@@ -138,7 +138,7 @@ extension ZooKeeperError {
         switch self {
         case .noNode: "there is no such node; for a create, there is no parent"
         case .nodeExists: "the node exists already"
-        case .badVersion: "the version is another by now; read again"
+        case .badVersion: "the version has changed; read again"
         case .notEmpty: "the node has children; delete them first"
         case .noAuth: "the node's ACL does not allow it; authenticate with addAuth"
         case .invalidACL: "the ACL is not valid, or needs an authenticated client"

@@ -78,7 +78,7 @@ package struct SecurityConfiguration: Sendable, Hashable {
                     return "enforce.auth.schemes names sasl; \(Self.saslAdvice)"
                 }
             default:
-                return "enforce.auth.schemes names \(scheme), which is not there; "
+                return "enforce.auth.schemes names \(scheme), which is not available; "
                     + "the schemes are digest, ip, sasl and x509"
             }
         }

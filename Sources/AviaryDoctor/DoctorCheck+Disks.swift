@@ -163,7 +163,7 @@ extension DoctorCheck {
                 guard lag > maximumLag else { return nil }
                 return (
                     .soon, "\(member.name) is \(lag) transactions behind.",
-                    "Check its disk and link. Clients there read the past; let them sync."
+                    "Check its disk and link. Its clients read stale data unless they sync."
                 )
             })
     }

@@ -97,8 +97,8 @@ package struct Server: Sendable {
         }
     }
 
-    /// Reads the JAAS file, its keytabs and the users' file as a start would. Writes nothing, and does not
-    /// contact the KDC.
+    /// Reads the JAAS file, its keytabs and the users' file as startup would. Writes nothing, and
+    /// does not contact the KDC.
     package static func checkLogins(_ configuration: ServerConfiguration) throws(LaunchError) {
         _ = try authentication(configuration) { _ in }
         _ = try MemberSASL(configuration)

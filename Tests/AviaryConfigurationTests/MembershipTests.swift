@@ -149,7 +149,7 @@ func refusalOfMember(
         #expect(
             warnings == [
                 "zoo.cfg:10: peerType is participant, but server.4 is listed as observer, "
-                    + "which counts"
+                    + "which takes precedence"
             ])
         #expect(try parseMember(lines + ["peerType=participant"]).warnings.isEmpty)
         #expect(
@@ -218,7 +218,7 @@ func refusalOfMember(
         #expect(
             warnings == [
                 "zoo.cfg:8: clientPortAddress is 10.0.0.1, and the line server.1 has zoo1; "
-                    + "the first counts here"
+                    + "the former takes precedence"
             ])
     }
 
@@ -272,7 +272,7 @@ func refusalOfMember(
         ),
         (
             "clientPort=5",
-            ":2: clientPort=5 does not belong into a dynamic file, which has lines of"
+            ":2: clientPort=5 does not belong in a dynamic file, which has lines of"
         ),
         ("server.2=b", ":2: server.2=b has 1 parts between colons where 3 or 4 belong; "),
         ("a=\\u12", ":2: \\u is not followed by four hexadecimal digits; "),

@@ -92,8 +92,8 @@ import Zab
     @Test(arguments: [
         ("leader.maxTimeToWaitForEpoch=5", "has no effect: a leader gives up by itself"),
         ("observer.reconnectDelayMs=5", "has no effect: observers connect at once"),
-        ("commitLogCount=10", "is raised from 10 to 500, the least"),
-        ("snapshotSizeFactor=1.5", "is above 1, so that it is 0.33"),
+        ("commitLogCount=10", "is raised from 10 to 500, the minimum"),
+        ("snapshotSizeFactor=1.5", "is above 1, so it is reset to 0.33"),
     ])
     func `a value that is not followed is warned about`(line: String, message: String) throws {
         let key = line.prefix { $0 != "=" }

@@ -83,7 +83,7 @@ import Testing
             .warnings
         #expect(
             warnings == [
-                "zoo.cfg:3: sessionRequireClientSASLAuth asks for SASL, and no client can do it; "
+                "zoo.cfg:3: sessionRequireClientSASLAuth requires SASL, but no client can log in with it; "
                     + "name the users' file with java.security.auth.login.config or sasl.usersFile"
             ])
     }

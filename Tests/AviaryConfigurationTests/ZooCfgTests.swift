@@ -226,11 +226,11 @@ private func refusal(after lines: String...) throws -> String {
         ("4lw.commands.whitelist=ruok mntr", "has \"ruok mntr\", which is not a four letter"),
         ("4lw.commands.whitelist=all", "has \"all\", which is not a four letter word"),
         ("4lw.commands.whitelist=MNTR,ruok", "has \"MNTR\", which is not a four letter word"),
-        ("dataLogDir=/data # snapshots", "is taken as it stands, as the directory \"/data # snap"),
-        ("dataLogDir=\"/data\"", "is taken as it stands"),
-        ("dataLogDir=~/zk", "is taken as it stands"),
-        ("dataLogDir=${ZOO_DATA_DIR}", "is taken as it stands"),
-        ("dataLogDir=/data\u{a0}", "is taken as it stands"),
+        ("dataLogDir=/data # snapshots", "is taken literally, as the directory \"/data # snap"),
+        ("dataLogDir=\"/data\"", "is taken literally"),
+        ("dataLogDir=~/zk", "is taken literally"),
+        ("dataLogDir=${ZOO_DATA_DIR}", "is taken literally"),
+        ("dataLogDir=/data\u{a0}", "is taken literally"),
         ("DigestAuthenticationProvider.superDigest=super:letmein", "has no SHA1 hash, so nobody"),
         ("clientPortAddress=", "has no value, so the server listens on all addresses"),
         ("snapshot.compression.method=zip", "is not known, so snapshots are not compressed"),
@@ -255,10 +255,10 @@ private func refusal(after lines: String...) throws -> String {
     }
 
     @Test(arguments: [
-        ("snapCount=1", "zoo.cfg:3: snapCount is raised from 1 to 2, the least"),
+        ("snapCount=1", "zoo.cfg:3: snapCount is raised from 1 to 2, the minimum"),
         (
             "autopurge.snapRetainCount=0",
-            "zoo.cfg:3: autopurge.snapRetainCount is raised from 0 to 3, the least"
+            "zoo.cfg:3: autopurge.snapRetainCount is raised from 0 to 3, the minimum"
         ),
     ])
     func `a value that is not quite followed is warned about`(

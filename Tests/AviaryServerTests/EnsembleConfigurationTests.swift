@@ -143,7 +143,7 @@ private func refusal(
         let lines = (0..<140).map { "server.\($0)=\(host)\($0):1:2;\(client)\($0):3" }
         #expect(
             try refusal(of: lines).hasPrefix(
-                "list.cfg: the list of members is too long to travel in a vote; shorten it"))
+                "list.cfg: the list of members is too long for an election message; shorten it"))
     }
 
     @Test(arguments: [
@@ -262,7 +262,7 @@ private func refusal(
         ("weight.2=1\nweight.02=1", "is a second weight of server 2, after line 5; keep one"),
         (
             "weight.1=0\nweight.2=0\nweight.3=0\ngroup.1=1:2:3",
-            "and the other groups weigh nothing, so that nobody could decide; give a server"
+            "and the other groups have no weight, so there can be no quorum; give a server"
         ),
     ])
     func `lines that make no quorum are refused`(lines: String, reason: String) throws {

@@ -11,7 +11,7 @@ struct BrowserGuard: Sendable {
         // Prevents DNS rebinding, which would make another site's requests look same-origin.
         if isLocal, let host = request.headers.first(name: "Host"), !Self.isLocal(host) {
             return
-                "this server listens on this machine only, and \(host) is none of its names; call it "
+                "this server listens on this machine only, and \(host) is not a local name; use "
                 + "localhost, or set admin.serverAddress"
         }
         // An alert may link to the console. The page itself holds no data, and cannot be framed.

@@ -27,8 +27,8 @@ extension ZooKeeper {
         guard mode.isSequential || mode.isEphemeral else {
             throw ClientError(
                 .invalidArgument, operation: "createProtected", path: path,
-                detail: "only a sequential or ephemeral node can be told from another's; "
-                    + "use create, and let nodeExists pass")
+                detail: "only a sequential or ephemeral node can be traced to its creator; "
+                    + "use create, and ignore nodeExists")
         }
         let path = mode.isSequential ? id.protect(path) : path
         let request = Request.create(path, data, acl: acl, mode: mode, ttl: ttl)

@@ -120,7 +120,7 @@ private func complaintAbout(_ path: Path) -> String? {
 
 /// A sequential node's path is validated with a suffix appended.
 private func complaintAbout(_ request: CreateRequest) -> String? {
-    guard let mode = CreateMode(rawValue: request.flags) else { return "no such mode of create" }
+    guard let mode = CreateMode(rawValue: request.flags) else { return "unknown create mode" }
     if mode.isTTL {
         guard let ttl = request.ttlMilliseconds, (1...NodeOwner.maximumTTL).contains(ttl) else {
             return "the mode needs a ttl from 1 ms to \(NodeOwner.maximumTTL) ms"

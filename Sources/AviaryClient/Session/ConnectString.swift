@@ -102,7 +102,7 @@ package struct ConnectString: Hashable, Sendable {
             name = text[text.index(after: text.startIndex)..<bracket]
             port = text[text.index(after: bracket)...]
             guard port.isEmpty || port.first == ":" else {
-                throw refused("\"\(text)\" has no colon behind the bracket: write [address]:port")
+                throw refused("\"\(text)\" has no colon after the bracket: write [address]:port")
             }
             port = port.dropFirst()
         } else if let colon = text.lastIndex(of: ":") {

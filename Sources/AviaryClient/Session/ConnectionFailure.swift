@@ -35,7 +35,7 @@ extension ConnectionFailure: CustomStringConvertible {
         case .silent: "does not answer"
         case .insecure(let reason): reason
         case .closed:
-            "closes connections: it has no quorum, takes no more clients, or speaks TLS where we do not"
+            "closes connections: it has no quorum, is at its connection limit, or the TLS settings do not match"
         case .unreadable: "does not answer as a ZooKeeper server does"
         case .kerberos(let service, let reason):
             "cannot be logged in to with Kerberos, as service \(service): \(reason)"

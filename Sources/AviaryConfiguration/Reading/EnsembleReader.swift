@@ -51,7 +51,7 @@ package struct EnsembleReader {
         guard ensemble.text.bytes.count <= EnsembleConfiguration.maximumTextBytes else {
             throw ConfigurationError(
                 file: file, line: nil,
-                reason: "the list of members is too long to travel in a vote; shorten it to "
+                reason: "the list of members is too long for an election message; shorten it to "
                     + "\(EnsembleConfiguration.maximumTextBytes) bytes")
         }
         return ensemble
@@ -178,7 +178,7 @@ package struct EnsembleReader {
         guard homes.keys.contains(where: { weights[$0] != 0 }) else {
             throw refusal(
                 last,
-                "and the other groups weigh nothing, so that nobody could decide; "
+                "and the other groups have no weight, so there can be no quorum; "
                     + "give a server a weight above 0")
         }
     }

@@ -115,7 +115,7 @@ extension ZooCfgReading {
         let advice =
             entry.key == "version"
             ? "is in the name of a dynamic file, not in it; take the line out"
-            : "does not belong into a dynamic file, which has lines of server, group and weight "
+            : "does not belong in a dynamic file, which has lines of server, group and weight "
                 + "only; move it to \(file)"
         throw ConfigurationError(file: path, entry, advice)
     }
@@ -273,7 +273,7 @@ extension ZooCfgReading {
         if let peerType = configuration.peerType, peerType != role {
             warn(
                 "peerType",
-                "is \(peerType), but server.\(own.id) is listed as \(role), which counts")
+                "is \(peerType), but server.\(own.id) is listed as \(role), which takes precedence")
         }
         guard members.groups.isEmpty else { return }
         let voters = members.voters.count
@@ -314,7 +314,7 @@ extension ZooCfgReading {
         warn(
             "\(key)Address",
             "is \(address.onOneLine), and the line server.\(own.id) has \(listed.host); "
-                + "the first counts here")
+                + "the former takes precedence")
     }
 
     private mutating func finishSecureAddress(

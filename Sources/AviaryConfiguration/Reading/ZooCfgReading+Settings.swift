@@ -15,7 +15,7 @@ extension ZooCfgReading {
             let range = Int(Int32.min)...Int(Int32.max)
             let given = try number(entry, range, "a whole number", example)
             field.set(&configuration, max(given, least))
-            if given < least { warn(entry, "is raised from \(given) to \(least), the least") }
+            if given < least { warn(entry, "is raised from \(given) to \(least), the minimum") }
         case .memoryLimit:
             configuration.core.memoryLimitBytes = try memoryLimit(entry, example)
         case .interval(let field):
@@ -126,7 +126,8 @@ extension ZooCfgReading {
                     + "or -1 for never")
         }
         if value <= 1 { return value }
-        warn(entry, "is above 1, so that it is \(ServerConfiguration.defaultSnapshotSizeFactor)")
+        warn(
+            entry, "is above 1, so it is reset to \(ServerConfiguration.defaultSnapshotSizeFactor)")
         return ServerConfiguration.defaultSnapshotSizeFactor
     }
 
@@ -141,10 +142,10 @@ extension ZooCfgReading {
         } else if path.hasPrefix("~") || path.contains("$") {
             remedy = "write the path in full, as ~ and variables are not replaced"
         } else if path.last?.isWhitespace == true {
-            remedy = "take the blank at its end out"
+            remedy = "remove the trailing space"
         } else {
             return nil
         }
-        return "is taken as it stands, as the directory \"\(path.onOneLine)\"; \(remedy)"
+        return "is taken literally, as the directory \"\(path.onOneLine)\"; \(remedy)"
     }
 }

@@ -154,7 +154,7 @@ extension ZooCfgReading {
                 configuration.security.sessionRequireClientSASLAuth
                 ? "sessionRequireClientSASLAuth" : "enforce.auth.schemes"
             let advice = SecurityConfiguration.saslAdvice
-            warn(key, "asks for SASL, and no client can do it; \(advice)")
+            warn(key, "requires SASL, but no client can log in with it; \(advice)")
         }
         if let advice = configuration.security.superDigestProblem {
             warn("DigestAuthenticationProvider.superDigest", advice)

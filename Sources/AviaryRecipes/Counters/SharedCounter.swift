@@ -109,7 +109,7 @@ public struct SharedCounter: Sendable {
             if let value = Int64(String(decoding: data, as: UTF8.self)) { return value }
         case .int64, .int32: break
         }
-        throw .unreadable(path, "\(data.count) bytes are no counter of the encoding \(encoding)")
+        throw .unreadable(path, "\(data.count) bytes are not a counter in the encoding \(encoding)")
     }
 
     private func write(_ value: Int64) -> [UInt8]? {

@@ -149,7 +149,7 @@ extension ServiceInstance {
             self.member = member
         }
 
-        public var description: String { "\"\(member)\" is missing or of no use" }
+        public var description: String { "\"\(member)\" is missing or invalid" }
     }
 }
 

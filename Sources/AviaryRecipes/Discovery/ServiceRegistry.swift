@@ -34,7 +34,7 @@ public struct ServiceRegistry: Sendable {
     ) async throws -> Result {
         guard instance.kind == .dynamic else {
             throw refusal(
-                of: instance, "only a dynamic instance is listed for a time: use register")
+                of: instance, "withInstance needs a dynamic instance: use register")
         }
         let instance = try await stamp(instance)
         let path = path(of: instance)
@@ -61,7 +61,7 @@ public struct ServiceRegistry: Sendable {
     public func register(_ instance: ServiceInstance) async throws {
         guard !instance.kind.isEphemeral else {
             throw refusal(
-                of: instance, "a dynamic instance goes with its session: use withInstance")
+                of: instance, "a dynamic instance ends with its session: use withInstance")
         }
         let instance = try await stamp(instance)
         let codec = Codec<[UInt8]>.bytes

@@ -72,7 +72,7 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
     public var offset: Int
     public var reason: String
 
-    public var description: String { "no JSON at byte \(offset): \(reason)" }
+    public var description: String { "invalid JSON at byte \(offset): \(reason)" }
 }
 
 extension JSON {

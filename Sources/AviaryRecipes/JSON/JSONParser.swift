@@ -106,7 +106,7 @@ struct JSONParser {
         if next == UInt8(ascii: "-") { offset += 1 }
         let whole = try parseDigits()
         guard whole == 1 || text[offset - whole] != UInt8(ascii: "0") else {
-            throw error("a number has no zeros before it")
+            throw error("a number must not have leading zeros")
         }
         if next == UInt8(ascii: ".") {
             offset += 1
@@ -139,7 +139,7 @@ struct JSONParser {
             case UInt8(ascii: "\""):
                 guard let string = String(validating: bytes, as: UTF8.self) else {
                     offset = start
-                    throw error("the string is no UTF-8")
+                    throw error("the string is not UTF-8")
                 }
                 return string
             case UInt8(ascii: "\\"): bytes += String(try parseEscape()).utf8

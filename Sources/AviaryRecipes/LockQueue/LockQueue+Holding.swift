@@ -44,8 +44,8 @@ extension LockQueue {
             throw ClientError(
                 .invalidArgument, operation: "lock", path: path,
                 detail:
-                    "who holds a read lock cannot have the write lock too: two that tried would "
-                    + "wait for each other; give the read lock back first")
+                    "a read lock cannot be upgraded to the write lock: two readers that tried would "
+                    + "deadlock; release the read lock first")
         }
         return hold.enter() ? hold : nil
     }

@@ -105,7 +105,7 @@ extension LockQueue {
             throw RecipeError.numbersExhausted(path)
         }
         if ticket.number ?? 0 >= Self.firstWorry, notices.highNumbers.isFirst {
-            zk.notice("half of the numbers for nodes below this one are used up", about: path)
+            zk.notice("half of this node's sequence numbers are used up", about: path)
         }
         return ticket
     }
@@ -203,7 +203,8 @@ extension LockQueue {
         for name in names {
             guard let contender = ContenderName(name) else {
                 if notices.foreignNodes.isFirst {
-                    zk.notice("a node in a lock's line is none of a known lock", about: path / name)
+                    zk.notice(
+                        "a node in a lock's queue has an unknown name format", about: path / name)
                 }
                 continue
             }

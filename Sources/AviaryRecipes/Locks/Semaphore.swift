@@ -104,7 +104,7 @@ public struct Semaphore: Sendable {
         let names = try await zk.readIfExists(.getChildren(path)) ?? []
         if let foreign = names.first(where: { $0 != "locks" && $0 != "leases" }) {
             throw RecipeError.unreadable(
-                path / foreign, "the node is none of this semaphore's; use another path")
+                path / foreign, "the node does not belong to this semaphore; use another path")
         }
     }
 }

@@ -84,7 +84,8 @@ struct ClientPortTLS: Sendable {
             channel.close(promise: nil)
             return false
         }
-        let other = plainEndpoint.map { "; a check without a certificate asks \($0)" } ?? ""
+        let other =
+            plainEndpoint.map { "; health checks without a certificate can use \($0)" } ?? ""
         let answer = ByteBuffer(string: "this port speaks TLS\(other)\n")
         channel.writeAndFlush(answer).whenComplete { _ in channel.close(promise: nil) }
         return false

@@ -14,7 +14,7 @@ package func plainText(of error: any Error) -> String {
     case ChannelError.connectTimeout(let limit):
         "no answer within \(limit.nanoseconds / 1_000_000) ms"
     case is ChannelError: "the connection is closed"
-    case is CancellationError: "it was told to stop"
+    case is CancellationError: "it was asked to stop"
     case SocketAddressError.unixDomainSocketPathTooLong: "the path is too long for a socket"
     case let error as LaunchError: error.message
     case let error as WireError: error.words

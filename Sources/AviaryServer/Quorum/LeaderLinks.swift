@@ -44,7 +44,7 @@ final class LeaderLinks {
         drop()
         guard let member = members[server] else {
             logger.warning(
-                "told to follow a server whose address is not known",
+                "cannot follow a server whose address is not known",
                 metadata: ["peer": "\(server)"])
             return events.report(.quorum(.leaderLost(id)))
         }

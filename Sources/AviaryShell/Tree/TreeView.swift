@@ -89,7 +89,8 @@ final class TreeView {
         reader.watches = watches
         jobs.start { [weak self] in
             for await state in zk.states {
-                self?.showStatus(state.isConnected ? nil : "no connection; this is what was there")
+                self?.showStatus(
+                    state.isConnected ? nil : "no connection; showing the last known state")
             }
         }
         watches.mark([reader.tree.top])

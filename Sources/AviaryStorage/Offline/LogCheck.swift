@@ -113,7 +113,7 @@ package struct LogCheck: Hashable, Sendable {
                 add(
                     .misnamed, at: offset,
                     "the first entry is \(header.zxid), the name says \(log.zxid)",
-                    "a start may take it for a log that it does not need")
+                    "startup may skip it as an old log")
             }
         }
         count += 1
@@ -123,12 +123,12 @@ package struct LogCheck: Hashable, Sendable {
         if header.zxid <= previous {
             add(
                 .order, at: offset, "\(header.zxid) is out of order after \(previous)",
-                "a start skips it")
+                "startup skips it")
         } else if header.zxid != expected {
             add(
                 .gap, at: offset,
                 "found \(header.zxid) where \(expected) should follow \(previous)",
-                "a start that needs what is missing is refused")
+                "startup fails if it needs the missing transactions")
         }
     }
 
@@ -136,7 +136,7 @@ package struct LogCheck: Hashable, Sendable {
         let refusal = isLast ? nil : repair.refusal(in: directory)
         let consequence =
             refusal.map { _ in "a start that needs this log is refused, because others follow it" }
-            ?? (isLast ? repair.order : "a start continues with the next log")
+            ?? (isLast ? repair.order : "startup continues with the next log")
         switch repair.action {
         case .shorten: return
         case .cut: add(.torn, at: repair.offset, "the last entry is torn", consequence)
@@ -157,11 +157,11 @@ extension LogRepair {
     /// Describes what startup does about this repair.
     package var order: String {
         switch action {
-        case .remove: "a start removes \(log.name), which holds no transaction"
+        case .remove: "startup removes \(log.name), which holds no transaction"
         case .cut:
-            "a start truncates a torn entry from \(log.name) at offset "
+            "startup truncates a torn entry from \(log.name) at offset "
                 + "\(offset), and keeps it as \(FileNames.torn(log.name, at: offset))"
-        case .mark: "a start writes the end mark of the last entry of \(log.name)"
+        case .mark: "startup writes the end mark of the last entry of \(log.name)"
         case .shorten:
             "a start gives back \(log.size - offset) bytes that were reserved behind \(log.name)"
         }

@@ -17,7 +17,7 @@ package struct Subtree: Hashable, Sendable {
             if ReservedPath.covers(path) {
                 throw StorageError(
                     .misplaced,
-                    "\(path) belongs to the server itself and is not restored by its own")
+                    "\(path) belongs to the server itself and cannot be restored on its own")
             }
         }
         if self.newPath == .root && self.path != .root {

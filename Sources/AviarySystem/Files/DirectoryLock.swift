@@ -12,13 +12,15 @@ package struct DirectoryLock: ~Copyable, Sendable {
         let directory = files.directory
         descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         if descriptor < 0 {
-            throw StorageError(errno, "cannot open \(directory)", "check the disk and its rights")
+            throw StorageError(
+                errno, "cannot open \(directory)", "check the disk and the file permissions")
         }
         if flock(descriptor, waits ? LOCK_EX : LOCK_EX | LOCK_NB) != 0 {
             let code = errno
             close(descriptor)
             if code != EWOULDBLOCK {
-                throw StorageError(code, "cannot lock \(directory)", "use a file system that can")
+                throw StorageError(
+                    code, "cannot lock \(directory)", "use a file system that supports locks")
             }
             throw StorageError(
                 .inUse,

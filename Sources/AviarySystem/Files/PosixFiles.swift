@@ -21,7 +21,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
     package init(reading directory: String) throws(StorageError) {
         self.directory = try Self.canonicalPath(
             directory, rights: R_OK | X_OK,
-            remedy: "name a directory that is there, and that you may read")
+            remedy: "name an existing, readable directory")
     }
 
     deinit {
@@ -112,7 +112,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         }
         if code != 0 {
             throw StorageError(
-                code, "cannot write \(path(file))", "make room or check the disk", file: file)
+                code, "cannot write \(path(file))", "free disk space or check the disk", file: file)
         }
         written[file]?.wrote(bytes.byteCount, at: offset)
     }
@@ -129,7 +129,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
             if code == 0 || ftruncate(descriptor, off_t(size)) == 0 { return }
             throw StorageError(
                 code, "cannot reserve \(size) bytes for \(path(file))",
-                "make room, or set a smaller preAllocSize", file: file)
+                "free disk space, or set a smaller preAllocSize", file: file)
         }
     }
 
@@ -222,7 +222,8 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
 
     private func failed(_ operation: String, _ file: String) -> StorageError {
         StorageError(
-            errno, "cannot \(operation) \(path(file))", "check the disk and its rights", file: file)
+            errno, "cannot \(operation) \(path(file))", "check the disk and the file permissions",
+            file: file)
     }
 
     private static func makeDirectory(_ directory: String) throws(StorageError) {
@@ -258,7 +259,7 @@ package struct PosixFiles: FileSystem, ~Copyable, Sendable {
         try makeDirectory(directory)
         return try canonicalPath(
             directory, rights: R_OK | W_OK | X_OK,
-            remedy: "give the user that runs the server the right to write there")
+            remedy: "give the server's user write permission there")
     }
 
     private static func canonicalPath(

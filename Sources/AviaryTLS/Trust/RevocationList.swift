@@ -65,7 +65,7 @@ struct RevocationList: Sendable {
             }
             if list.nextUpdate < Date() {
                 notices.append(
-                    "\(path) should have been replaced by \(list.nextUpdate.day); it counts all the same"
+                    "\(path) should have been replaced by \(list.nextUpdate.day); it is still enforced"
                 )
             }
             lists.append(list)

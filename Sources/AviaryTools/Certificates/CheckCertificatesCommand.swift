@@ -27,7 +27,7 @@ struct CheckCertificatesCommand: AsyncParsableCommand {
               aviary certificates check zoo.cfg --client app.pem
                   Would the server accept this client?
               aviary certificates check --ask zk1.example:2281
-                  What a running server shows, of any make.
+                  The certificate that any running ZooKeeper server presents.
               aviary certificates check client.properties --ask zk1.example:2281
                   Connect as that client.
               aviary certificates check orders --json | jq .ok
@@ -49,7 +49,7 @@ struct CheckCertificatesCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "A port to look at; no other is called.", valueName: "host:port"))
+            "A port to check; no other is contacted.", valueName: "host:port"))
     var ask: String?
 
     @Flag(help: "One JSON object for scripts.")

@@ -32,7 +32,7 @@ package struct InitCommand: ParsableCommand {
               aviary init orders --servers zk4.example --clients reports
                   One more server and client, later.
               aviary init orders --for /etc/zookeeper/conf/zoo.cfg --clients app
-                  Certificates for an ensemble that there is, Apache's too, and the way to TLS \
+                  Certificates for an existing ensemble, Apache's too, and the steps to TLS \
             without a stop.
 
             The directory's name is part of every identity, as in CN=app,O=orders. Certificates are \
@@ -62,7 +62,7 @@ package struct InitCommand: ParsableCommand {
     @Option(
         name: .customLong("for"),
         help: ArgumentHelp(
-            "The configuration of servers that there are already.", valueName: "zoo.cfg"),
+            "The configuration of existing servers.", valueName: "zoo.cfg"),
         completion: .file(extensions: ["cfg"]))
     var existing: String?
 

@@ -46,12 +46,12 @@ struct JavaClientSettings {
         if (values["client.secure"] ?? values["ssl.client.enable"])?.lowercased() != "true" {
             findings.append(
                 TLSFinding(
-                    .wrong, "the client speaks without TLS; add zookeeper.client.secure=true"))
+                    .wrong, "the client connects without TLS; add zookeeper.client.secure=true"))
         } else if values["clientCnxnSocket"] != netty {
             findings.append(
                 TLSFinding(
                     .wrong,
-                    "the client speaks without TLS in spite of client.secure; add "
+                    "the client connects without TLS in spite of client.secure; add "
                         + "zookeeper.clientCnxnSocket=\(netty)"))
         }
         if values["ssl.keyStore.location"] == nil {

@@ -27,7 +27,7 @@ extension SecuredEnsemble {
     private static func requireExisting(_ directory: String) throws {
         guard exists(at: directory) else {
             throw ToolExit.unusable(
-                "\(directory) was not made by aviary init: it has no folder authority; certificates "
+                "\(directory) was not made by aviary init: it has no authority folder; certificates "
                     + "of another CA are renewed and revoked there")
         }
     }

@@ -140,7 +140,8 @@ struct VerifyDataCommand: ParsableCommand {
             return
         }
         output.line(output.good("a server would start on \(dataDir)"))
-        output.line("  snapshot   \(recovery.start?.name ?? "none: it would begin with nothing")")
+        output.line(
+            "  snapshot   \(recovery.start?.name ?? "none: it would start with an empty tree")")
         for log in recovery.logs {
             output.line("  log        \(log.name)  \(Words.count(log.count, "transaction"))")
         }

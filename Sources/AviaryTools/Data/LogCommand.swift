@@ -192,7 +192,7 @@ package struct LogCommand: ParsableCommand {
         progress.finish()
         for end in cursor.ends {
             writeToStandardError(
-                "aviary: \(files.directory)/\(end.file) does not end as it should; --verify says "
+                "aviary: \(files.directory)/\(end.file) has an incomplete or corrupt end; --verify says "
                     + "more\n")
         }
     }

@@ -144,7 +144,7 @@ struct TimeArgument: ExpressibleByArgument {
         let minutes = abs(ignoredMinutes)
         let digits = [minutes / 60, minutes % 60].map { $0.digits(2) }
         writeToStandardError(
-            "aviary: \(option) has no zone and is taken for UTC, \(time.text); for the time of this "
+            "aviary: \(option) has no time zone and is read as UTC, \(time.text); for the time of this "
                 + "machine add \(ignoredMinutes < 0 ? "-" : "+")\(digits.joined(separator: ":"))\n")
     }
 }

@@ -53,7 +53,7 @@ package struct SnapshotCommand: ParsableCommand {
         transform: PathArgument.init)
     var path: PathArgument?
 
-    @Flag(help: "Apply the logs after the snapshot, as a start would.")
+    @Flag(help: "Apply the logs after the snapshot, as startup would.")
     var replay = false
 
     @Option(

@@ -153,7 +153,7 @@ struct HoldingRun: Sendable {
             )
         case RecipeError.numbersExhausted:
             (message, status) = (
-                "\(path.shown) has used up its numbers: leave it idle for a minute, or take another path",
+                "\(path.shown) has used up its sequence numbers: leave it idle for a minute, or take another path",
                 Status.lost
             )
         case let refusal as Errno:

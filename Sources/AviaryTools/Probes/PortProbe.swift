@@ -96,7 +96,7 @@ struct PortProbe: Sendable {
         }
         return meeting.isServed
             ? TLSFinding(.note, "lets clients in without a certificate")
-            : TLSFinding(.right, "wants a certificate of each client, health checks included")
+            : TLSFinding(.right, "requires a certificate from each client, health checks included")
     }
 
     /// Probes a port that does not speak TLS.

@@ -151,7 +151,7 @@ class Serving(InitCase):
 
     def asks_the_port(self, folder, configuration):
         port = self.setting(configuration, 'secureClientPort')
-        self.assert_found('wants a certificate', '--ask', f'localhost:{port}', weight='ok', code=0)
+        self.assert_found('requires a certificate', '--ask', f'localhost:{port}', weight='ok', code=0)
         self.assert_found('accepts this client', 'orders', '--ask', f'localhost:{port}', weight='ok', code=0)
         properties = 'orders/clients/app/client.properties'
         self.assert_found('accepts this client', properties, '--ask', f'127.0.0.1:{port}', weight='ok', code=0)

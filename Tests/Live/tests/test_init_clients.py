@@ -150,7 +150,7 @@ class Mistakes(ServerCase):
         with socket.create_connection(('127.0.0.1', self.port), 10) as connection:
             connection.sendall(b'ruok')
             answer = connection.makefile().read()
-        self.assertEqual('this port speaks TLS; a check without a certificate asks 127.0.0.1:'
+        self.assertEqual('this port speaks TLS; health checks without a certificate can use 127.0.0.1:'
                          f'{self.plain_port(self.configuration)}\n', answer)
 
     @needs_openssl

@@ -297,7 +297,7 @@ class Ports(TLSCase):
         with socket.create_connection((LOOPBACK, server.secure_port), 10) as connection:
             connection.sendall(b'ruok')
             answer = connection.makefile('rb').read()
-        self.assertEqual(answer.decode(), 'this port speaks TLS; a check without a certificate asks '
+        self.assertEqual(answer.decode(), 'this port speaks TLS; health checks without a certificate can use '
                          f'{server.hosts}\n')
 
     def test_a_plain_client_on_the_port_for_tls(self):

@@ -151,7 +151,7 @@ class Printed(TreeCase):
 
     def test_exit_codes_and_complaints(self):
         self.assertIn('there is no /none', self.tree('/none', code=1))
-        self.assertIn("'x' is no path", self.tree('x', code=2))
+        self.assertIn("'x' is not a path", self.tree('x', code=2))
         self.assertIn('is not below', self.tree('/a', '--expand', '/b', code=2))
         self.assertIn('--follow needs a terminal', self.tree('--follow', code=2))
         self.assertIn('refuses connections', self.tree(

@@ -17,7 +17,7 @@ extension Command {
         "setAcl", "[-s] [-v version] [-R] path acl",
         "Replaces a node's ACL: scheme:id:perms with commas between, perms of the letters cdrwa.",
         options: [
-            CommandOption("s", "print the node's stat then"),
+            CommandOption("s", "print the node's stat afterwards"),
             CommandOption("v", "version", "only if the ACL has this version"),
             CommandOption("R", "of all nodes below, too"),
         ], minimumArguments: 2
@@ -36,7 +36,7 @@ extension Command {
 
     private static let addauth = Command(
         "addauth", "scheme auth",
-        "Says who this session is: 'addauth digest user:password'.", minimumArguments: 1
+        "Authenticates this session: 'addauth digest user:password'.", minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
         let credential = Array((invocation.argument(1) ?? "").utf8)
         try await shell.ask(.addAuth(scheme: invocation[0], credential))
@@ -44,7 +44,7 @@ extension Command {
     }
 
     private static let whoami = Command(
-        "whoami", "", "Prints as whom the server knows this session."
+        "whoami", "", "Prints this session's authenticated identities."
     ) { shell, _ async throws(ShellError) in
         shell.answer(.identities(try await shell.ask(.whoAmI())))
     }

@@ -8,7 +8,7 @@ extension Command {
         "config", "[-c] [-w] [-s]", "Prints the ensemble's members.",
         options: [
             CommandOption("c", "as a connect string for clients, and the version"),
-            CommandOption("w", "tell, once, of the next change"),
+            CommandOption("w", "set a one-time watch"),
             CommandOption("s", "print the node's stat, too"),
         ]
     ) { shell, invocation async throws(ShellError) in
@@ -34,7 +34,7 @@ extension Command {
             + "[-add serverId=host:port1:port2;port3[,...]]* [-remove serverId[,...]*]",
         "Changes the ensemble's members.",
         options: [
-            CommandOption("s", "print the node's stat then"),
+            CommandOption("s", "print the node's stat afterwards"),
             CommandOption("v", "version", "only if the configuration has this version, in hex"),
             CommandOption("file", "path", "all members, as in a dynamic configuration file"),
             CommandOption("members", "list", "all members"),

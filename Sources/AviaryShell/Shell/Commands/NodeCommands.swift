@@ -14,7 +14,8 @@ extension Command {
             CommandOption("s", "sequential: the server adds a number to the name"),
             CommandOption("e", "ephemeral: it is deleted with the session"),
             CommandOption("c", "container: the server deletes it some time after its last child"),
-            CommandOption("t", "ttl", "deleted when it had no children for so many milliseconds"),
+            CommandOption(
+                "t", "ttl", "deleted once childless and unchanged for this many milliseconds"),
         ], minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
         let (mode, ttl) = try createMode(invocation)
@@ -75,7 +76,7 @@ extension Command {
     private static let set = Command(
         "set", "[-s] [-v version] [-b] path data", "Replaces a node's data.",
         options: [
-            CommandOption("s", "print the node's stat then"),
+            CommandOption("s", "print the node's stat afterwards"),
             CommandOption("v", "version", "only if the node has this version"),
             CommandOption("b", "the data is base64"),
         ], minimumArguments: 2

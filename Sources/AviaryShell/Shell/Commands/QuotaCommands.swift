@@ -20,7 +20,7 @@ extension Command {
 
     private static let setquota = Command(
         "setquota", "-n|-b|-N|-B val path",
-        "Limits how many nodes or bytes a node and those below it may be.", options: options("val")
+        "Limits the number of nodes or bytes in a subtree.", options: options("val")
     ) { shell, invocation async throws(ShellError) in
         guard let kind = kinds.first(where: { invocation.has($0.option) }) else {
             throw ShellError(

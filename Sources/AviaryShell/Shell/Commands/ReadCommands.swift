@@ -5,7 +5,7 @@ extension Command {
     /// Commands that read nodes.
     static let readCommands = [get, stat, ls, getAllChildrenNumber, getEphemerals]
 
-    private static let watchOption = CommandOption("w", "tell, once, of the next change")
+    private static let watchOption = CommandOption("w", "set a one-time watch")
     private static let statOption = CommandOption("s", "print the node's stat, too")
 
     private static let get = Command(

@@ -12,7 +12,8 @@ extension Command {
     }
 
     private static let connect = Command(
-        "connect", "host:port", "Ends the session and begins another, there or where it was.",
+        "connect", "host:port",
+        "Ends the session and opens another, with the given or the same servers.",
         needsConnection: false
     ) { shell, invocation async throws(ShellError) in
         let server = shell.session?.connectString ?? shell.settings.connectString

@@ -41,7 +41,7 @@ extension Command {
     private static let tree = Command(
         "tree", "[--depth count] [-s] [path]", "Draws a node and those below it.",
         options: [
-            CommandOption("depth", "count", "so many levels below the node"),
+            CommandOption("depth", "count", "this many levels below the node"),
             CommandOption("s", "with bytes and versions"),
         ]
     ) { shell, invocation async throws(ShellError) in
@@ -57,7 +57,7 @@ extension Command {
     private static let du = Command(
         "du", "[--depth count] [path]",
         "Prints how many nodes and bytes are below each child, the largest first.",
-        options: [CommandOption("depth", "count", "levels to tell apart; 1 if not given")]
+        options: [CommandOption("depth", "count", "levels to list; 1 by default")]
     ) { shell, invocation async throws(ShellError) in
         let top = invocation.arguments.isEmpty ? Path.root : try invocation.path(0)
         let depth: Int = try invocation.number("depth", orSay: "--depth needs a number") ?? 1
@@ -67,7 +67,7 @@ extension Command {
 
     private static let find = Command(
         "find", "[--name pattern] [--data text] [--ephemeral] [--larger bytes] [path]",
-        "Prints the paths of nodes below a node that are all that the options say.",
+        "Prints the paths of the nodes below a node that match all options.",
         options: [
             CommandOption("name", "pattern", "the last name matches; * is any text, ? any letter"),
             CommandOption("data", "text", "the data holds this text"),

@@ -9,7 +9,7 @@ extension Command {
         "addWatch",
         "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is "
             + "PERSISTENT_RECURSIVE",
-        "Tells of all changes from now on, of the node or also of all below it.",
+        "Adds a persistent watch on a node or its subtree.",
         options: [CommandOption("m", "mode", "PERSISTENT or PERSISTENT_RECURSIVE")]
     ) { shell, invocation async throws(ShellError) in
         if invocation.arguments.count != 1 { throw .usage(invocation.command) }
@@ -35,8 +35,8 @@ extension Command {
             CommandOption("d", "of its data"),
             CommandOption("p", "persistent ones"),
             CommandOption("r", "persistent recursive ones"),
-            CommandOption("a", "all; so does no option"),
-            CommandOption("l", "also if there is no server now"),
+            CommandOption("a", "all kinds (the default)"),
+            CommandOption("l", "locally, even without a connection"),
         ], minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
         let path = try invocation.path(0)
@@ -72,7 +72,7 @@ extension Command {
         "Prints each change of a node as it comes, until Ctrl-C.",
         options: [
             CommandOption("r", "of all nodes below, too"),
-            CommandOption("count", "number", "end after so many events"),
+            CommandOption("count", "number", "exit after this many events"),
             CommandOption("local-time", "local date and time in two columns, as in version 0.1"),
         ], minimumArguments: 1
     ) { shell, invocation async throws(ShellError) in
