@@ -1,4 +1,4 @@
-/// What the agent of a Helm chart's pod adds to `/readyz?pod`.
+/// The state that the agent in a Helm chart's pod adds to `/readyz?pod`.
 package struct PodReadiness: Sendable {
     /// The agent's state as JSON, which other pods and the chart's hooks read.
     let agent: String

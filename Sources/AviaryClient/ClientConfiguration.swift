@@ -61,7 +61,7 @@ public struct ClientConfiguration: Sendable {
     package var transport: Transport?
     /// Whether awaited reads are retried after a transient error, as in the sessions of a service.
     package var retriesReads = false
-    /// What an earlier session has inferred about the servers' limit on requests.
+    /// The servers' request size limit, as inferred by an earlier session.
     package var requestLimit = RequestLimit()
 
     public init() {}

@@ -2,7 +2,7 @@ public import AviaryWire
 
 /// Why a ``ZooKeeper`` operation failed, and whether it may have taken effect.
 public struct ClientError: Error, Hashable, Sendable {
-    /// What happened.
+    /// The kind of failure.
     public enum Code: Hashable, Sendable {
         /// The server refused the request; nothing was changed.
         case refused(ZooKeeperError)
@@ -94,7 +94,7 @@ extension ClientError.Code {
 extension ClientError: CustomStringConvertible {
     public var description: String { message }
 
-    /// What happened and what to do.
+    /// A description of the failure and its remedy.
     public var message: String {
         var text = operation ?? "the session"
         if let path { text += " \(path)" }

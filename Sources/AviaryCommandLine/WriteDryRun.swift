@@ -7,7 +7,7 @@ import AviaryText
 /// passes all other checks, and then must fail. That leaves a failed transaction in the log, and
 /// changes no node.
 package struct WriteDryRun: Sendable {
-    /// What decides whether a node may be created, apart from its parent and size.
+    /// The attributes that decide whether a node may be created, apart from its parent and size.
     package struct Attributes: Hashable, Sendable {
         package let acl: [ACL]
         package let mode: CreateMode
@@ -33,7 +33,7 @@ package struct WriteDryRun: Sendable {
         package let cause: ClientError?
     }
 
-    /// Where a write is rehearsed.
+    /// The location at which a write is tried in the dry run.
     private struct Place {
         /// The nearest existing node, or the root if that is a chroot which does not exist yet.
         let base: Path

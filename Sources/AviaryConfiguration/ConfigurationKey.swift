@@ -27,7 +27,7 @@ package struct ConfigurationKey: Sendable {
     let example: String?
     /// Where Aviary differs from Apache, for the manual.
     let note: String?
-    /// What replaces a family's `*` in the manual and in examples.
+    /// The text that replaces a family's `*` in the manual and in examples.
     var wildcard = (pattern: "N", example: "1")
 
     init(

@@ -1,6 +1,6 @@
 /// Why a server failed to start, or had to stop.
 package struct LaunchError: Error, Sendable {
-    /// What happened and what to do about it, in one line.
+    /// The failure and its remedy, in one line.
     package let message: String
     package let exitCode: Int32
 

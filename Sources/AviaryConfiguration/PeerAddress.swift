@@ -3,7 +3,7 @@ package import Zab
 
 /// The addresses at which other members reach a member. A multi-homed member has several per port.
 package struct PeerAddress: Hashable, Sendable {
-    /// A host name or address, and a port. Names are resolved anew each time they are used.
+    /// A host name or address, and a port. Names are resolved again each time they are used.
     package struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         package let host: String
         package let port: Int

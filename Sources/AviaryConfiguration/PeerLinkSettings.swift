@@ -45,7 +45,7 @@ package struct PeerLinkSettings: Hashable, Sendable {
     /// while it writes, and more arrive meanwhile.
     package var maximumUnsyncedBytes: Int { maximumQueuedBytes / 4 }
 
-    /// Lowers the queue limit to a budget, but keeps room for a write of every member.
+    /// Lowers the queue limit to a budget, but leaves enough for one write from every member.
     package mutating func limitQueues(to bytes: Int) {
         maximumQueuedBytes = min(maximumQueuedBytes, max(bytes, 16 * maximumPacketLength))
     }

@@ -9,7 +9,7 @@ package struct ConnectionID: Hashable, Sendable {
     let generation: UInt32
 }
 
-/// What the core knows of one client connection.
+/// The core's state for one client connection.
 struct Connection: Sendable {
     enum Phase: Sendable {
         /// The slot is free.
@@ -130,7 +130,7 @@ struct Connection: Sendable {
 
     var exists: Bool { phase != .vacant && phase != .departed }
 
-    /// Whether the next frame waits for the session, a login, or the client's reading.
+    /// Whether the next frame waits for the session, a login, or the client to read its replies.
     @inline(__always) var isSuspended: Bool {
         phase == .establishing || kerberos.isChecking || buffers.blocksRequests || !overdue.isEmpty
     }
@@ -170,7 +170,7 @@ package struct RemoteAddress: Hashable, Sendable {
     }
 }
 
-/// What `cons` shows.
+/// The per-connection statistics that `cons` shows.
 package struct ConnectionStatistics: Sendable {
     package var received = 0
     package var sent = 0

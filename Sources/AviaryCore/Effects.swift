@@ -95,7 +95,7 @@ package struct StepEffects: ~Copyable, Sendable {
     /// Connections with something in their outbox, or to be closed. Each is listed once until its
     /// outbox is taken.
     package var clients: [ConnectionID] = []
-    /// What an operator should know.
+    /// Events for the driver to log or act on.
     package var notices: [Notice] = []
 
     package init() {}

@@ -78,7 +78,7 @@ package struct ServerCore: ~Copyable, Sendable {
     package var digests: [(zxid: Zxid, digest: UInt64)] { Array(recentDigests) }
     var recentDigests: Deque<(zxid: Zxid, digest: UInt64)> = []
 
-    /// What the requests of this socket read have cost; see `ServerSettings.maximumTurnWork`.
+    /// The work done for the requests of this socket read; see `ServerSettings.maximumTurnWork`.
     package internal(set) var turnWork = 0
 
     /// An existential forces the compiler to pass a core by address. Otherwise each call of a

@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// What both sides of SASL DIGEST-MD5 compute from the password (RFC 2831, section 2.1.2.1), for the first use of
-/// a nonce and `qop=auth`.
+/// The values that both sides of SASL DIGEST-MD5 compute from the password (RFC 2831, section
+/// 2.1.2.1), for the first use of a nonce and `qop=auth`.
 package struct DigestMD5Proof {
     private let prefix: [UInt8]
     private let uri: String

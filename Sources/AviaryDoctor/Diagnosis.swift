@@ -1,7 +1,7 @@
 import AviaryWire
 import Zab
 
-/// What the checks found, and what they could not examine.
+/// The findings of the checks, and the checks and members that could not be examined.
 package struct Diagnosis: Sendable {
     package let facts: EnsembleFacts
     /// The findings, most severe first.

@@ -1,7 +1,7 @@
 package import AviaryWire
 package import Zab
 
-/// What is known of an ensemble, Apache's or Aviary's, from two samples of each member. Whatever
+/// Facts about an ensemble, Apache's or Aviary's, from two samples of each member. Whatever
 /// could not be obtained is nil, and the checks that need it are reported as skipped.
 package struct EnsembleFacts: Sendable {
     package var members: [MemberFacts]

@@ -24,7 +24,7 @@ package struct EnsembleView: Sendable {
         package var zxid: Zxid?
         /// The address at which the member was probed; nil if no address is known to reach it.
         package var server: String?
-        /// What the member is waiting for, if it was asked and gave a reason.
+        /// The member's reason for waiting, if it was asked and gave one.
         package var waiting: String?
 
         /// Whether the member has reported that it will not follow the leader.

@@ -36,7 +36,7 @@ package struct DoctorCheck: Sendable {
     private let comparesMembers: Bool
     private let run: @Sendable (EnsembleFacts) -> Result
 
-    /// What a check returns: findings, or how to get the missing facts.
+    /// A check's result: findings, or how to get the missing facts.
     enum Result {
         case all([(Finding.Urgency, problem: String, advice: String)])
         case missing(String)

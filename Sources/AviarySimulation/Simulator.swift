@@ -39,7 +39,7 @@ package final class Simulator {
 
     /// The phases of a run.
     enum Ending: Hashable {
-        /// Faults go on, or have just ended.
+        /// Faults are being injected, or have just ended.
         case faults
         /// All faults have ended, and the ensemble must serve again by the limit.
         case healed(limit: Int64)

@@ -9,7 +9,7 @@ public import Logging
 ///             try await zk.create("/a")
 ///             let leader = try await ensemble.waitForLeader()
 ///             await leader.kill()
-///             // The others elect a leader, and the client goes on with its session.
+///             // The others elect a leader, and the client keeps its session.
 ///             try await zk.setData("/a", Array("b".utf8))
 ///             try await leader.restart()
 ///             try await ensemble.waitUntilServing()

@@ -1,6 +1,6 @@
 /// An error from a testing server or ensemble.
 public struct TestingError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What happened and what to do about it, in one line.
+    /// The failure and its remedy, in one line.
     public let message: String
 
     public var description: String { message }

@@ -1,7 +1,7 @@
 package import AviaryWire
 
 extension QuorumPeer {
-    /// What the disk held when the process started.
+    /// The state recovered from disk at startup.
     package struct Recovered: Sendable {
         /// The end of the log, all of which is durable.
         package var lastZxid: Zxid
@@ -100,8 +100,7 @@ extension QuorumPeer {
         /// `snap`.
         case snapshotReceived(Zxid, LinkID)
 
-        // The core.
-        /// Only a leader is told to propose.
+        // From the core. `propose` occurs only on a leader.
         case propose(Proposal)
         /// A learner has requested a sync, and all earlier requests have been proposed.
         case answerSync(LinkID)

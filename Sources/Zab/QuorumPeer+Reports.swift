@@ -75,14 +75,14 @@ extension QuorumPeer {
     /// Two servers whose committed histories have diverged.
     package struct Conflict: Hashable, Sendable {
         package let other: ServerID
-        /// What this server knows to be committed.
+        /// The last zxid that this server knows to be committed.
         package let committed: Zxid
-        /// What the other server knows to be committed, or the end of its log if it does not report
-        /// that.
+        /// The last zxid that the other server knows to be committed, or the end of its log if it
+        /// does not report that.
         package let theirs: Zxid
     }
 
-    /// What an operator should know.
+    /// An event to report to the operator.
     package enum Report: Hashable, Sendable {
         /// The current role has ended.
         case resigned(Resignation)

@@ -5,7 +5,7 @@ package import AviaryWire
 ///
 /// Source: QuorumPeer.run, ZooKeeper 3.9.5.
 package struct QuorumPeer: ~Copyable, Sendable {
-    /// What the member is doing.
+    /// The member's current role.
     fileprivate enum Part: Hashable, Sendable {
         /// Until the peer starts.
         case idle
@@ -145,8 +145,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
         return true
     }
 
-    /// What keeps the voters from electing a leader; nil if nothing does, or they are merely too
-    /// few.
+    /// The reason why the voters cannot elect a leader; nil if there is none, or they are merely
+    /// too few.
     package var waiting: Waiting? { phase.part == .looking ? election.waiting : nil }
 
     /// How far the log is known to be committed; nil if this process has not served.

@@ -44,7 +44,7 @@ package struct QuorumSettings: Hashable, Sendable {
     /// How much history is sent to a learner, or applied by it, in one step. One proposal may exceed it.
     package var batchByteLimit = defaultBatchByteLimit
     package static let defaultBatchByteLimit = 2 << 20
-    /// Whether a learner with a diverged history is sent a snapshot rather than told to truncate,
+    /// Whether a learner with a diverged history is sent a snapshot rather than a TRUNC,
     /// where that is safe.
     package var prefersSnapshots = true
     /// Whether a learner that is behind always gets a snapshot.

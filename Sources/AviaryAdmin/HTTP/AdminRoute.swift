@@ -2,7 +2,7 @@ import NIOHTTP1
 
 /// One entry of the admin server's routing table.
 struct AdminRoute: Sendable {
-    /// Who may call the route.
+    /// The role required to call the route.
     enum Role: String, Sendable {
         /// Anybody may call the route. It is answered on the event loop, so that no other request
         /// can delay it.

@@ -17,7 +17,7 @@ public struct Multi: Sendable {
 
     package internal(set) var operations: [MultiRequest.Operation] = []
     var fences: [Fence] = []
-    /// By the index of a check, what to call if its node is missing.
+    /// Handlers to call if a check's node is missing, by the check's index.
     var missingNodeHandlers: [Int: @Sendable () -> Void] = [:]
 
     public init() {}

@@ -1,7 +1,7 @@
 import AviaryWire
 import NIOCore
 
-/// Who requested a change, and the details of the request that its transaction omits.
+/// The requester of a change, and the details of the request that its transaction omits.
 struct AuditAuthor: Sendable {
     /// The requester's identities, without password hashes.
     var identities: [Identity] = []

@@ -8,7 +8,7 @@ struct AuditTracker: ~Copyable, Sendable {
         let session: SessionID
         let xid: Int32
         var author: AuditAuthor
-        /// What to log if the write is rejected.
+        /// The change to log if the write is rejected.
         var change: AuditedChange?
     }
 

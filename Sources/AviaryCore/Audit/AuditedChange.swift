@@ -11,7 +11,7 @@ struct AuditedChange: Sendable {
         self.path = path.map { ByteString($0) }
     }
 
-    /// What a transaction has changed; nil if it records a refusal.
+    /// The changes that a transaction made; nil if it records a refusal.
     static func all(in txn: Txn, type: OpCode, flags: inout ArraySlice<UInt8>) -> [Self]? {
         switch txn {
         case .create(let create):

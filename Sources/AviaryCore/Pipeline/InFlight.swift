@@ -10,11 +10,11 @@ struct InFlight: Sendable {
         case transaction(ByteBuffer, requestedCodes: [Int: OpCode]?)
         /// A sync. On a leader it also waits until a quorum has confirmed this round.
         case sync(path: ByteString?, round: Int64 = 0)
-        /// A client, here or at a learner, must be told whether its session is valid.
+        /// A client, here or at a learner, is waiting to learn whether its session is valid.
         case revalidation(of: SessionID, isValid: Bool, over: LinkID?)
     }
 
-    /// Who receives the reply, and in which form.
+    /// The recipient of the reply, and the reply's format.
     struct Caller: Sendable {
         /// The op code of the request, which decides the form of the reply.
         var request: OpCode

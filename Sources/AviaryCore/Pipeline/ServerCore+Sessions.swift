@@ -116,16 +116,17 @@ extension ServerCore {
 
     // MARK: Expired sessions
 
-    /// Arranges to tell a client that its session has expired. A leader cannot decide that alone:
+    /// Arranges to notify a client that its session has expired. A leader cannot decide that alone:
     /// it may have been deposed, and expire sessions that live on under its successor. So it
     /// replies only after a quorum has acknowledged the closeSession or, for an unknown session,
     /// any new proposal.
     ///
     /// Deviation: ZooKeeper replies immediately (SessionTrackerImpl.touchSession, LearnerHandler's
-    /// REVALIDATE, 3.9.5), and a client may be told of an expiry that is never committed, which
+    /// REVALIDATE, 3.9.5), and a client may be notified of an expiry that is never committed, which
     /// orphans its ephemeral nodes.
     ///
-    /// - Returns: true if the client can be told now; otherwise it is told after the commit.
+    /// - Returns: true if the client can be notified now; otherwise it is notified after the
+    ///   commit.
     mutating func decideEnd(
         of id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) -> Bool {

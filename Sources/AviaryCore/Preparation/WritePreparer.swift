@@ -26,7 +26,7 @@ struct WritePreparer: ~Copyable, Sendable {
     var outstanding: OutstandingChanges
     var prepared = PreparedWrites()
     var growth = OutstandingGrowth()
-    /// Of the last request that used Keeper's extensions.
+    /// The removal work of the last request that used Keeper's extensions.
     var removalWork = RemovalWork()
     /// See `ServerCore.treeLimit`.
     var treeLimit: TreeLimit?

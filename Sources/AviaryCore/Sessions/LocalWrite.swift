@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// What becomes of a write from a local session.
+/// How a write from a local session is handled.
 ///
 /// Source: QuorumZooKeeperServer.checkUpgradeSession, ZooKeeper 3.9.5.
 enum LocalWrite {

@@ -21,7 +21,8 @@ struct SessionTracker: Sendable {
         /// The session's connection to this server has closed. Requests from an earlier connection
         /// may still be in flight.
         var isDetached = false
-        /// Who may send requests for the session; if nil, the first sender claims it.
+        /// The owner, which alone may send requests for the session; if nil, the first sender
+        /// claims it.
         var owner: Owner?
         /// Only this server knows the session; see `ServerSettings.localSessions`.
         fileprivate(set) var isLocal = false
@@ -216,7 +217,7 @@ struct SessionTracker: Sendable {
         while let id = overdue.popFirst() {
             guard let session = sessions[id], !session.isClosing else { continue }
             if session.expiresAt <= now.monotonicMilliseconds { return id }
-            // Its client came back while earlier sessions were expiring.
+            // The session's client renewed it while earlier sessions were expiring.
             sessions[id]?.filedAt = session.expiresAt
             file(id, at: session.expiresAt)
         }

@@ -28,7 +28,7 @@ package struct Tenant: Hashable, Sendable {
     }
 }
 
-/// What a tenant uses on this server.
+/// A tenant's resource usage on this server.
 package struct TenantUsage: Hashable, Sendable {
     package var requests = 0
     /// Bytes of requests and their replies.

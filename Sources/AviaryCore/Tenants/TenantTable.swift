@@ -25,9 +25,9 @@ struct TenantTable: ~Copyable, Sendable {
         var resumeAt: Int64?
         /// When the connection is next sent a ping reply, if it is still delayed at that time.
         var heartbeatAt = Int64.min
-        /// Who pays for the request that is being admitted.
+        /// The tenants charged for the request that is being admitted.
         var payers: [Tenant.ID] = []
-        /// Who pays for the reply to each write in flight.
+        /// The tenants charged for the reply to each write in flight.
         var writePayers: Deque<[Tenant.ID]> = []
 
         func isDelayed(at now: Now) -> Bool { resumeAt ?? .min > now.monotonicMilliseconds }

@@ -1,6 +1,7 @@
 import AviaryWire
 
-/// Who may learn of a change to a node: those who could list its ancestors and read it at that moment.
+/// The clients that may see a change to a node: those who could list its ancestors and read it at
+/// that moment.
 package struct Audience: Sendable, Hashable {
     /// The ACLs that must all grant READ; nil if they are unknown, because the parent was deleted
     /// with the node.

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// What the console shows of the tree: no more than a client of these identities could read.
+/// The console's view of the tree, limited to what a client with these identities could read.
 extension ServerCore {
     /// One node, with its owner and watchers.
     package struct NodeView: Sendable {

@@ -7,7 +7,7 @@ struct WatchEvents: Sendable {
     struct Event: Sendable {
         let type: WatchEventType
         fileprivate let path: Range<Int>
-        /// A watcher is told only if it may read the node.
+        /// A watcher is notified only if it may read the node.
         let acl: [ACL]
     }
 

@@ -20,14 +20,14 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
     package var coversData: Bool { !isDisjoint(with: [.data, .persistent, .persistentRecursive]) }
 }
 
-/// What `wchs` counts: only watches on data, with each persistent watch counted once.
+/// The counts for `wchs`: only watches on data, with each persistent watch counted once.
 package struct WatchSummary: Hashable, Sendable {
     package var connections = 0
     package var paths = 0
     package var watches = 0
 }
 
-/// Who watches what.
+/// The watches of all connections.
 ///
 /// Source: DataTree's two WatchManagers, ZooKeeper 3.9.5, whose tables are one here.
 package struct WatchTable: Sendable {
@@ -89,7 +89,7 @@ package struct WatchTable: Sendable {
         return number
     }
 
-    /// What a connection watches at a path.
+    /// The kinds of watch that a connection has at a path.
     func modes(at path: RawSpan, slot: UInt32) -> WatchModes {
         find(path).flatMap { place(of: slot, at: $0).modes } ?? []
     }

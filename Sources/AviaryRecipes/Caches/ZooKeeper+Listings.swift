@@ -1,7 +1,7 @@
 public import AviaryClient
 
 extension ZooKeeper {
-    /// A server's largest listing, with room for its header.
+    /// A server's largest listing, plus space for its header.
     private static let maximumListingBytes = 33 << 20
 
     /// Reads a node's children with their data and stats, in no particular order. Retries after a

@@ -1,6 +1,6 @@
 import AviaryClient
 
-/// What a contender requests, which determines its node's name.
+/// The kind of access that a contender requests, which determines its node's name.
 enum Claim: Sendable {
     case mutex
     case write

@@ -14,7 +14,8 @@ public struct LockOptions: Sendable {
     /// How missing parents of the lock's nodes are created.
     public var parents: Parents
     public var whenSuspended: Suspension
-    /// What others see of this client; nil for the host's name and the process id.
+    /// This client's description, which other clients can read; nil for the host's name and the
+    /// process id.
     public var data: String?
     /// The ACL of the lock's nodes, and of the parents that the lock creates.
     public var acl: [ACL]

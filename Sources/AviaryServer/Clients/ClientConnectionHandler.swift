@@ -37,7 +37,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// Whether some pending bytes arrived while the connection was unwritable, and have not been
     /// passed to the core.
     private var hasUnseenInput = false
-    /// Whether bytes have arrived since the core last heard of this connection.
+    /// Whether bytes have arrived since the last call into the core for this connection.
     private var hasNewInput = false
     /// How much input may be buffered while the core takes none; nil once the core ignores it.
     private var readAheadLimit: Int? = BacklogReport.ownInputBytes
@@ -265,7 +265,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         close(after: outbox.bytes)
     }
 
-    /// Whether the client would go on receiving replies for a while.
+    /// Whether the client would keep receiving replies for a while.
     private func hasBacklog(with bytes: ByteBuffer) -> Bool {
         guard let channel = context?.channel else { return false }
         return !channel.isWritable

@@ -84,7 +84,7 @@ package struct DigestMD5: SASLExchange {
     }
 }
 
-/// What a client answers to the challenge: `username="bob",realm="zk-sasl-md5",nonce=...`.
+/// A client's response to the challenge: `username="bob",realm="zk-sasl-md5",nonce=...`.
 struct DigestResponse {
     let user: ByteString
     let realm: String

@@ -3,7 +3,7 @@ import HeapModule
 /// Weighted fair queuing: the waiting client with the earliest virtual finish time goes first. A
 /// turn is expected to cost what the last one did. Idle time earns no credit.
 struct FairQueue<Client> {
-    /// What one client has used.
+    /// One client's usage.
     struct Account {
         fileprivate var finishTime = 0
         fileprivate var expectedWork: Int

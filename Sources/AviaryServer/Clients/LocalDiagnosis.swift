@@ -16,7 +16,7 @@ enum LocalDiagnosis {
         "mntr", "conf", "cons", "dirs", "hash",
     ])
 
-    /// What answers the word after `diag` on this connection.
+    /// The handler for the word after `diag` on this connection.
     static func words(for channel: any Channel, _ usual: FourLetterWords) -> FourLetterWords {
         let isAllowed = usual.monitor.settings.fourLetterWords == .unset && isLocal(channel)
         return usual.with(whitelist: isAllowed ? whitelist : .unset)

@@ -1,7 +1,7 @@
 package import AviaryConfiguration
 package import AviaryWire
 
-/// Who may authenticate by SASL DIGEST-MD5, and with which password.
+/// The users and passwords for SASL DIGEST-MD5.
 package enum SASLUsers {
     /// Parses one `user:password` per line, ignoring trailing whitespace, blank lines and lines
     /// that begin with `#`.

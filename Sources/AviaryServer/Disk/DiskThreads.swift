@@ -99,7 +99,7 @@ final class DiskThreads: Sendable {
         if let committed { recordAtStop(committed) }
     }
 
-    /// Wakes the idle log thread to execute the host's pending operations.
+    /// Wakes the idle log thread to execute the driver's pending operations.
     func wake(_ driver: ServerDriver) {
         logThread.submit { state in
             guard case .active = state else { return }

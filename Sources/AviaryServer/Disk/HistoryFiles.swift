@@ -38,7 +38,7 @@ struct HistoryFiles: Sendable {
             Int(min(Double(size) * snapshotSizeFactor, Double(Int.max / 2))), minimumByteCount)
     }
 
-    /// What a snapshot stores besides a node's path and data.
+    /// The bytes that a snapshot stores besides a node's path and data.
     private static let bytesPerNode = 76
     /// A range of up to this size is always read from the log.
     private static let minimumByteCount = 1 << 20

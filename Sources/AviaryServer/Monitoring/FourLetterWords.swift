@@ -17,7 +17,7 @@ final class FourLetterWords: Sendable {
     let monitor: Monitor
     /// How many `SnapshotSender`s are running.
     let snapshotTransfers = Mutex(0)
-    /// Makes the long lists, one at a time, which bounds their memory.
+    /// Builds long listings one at a time, to bound their memory.
     private let lists: DispatchQueue
     private var driver: ServerDriver { monitor.driver }
     private var configuration: ConfigurationText { monitor.configuration }

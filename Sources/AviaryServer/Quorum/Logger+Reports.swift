@@ -2,7 +2,7 @@ import AviaryWire
 import Logging
 import Zab
 
-/// What the quorum peer reports, as the operator reads it: who, why, and what to do.
+/// Logs the quorum peer's reports, each with the server concerned, the cause and the remedy.
 extension Logger {
     /// - Parameter dataArguments: where this server's data is, for commands to copy.
     func log(_ report: QuorumPeer.Report, dataArguments: String) {

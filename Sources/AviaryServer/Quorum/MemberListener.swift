@@ -18,7 +18,7 @@ final class MemberListener {
     typealias Accept = (any Channel, @escaping MemberSecurity.Admission) throws -> Void
 
     private let loop: any EventLoop
-    /// What the port is for, in messages.
+    /// The port's name in messages.
     private let name: String
     /// The process's exit code if the port cannot be bound.
     private let exitCode: Int32

@@ -10,7 +10,8 @@ extension QuorumPeer.Waiting {
         }
     }
 
-    /// For whom a member waits and why, and what an operator can do: for the log, `/readyz` and the doctor.
+    /// Explains which voters a member waits for, why, and the remedy. Used by the log, `/readyz`
+    /// and the doctor.
     package func explanation(at now: Instant) -> String {
         let command = "`aviary data recover-quorum`"
         switch self {

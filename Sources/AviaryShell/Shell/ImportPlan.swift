@@ -36,7 +36,7 @@ struct ImportPlan {
 
     typealias Counts = (created: Int, replaced: Int)
 
-    /// Checks a file, and imports it. This leaves the shell's thread, which must go on sending the
+    /// Checks a file, and imports it. This leaves the shell's thread, which must keep sending the
     /// pings that keep the session alive.
     static func run(
         file: String, below top: Path, _ client: ZooKeeper, _ options: Options,
@@ -143,7 +143,7 @@ struct ImportPlan {
         var known = existing
         for entry in entries where !existing.contains(entry.target) {
             let target = entry.target
-            // The root is missing in a new chroot, whose parent only the rehearsal can check.
+            // The root is missing in a new chroot, whose parent only the dry run can check.
             if target != .root, let parent = target.parent, known.insert(parent).inserted,
                 try await findExisting(among: [parent]).isEmpty
             {

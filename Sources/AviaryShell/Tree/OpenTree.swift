@@ -125,7 +125,7 @@ struct OpenTree {
 
     // MARK: Lines
 
-    /// What is shown, from top to bottom.
+    /// The visible lines, from top to bottom.
     var lines: [Line] {
         var lines: [Line] = []
         var rest = [line(top, level: 0)].compactMap(\.self)

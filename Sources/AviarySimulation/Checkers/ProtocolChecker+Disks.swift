@@ -2,7 +2,7 @@ import AviaryWire
 import DequeModule
 import Zab
 
-/// What the members' logs and disks hold.
+/// Tracks the contents of the members' logs and disks.
 extension ProtocolChecker {
     /// A member appends to its log.
     mutating func logged(_ proposal: Proposal, by member: Int) {

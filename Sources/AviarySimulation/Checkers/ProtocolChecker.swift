@@ -18,7 +18,7 @@ struct ProtocolChecker {
     var ledger = Ledger()
     var history: History
     var replicas: [Replica]
-    /// What members had synced to disks that were replaced.
+    /// The logs that members had synced to disks that were replaced.
     var lostDisks: [(member: Int, durable: Ledger.Place)] = []
     /// The end of a single server's history before it grew into an ensemble.
     var grown = Ledger.Place.start
@@ -40,7 +40,7 @@ struct ProtocolChecker {
     let knowsLocalSessions: Bool
     /// For how long a quorum of new voters waits for the others; nil: forever.
     let foundingWait: Int64?
-    /// Who has led each epoch.
+    /// The leader of each epoch.
     private var leaders: [UInt32: Int] = [:]
     private var digests: [Ledger.Place: UInt64] = [:]
 
@@ -158,7 +158,7 @@ struct ProtocolChecker {
         digests[place] = digest
     }
 
-    /// A member treats a history as committed.
+    /// Records that a member treats a history as committed.
     private mutating func deliver(_ end: Ledger.Place, by member: Int) {
         if isAstray(member) || isGivenUp(end) { return }
         replicas[member].known = end
@@ -224,7 +224,7 @@ struct ProtocolChecker {
         }
     }
 
-    /// What is wrong with a delivery, given what was delivered before.
+    /// The invariant that a delivery violates, given the earlier deliveries.
     private func objection(to entry: Ledger.Entry) -> (Violation.Invariant, String)? {
         guard ledger.wasProposed(entry.hash) else { return (.integrity, "as nobody proposed it") }
         guard entry.count <= history.entries.count else {

@@ -15,7 +15,7 @@ package struct Violation: Hashable, Sendable {
         case agreement = "Agreement"
         /// A server that delivers a transaction has delivered all that others delivered before it.
         case totalOrder = "TotalOrder"
-        /// What one leader proposes is delivered in the order of its proposals.
+        /// One leader's proposals are delivered in the order in which it made them.
         case localPrimaryOrder = "LocalPrimaryOrder"
         /// Transactions of an earlier epoch are delivered before those of a later one.
         case globalPrimaryOrder = "GlobalPrimaryOrder"

@@ -106,7 +106,7 @@ extension Simulator {
         }
     }
 
-    /// The member hears the others, but they do not hear it.
+    /// A one-way partition: the member receives packets, but its own are not delivered.
     func mute(_ index: Int, until end: Int64) {
         for other in members.indices where other != index {
             cut(index, other, until: end, isOneWay: true, breaks: false)

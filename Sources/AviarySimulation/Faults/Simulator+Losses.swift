@@ -7,13 +7,13 @@ import Zab
 extension Simulator {
     enum Replacement {
         case empty
-        /// What `aviary data set-aside` leaves.
+        /// The disk as `aviary data set-aside` leaves it.
         case setAside
         /// The disk as of its last backup.
         case backup
         /// The disk of a member of another ensemble.
         case foreign
-        /// What `aviary restore` makes of the last copy.
+        /// The disk after `aviary restore` of the last backup.
         case restoration
     }
 

@@ -3,7 +3,7 @@ import AviaryStorage
 import AviaryWire
 import Zab
 
-/// What servers report, and what an operator does about members that wait.
+/// Checks the servers' reports, and simulates an operator who attends to waiting members.
 extension Simulator {
     func judge(_ report: QuorumPeer.Report, of server: LiveServer) {
         let id = members[server.member].id

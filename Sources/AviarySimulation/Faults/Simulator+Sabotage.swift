@@ -51,7 +51,7 @@ extension Simulator {
     }
 }
 
-/// What a leader proposes and sends.
+/// Injected bugs in a leader's proposals and messages.
 extension Simulator {
     /// The cxid of a forwarded `check`, which no client reaches.
     static let foreignCheckXid = Int32.max
@@ -74,7 +74,7 @@ extension Simulator {
         return recovered
     }
 
-    /// What a leader with the injected bug logs and proposes instead.
+    /// The proposal that a leader with the injected bug logs and proposes instead.
     func withInjectedBug(_ proposal: Proposal, by server: LiveServer) -> Proposal {
         var reader = JuteReader(proposal.bytes.readableBytesSpan)
         guard sabotage != nil, let right = try? LogEntry(from: &reader),

@@ -24,10 +24,10 @@ package struct Knobs: Sendable {
     var linkBytesPerSecond = 0
     /// With limited bandwidth: the size of a send queue, beyond which its link is closed.
     var linkQueueBytes = 60_000
-    /// What it takes to apply a transaction.
+    /// The time to apply a transaction.
     var leaderMicrosecondsPerByte = 0
     var learnerMicrosecondsPerByte = 0
-    /// What a snapshot takes besides its disk operations.
+    /// The time that a snapshot takes besides its disk operations.
     var snapshotMicroseconds = 0
     /// Whether the last client only pings, as the holder of a lock does.
     var hasIdleClient = false

@@ -48,7 +48,7 @@ package struct Scenario: Sendable {
         self.settings = settings
     }
 
-    /// What is wrong with a line.
+    /// An invalid line.
     package struct ParseError: Error, Hashable {
         package let line: Int
         package let message: String

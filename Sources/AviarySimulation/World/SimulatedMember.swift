@@ -162,8 +162,7 @@ final class LiveServer {
     /// Whether the server has reported that it will not follow the leader.
     var isExcluded = false
 
-    // What the checkers know.
-    /// The tree's zxid when its digest was last compared.
+    // For the checkers: the tree's zxid when its digest was last compared.
     var seen = Zxid.none
     /// On a leader: the time of each session's last activity.
     var lastContact: [SessionID: Int64] = [:]

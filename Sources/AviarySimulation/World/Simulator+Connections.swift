@@ -75,12 +75,14 @@ extension Simulator {
         wire.contactPeriod = (since ?? now)...now
     }
 
-    /// Whether a client that was heard at this time keeps its session alive, with room for clock drift.
+    /// Whether a client that was last active at this time keeps its session alive, allowing for
+    /// clock drift.
     private func isRecent(_ time: Int64) -> Bool {
         now - time <= Int64(knobs.sessionTimeoutMilliseconds) * 1000 / 6
     }
 
-    /// No learner still serves a session that it has heard steadily for a whole timeout.
+    /// No learner still serves a session whose client has been continuously active for a whole
+    /// timeout.
     private func checkDisconnected(_ session: SessionID, timeout: Int64) {
         // Guarantee 2 assumes a timeout of 2.6 s or more.
         guard knobs.realTimeouts, timeout >= 3_000_000, !mayHaveTwoHistories,

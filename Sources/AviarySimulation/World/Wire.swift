@@ -15,7 +15,7 @@ final class Wire {
     }
 
     enum Side: Int {
-        /// Who connected: a learner or a client.
+        /// The side that connected: a learner or a client.
         case initiator = 0
         case acceptor = 1
 
@@ -110,7 +110,7 @@ final class Wire {
 
     // At a server's end of a client's connection.
     var connection: ConnectionID?
-    /// Since when the server has heard from the client without a long gap, and when it last did.
+    /// The latest period in which the server received from the client without a long gap.
     var contactPeriod: ClosedRange<Int64>?
 
     init(id: Int, purpose: Purpose, from initiator: End, to acceptor: End, at time: Int64) {

@@ -17,7 +17,7 @@ package enum SnapshotCompression: String, Hashable, Sendable, CaseIterable {
         }
     }
 
-    /// What follows the zxid in the file's name.
+    /// The suffix after the zxid in the file's name.
     package var suffix: String { self == .none ? "" : ".\(rawValue)" }
 }
 

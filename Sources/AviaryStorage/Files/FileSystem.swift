@@ -36,7 +36,7 @@ package struct FileEntry: Hashable, Sendable {
     }
 }
 
-/// What went wrong with the files, and what an operator can do.
+/// A storage failure, with its remedy.
 package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: Hashable, Sendable {
         /// A system call failed.
@@ -52,7 +52,7 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     package let code: Code
-    /// What happened, to which file, and what to do.
+    /// The failure, the file concerned, and the remedy.
     package let message: String
     /// The name of the file concerned, if any.
     package let file: String?

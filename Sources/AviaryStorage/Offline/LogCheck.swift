@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// What one transaction log holds, and what is wrong with it.
+/// The contents and defects of one transaction log.
 package struct LogCheck: Hashable, Sendable {
     package struct Finding: Hashable, Sendable {
         package enum Kind: String, Hashable, Sendable {

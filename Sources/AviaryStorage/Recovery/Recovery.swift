@@ -36,7 +36,7 @@ package struct Recovery: Sendable {
     }
 
     let settings: Settings
-    /// What an operator should know, in the order it was found.
+    /// Notes for the operator, in the order in which they arose.
     package internal(set) var notes: [String] = []
     /// Transactions replayed from the logs.
     package internal(set) var replayed = 0
@@ -55,7 +55,7 @@ package struct Recovery: Sendable {
     /// The lowest zxid to which the history can be truncated: the base snapshot may contain
     /// everything up to it.
     package private(set) var floor = Zxid.zero
-    /// What the tree was loaded from; nil if there was no snapshot.
+    /// The snapshot that the tree was loaded from; nil if there was no snapshot.
     package internal(set) var start: Start?
     /// The logs that were read, in order.
     package internal(set) var logs: [ReplayedLog] = []

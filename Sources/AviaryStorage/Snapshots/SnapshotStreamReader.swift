@@ -14,7 +14,7 @@ package struct SnapshotStreamReader: ~Copyable, Sendable {
     private let maximumLength: Int
     /// The bytes consumed so far.
     package private(set) var byteCount = 0
-    /// What is wrong with the last record.
+    /// The defect in the last record.
     private var damage: String?
 
     private enum Stage: Hashable, Sendable {

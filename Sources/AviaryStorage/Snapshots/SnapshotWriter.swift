@@ -9,7 +9,7 @@ enum SnapshotFormat {
     static let version: Int32 = 2
     static let databaseID: Int64 = -1
     static let headerByteCount = 16
-    /// What ends the nodes and each seal: the string `/`.
+    /// The marker that ends the nodes and each seal: the string `/`.
     static let end: [UInt8] = [0, 0, 0, 1, UInt8(ascii: "/")]
     /// The size of a checksum followed by `end`.
     static let sealByteCount = 13

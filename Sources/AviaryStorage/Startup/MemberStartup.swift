@@ -53,7 +53,7 @@ package struct MemberStartup: Sendable {
         membership = settings.listed
     }
 
-    /// What the member's log thread needs from here on.
+    /// The state that the member's log thread needs after startup.
     package var state: MemberState {
         MemberState(
             membership: membership, history: recovered.history, repair: repair,

@@ -8,7 +8,7 @@ package import AviaryWire
 /// again.
 package struct Repair: Sendable {
     package let cause: StorageError
-    /// What the member knew to be committed.
+    /// The member's log summary, with the last zxid that it knew to be committed.
     package let known: LogSummary
     let acceptedEpoch: Int64
     private var hasBegun = false

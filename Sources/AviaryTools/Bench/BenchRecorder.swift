@@ -10,7 +10,7 @@ import Synchronization
 final class BenchRecorder: Sendable {
     typealias Latencies = Histogram<UInt64>
 
-    /// What was measured.
+    /// The results of the measurement.
     struct Totals: Sendable {
         /// The latencies, in the order of the workload's kinds.
         var latencies: [Latencies]

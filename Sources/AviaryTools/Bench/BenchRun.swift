@@ -8,7 +8,7 @@ import UnixSignals
 
 /// Why there is no result.
 struct BenchFailure: Error {
-    /// What happened and what to do, in one line.
+    /// The failure and its remedy, in one line.
     let message: String
     var exitCode = ToolExit.unusable
 

@@ -5,7 +5,7 @@ import AviarySystem
 import AviaryTLS
 import AviaryText
 
-/// What `aviary certificates check` has found, in the order of the files.
+/// The findings of `aviary certificates check`, in the order of the files.
 struct CertificateReport {
     private struct Line {
         /// `clients`, `members` or `port`.

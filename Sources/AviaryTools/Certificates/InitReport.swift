@@ -2,7 +2,7 @@ import AviaryCommandLine
 import AviaryTLS
 import AviaryText
 
-/// What `aviary init` has made, and what is left to do.
+/// The files that `aviary init` has created, and the remaining steps.
 struct InitReport {
     enum Kind: String {
         case new

@@ -5,7 +5,7 @@ import AviaryTLS
 /// A directory that `aviary init` has made: the keys of the CAs, and a folder for each server and each client.
 struct SecuredEnsemble {
     let path: String
-    /// What all subjects have in common, as in `CN=app,O=orders`.
+    /// The organization in every certificate's subject, as in `CN=app,O=orders`.
     let name: String
     /// The two CAs. They are separate because a client's certificate must not grant access to the
     /// ports between members.

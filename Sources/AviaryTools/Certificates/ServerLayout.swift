@@ -43,7 +43,7 @@ struct ServerLayout {
         Words.forShell(place.isEmpty ? ensemble : String(place.dropLast(place.count > 1 ? 1 : 0)))
     }
 
-    /// What to run on a server once its folder is there.
+    /// The commands to run on a server once its folder is there.
     ///
     /// - Parameter folder: the folder's path on the server, quoted for a shell.
     func startCommands(from folder: String) -> [String] {

@@ -122,7 +122,7 @@ package struct LogCommand: ParsableCommand {
 
     // MARK: Files
 
-    /// What is to be read of one directory.
+    /// The logs to read in one directory.
     private struct Group {
         let directory: String
         /// The files to read; nil means all logs.

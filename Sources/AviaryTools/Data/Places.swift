@@ -9,7 +9,7 @@ import AviaryWire
 /// Read-only access to a server's files.
 typealias ServerFiles = ReadOnlyFiles<PosixFiles>
 
-/// What a path on the command line names.
+/// The file or directory that a path on the command line names.
 struct Place: Hashable {
     /// The directory of the files themselves, as in `/var/lib/aviary/version-2`.
     let directory: String
@@ -93,7 +93,7 @@ struct IDArgument: ExpressibleByArgument {
         value = Int64(bitPattern: bits)
     }
 
-    /// What follows `log.` or `snapshot.`.
+    /// The suffix after `log.` or `snapshot.`.
     private static func ending(of text: String) -> String {
         let names = ["log.", "snapshot."]
         return names.first { text.hasPrefix($0) }.map { String(text.dropFirst($0.count)) } ?? text

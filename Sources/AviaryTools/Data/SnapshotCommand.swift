@@ -160,7 +160,7 @@ package struct SnapshotCommand: ParsableCommand {
     }
 }
 
-/// What a check of one snapshot found.
+/// The result of checking one snapshot.
 struct SnapshotVerdict {
     private let name: String
     private let directory: String

@@ -89,7 +89,7 @@ extension ZooKeeper {
         do {
             try await setData(path, bytes)
         } catch {
-            // Its ACL is from before a password change, or has a masked digest.
+            // The node's ACL predates a password change, or has a masked digest.
             guard error.refusal == .noAuth else { throw error }
             try await delete(path)
             try await create(path, bytes, acl: acl)

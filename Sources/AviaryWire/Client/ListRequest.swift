@@ -11,7 +11,7 @@ package struct ListRequest: Hashable, Sendable {
     package var watch: Bool
     /// Nil if the request names an unknown filter.
     package var filter: Filter?
-    /// What the reply has about each child; nil for filteredList.
+    /// The details to return for each child; nil for filteredList.
     package var details: Details?
 
     package struct Details: Hashable, Sendable {

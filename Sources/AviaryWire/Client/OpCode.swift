@@ -46,7 +46,7 @@ package enum OpCode: Int32, Sendable, CaseIterable {
 }
 
 extension OpCode {
-    /// Who may send the operation, and how it is processed.
+    /// The operation's category, which decides who may send it and how it is processed.
     package enum Kind: Sendable {
         /// A client request that is ordered with the transactions.
         case write

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// What a server sends first on a connection to another's election port.
+/// The first message that a server sends on a connection to another's election port.
 ///
 /// Source: QuorumCnxManager.InitialMessage, ZooKeeper 3.9.5.
 package struct InitialMessage: Hashable, Sendable {

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// What an ACL entry allows.
+/// The permissions that an ACL entry grants.
 public struct Permissions: OptionSet, Hashable, Sendable {
     public let rawValue: Int32
 

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// What a member knows about the other voters.
+/// A member's view of the other voters.
 struct KnownPeers: Hashable, Sendable {
     /// Each voter's latest summary, possibly from an earlier election.
     private(set) var summaries: [ServerID: LogSummary] = [:]

@@ -24,7 +24,7 @@ struct FailedLeaders: Hashable, Sendable {
     var passedOverUntil = Instant(milliseconds: .min)
 }
 
-/// Whose votes count, and what this server votes for initially; see "Elections" in
+/// The rules for which votes count, and for this server's initial vote; see "Elections" in
 /// docs/protocol.md.
 extension FastLeaderElection {
     func verdict(on incoming: Notification, from sender: ServerID, at now: Instant) -> VoteVerdict {

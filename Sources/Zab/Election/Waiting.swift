@@ -19,8 +19,8 @@ extension QuorumPeer {
 }
 
 extension FastLeaderElection {
-    /// What blocks the election. Nil if there is a leader, an election can succeed, or voters are
-    /// simply missing.
+    /// The reason why the election is blocked. Nil if there is a leader, an election can succeed,
+    /// or voters are simply missing.
     var waiting: QuorumPeer.Waiting? {
         guard state == .looking else { return nil }
         if hasConflict { return .conflict }

@@ -99,7 +99,7 @@ struct DurableState: Sendable {
         hasData && condition.standing != .damaged ? max(currentEpoch, Self.epoch(of: persisted)) : 0
     }
 
-    /// What this member reports to others.
+    /// The summary of this member's log, as reported to other members.
     var summary: LogSummary {
         var summary = LogSummary(last: .zero, committed: .zero)
         if condition.standing != .damaged {

@@ -96,7 +96,7 @@ extension Leader {
     /// unless its disk lags.
     ///
     /// An ACK counts only while its connection lasts: a learner that has reconnected may have been
-    /// told to truncate what it had acknowledged.
+    /// instructed to truncate what it had acknowledged.
     mutating func commit(
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
     ) {

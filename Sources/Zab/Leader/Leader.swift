@@ -5,7 +5,7 @@ import DequeModule
 ///
 /// Source: ZAB paper, phases 1 to 3; Leader and LearnerHandler, ZooKeeper 3.9.5.
 struct Leader: LearnerMaster, Sendable {
-    /// What the leader waits for before it can propose.
+    /// The stages that the leader passes before it can propose.
     enum Stage: Comparable, Sendable {
         /// A quorum's accepted epochs.
         case gathering
@@ -32,7 +32,7 @@ struct Leader: LearnerMaster, Sendable {
         var basis: ElectionBasis?
         /// How often invited learners were pinged.
         var pings: Int64 = 0
-        /// Since when a quorum of other voters has been waiting for this server's disk to finish a
+        /// When a quorum of other voters began to wait for this server's disk to finish a
         /// stage.
         var holdsUpSince: Instant?
         /// Voters that have voted for another leader since the election.
@@ -66,7 +66,7 @@ struct Leader: LearnerMaster, Sendable {
     var successor: Successor?
     /// A reconfiguration changed some roles, and a quorum has not yet reconnected in the new roles.
     var isSettling = false
-    /// Since when the leader has been waiting for that quorum.
+    /// When the leader began to wait for that quorum.
     var awaitsSince: Instant?
     /// Learners' syncs that wait for a commit or for a confirmation round.
     var pendingSyncs: Deque<(zxid: Zxid, round: Int64, link: LinkID)> = []
@@ -193,7 +193,7 @@ struct Leader: LearnerMaster, Sendable {
     /// Handles a vote that arrives after the election. This leader's supporters may since have seen
     /// a better vote that did not reach it; if no quorum is left, there is no point in waiting.
     ///
-    /// Source: Leader's quitting on a disloyal voter, ZooKeeper 3.9.5, which waits for
+    /// Source: Leader's `quit_leading_due_to_disloyal_voter`, ZooKeeper 3.9.5, which waits for
     /// `leader.maxTimeToWaitForEpoch` first, and by default for `initLimit`.
     mutating func receiveVote(
         _ vote: Notification, from server: ServerID, at now: Instant,
@@ -203,7 +203,7 @@ struct Leader: LearnerMaster, Sendable {
         peers.record(vote, from: server)
         guard let establishment, vote.electionEpoch >= establishment.round else { return }
         self.establishment?.dissenters.remove(server)
-        // A voter that abstains joins once it hears that a quorum follows.
+        // A voter that abstains joins once it learns that a quorum follows.
         if vote.leader == settings.server || vote.zxid == .none { return }
         if establishment.isAppointed && vote.state != .looking {
             return

@@ -177,7 +177,7 @@ extension Learner {
         }
     }
 
-    /// Whether a history ending at `end` has every transaction known to be committed; resigns if
+    /// Whether a history ending at `end` has every transaction known to be committed; steps down if
     /// not. A leader that sends its lineage was checked earlier.
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
         let known = durable.condition.lostHistory ?? durable.summary

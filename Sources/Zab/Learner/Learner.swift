@@ -5,7 +5,7 @@ import DequeModule
 ///
 /// Source: ZAB paper, phases 1 to 3; Learner, Follower and Observer, ZooKeeper 3.9.5.
 struct Learner: Sendable {
-    /// What the learner is waiting for.
+    /// The learner's stage, by the event that it waits for.
     enum Stage: Hashable, Sendable {
         /// The connection, or the next attempt.
         case connecting

@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// What members must satisfy, in a configuration file and in a reconfiguration alike.
+/// The constraints on members, in a configuration file and in a reconfiguration alike.
 package struct MemberRules: Sendable {
     package enum Violation: Error, Hashable {
         case invalidID

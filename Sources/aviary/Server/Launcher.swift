@@ -7,7 +7,7 @@ import Logging
 import Synchronization
 import UnixSignals
 
-/// Runs a server until it is told to stop.
+/// Runs a server until it is asked to stop.
 enum Launcher {
     /// Returns after SIGTERM or SIGINT, when everything is closed.
     ///
@@ -88,7 +88,7 @@ private struct ServerService {
         }
         defer { listener.cancel() }
         let result = await start.value
-        // A server that waits for a port or a name may be told to stop.
+        // A server that waits for a port or a name may be asked to stop.
         if case .failure = result, start.isCancelled { return }
         let server = try result.get()
         running.set(server)

@@ -2,7 +2,7 @@ import AviaryClient
 import AviarySystem
 import AviaryText
 
-/// What zkCli.sh prints.
+/// The output format of zkCli.sh.
 enum PlainForm {
     static func stat(_ stat: Stat) -> [String] {
         [
