@@ -3,8 +3,8 @@ import CGlibc
 
 /// This build's version, and the ZooKeeper version it is compatible with.
 package enum AviaryVersion {
-    /// Aviary's own version.
-    package static let number = "0.1.0"
+    /// Aviary's own version. The package, the archive, the image and the chart follow it.
+    package static let number = "0.4.0"
     /// The ZooKeeper release whose protocol, files and answers Aviary follows.
     package static let compatible = "3.9.5"
 }

@@ -21,6 +21,7 @@ from harness import rawclient, zkcli, zkcli_script
 AVIARY = [str(harness.BIN / 'aviary')]
 SHELL = [*AVIARY, 'shell']
 ENVIRONMENT = dict(os.environ, LC_ALL='C.UTF-8', TZ='UTC', AVIARY_HISTORY='')
+VERSION = subprocess.check_output([*AVIARY, '--version'], text=True).split()[1]
 
 # What 3.8.0 does not have, and what would end Aviary's shell.
 LEFT_OUT = {'get -b /g', 'get -x /g', 'set -b /s ZGF0YQ==', 'exit'}
@@ -38,7 +39,7 @@ NO_WATCH = 'err: KeeperErrorCode = No such watcher for /aw'
 # Section and command, the reason, and what `aviary shell` prints there.
 DIFFERENT = {
     ('history_and_redo', 'redo'): (SAYS_MORE, ('err: redo cmdno',)),
-    ('words', 'version'): ('the version', ('out: ZooKeeper CLI version: 3.9.5-aviary-0.1.0',)),
+    ('words', 'version'): ('the version', (f'out: ZooKeeper CLI version: 3.9.5-aviary-{VERSION}',)),
     ('words', 'ls2 /a'): (
         'Aviary suggests a command', ('err: Command not found: Command not found ls2', "err: Did you mean 'ls'?")),
     ('get', 'get'): (USAGE_OF_39, (GET,)),
