@@ -19,7 +19,7 @@ extension ConfigurationKey {
             "About how large the log grows between two snapshots; 0: no limit.")
         ConfigurationKey(
             "memoryLimit", .memoryLimit,
-            "The memory that the server budgets for, at least 32 MiB; 0: the limit of its cgroup, or the machine's memory.",
+            "The memory that the server budgets for, at least 32 MiB; 0: the lowest of its cgroup's limit, ulimit -d and the machine's memory.",
             example: "1073741824", note: "Aviary's own key.")
         ConfigurationKey(
             "refuseGrowthWhenFull", .boolean(\.core.refusesGrowthWhenFull),

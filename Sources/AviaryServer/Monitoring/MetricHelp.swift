@@ -91,7 +91,7 @@ enum MetricHelp {
         "max_latency": "Longest time from a request to its reply, in ms.",
         "max_proposal_size": "Bytes of the longest proposal.",
         "memory_limit_bytes":
-            "memoryLimit, or else the limit of the cgroup, or the machine's memory.",
+            "memoryLimit, or else the lowest of the cgroup's limit, ulimit -d and machine memory.",
         "memory_tree_bytes": "The memory that the tree takes, as computed for its limit.",
         "memory_tree_limit_bytes":
             "The size at which the tree stops growing, on a leader the lowest of the voters'; 0 if there is none.",
