@@ -63,7 +63,7 @@ jobs:
         with:
           path: parts
       - name: Collect the files
-        # Both architectures make the same chart, and each has checksums of only its own files.
+        # Both architectures make the same chart and list of dependencies, and each has checksums of only its own files.
         run: |
           mkdir dist
           find parts -type f ! -name SHA256SUMS -exec cp {} dist \;
