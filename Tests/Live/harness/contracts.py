@@ -130,7 +130,7 @@ def data_folder():
         folder = pathlib.Path(name).resolve()
         for copy in ("data", "damaged"):
             shutil.copytree(harness.FIXTURES / "storage/01-history-quorum1/data", folder / copy)
-        shutil.copytree(harness.FIXTURES / "releases/d29ff6c/data", folder / "other")
+        shutil.copytree(harness.FIXTURES / "releases/0-1-0/data", folder / "other")
         for log in folder.glob("damaged/version-2/log.*"):
             content = bytearray(log.read_bytes())
             content[40] ^= 1

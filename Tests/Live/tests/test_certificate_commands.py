@@ -361,7 +361,7 @@ class Starting(InitCase):
 
     def test_existing_data_keeps_its_open_root(self):
         folder = self.init('--clients', 'app')
-        shutil.copytree(harness.FIXTURES / 'releases/d29ff6c/data', folder / 'localhost/data', dirs_exist_ok=True)
+        shutil.copytree(harness.FIXTURES / 'releases/0-1-0/data', folder / 'localhost/data', dirs_exist_ok=True)
         with open(folder / 'localhost/zoo.cfg', 'a', encoding='utf-8') as file:
             file.write('extendedTypesEnabled=true\n')
         self.start(folder)

@@ -9,7 +9,7 @@ from harness.chart import wait
 from harness.control_plane import CHART
 from harness.quorum_audit import report
 
-RELEASED_CHART = harness.FIXTURES / "releases/65efb45/chart/chart.tgz"
+RELEASED_CHART = harness.FIXTURES / "releases/0-3-0/chart/chart.tgz"
 
 
 def login(user, users):

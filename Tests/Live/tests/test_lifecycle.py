@@ -293,7 +293,7 @@ class EarlierRelease(LifecycleCase):
 
     def test_its_directory_is_told_what_it_lacks(self):
         run = self.workstation.run
-        shutil.copytree(harness.FIXTURES / "releases/a2b7526/init/orders", self.orders)
+        shutil.copytree(harness.FIXTURES / "releases/0-2-0/init/orders", self.orders)
         # Its certificates will expire one day.
         run("aviary certificates renew orders --all")
         for step in ("add", "reissue", "retire"):

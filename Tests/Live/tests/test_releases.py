@@ -25,11 +25,11 @@ WATCHED_SECONDS = 1.5
 
 
 class ReleasedEnsemble(unittest.TestCase):
-    def test_every_member_of_a2b7526_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "a2b7526")
+    def test_every_member_of_0_2_0_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree(RELEASES / "0-2-0")
 
-    def test_every_member_of_65efb45_joins_and_serves_the_stored_tree(self):
-        self.assert_serves_the_stored_tree(RELEASES / "65efb45")
+    def test_every_member_of_0_3_0_joins_and_serves_the_stored_tree(self):
+        self.assert_serves_the_stored_tree(RELEASES / "0-3-0")
 
     def assert_serves_the_stored_tree(self, release):
         ensemble = ensembles.Ensemble([ensembles.AVIARY] * 3)
@@ -57,7 +57,7 @@ class ReleasedEnsemble(unittest.TestCase):
 class Recordings(unittest.TestCase):
     """The recordings of Scripts/record-release, with their own configuration files. Subclass it for a later release."""
 
-    release = RELEASES / "65efb45"
+    release = RELEASES / "0-3-0"
     maxDiff = None
 
     def setUp(self):
