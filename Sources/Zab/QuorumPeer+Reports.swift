@@ -2,7 +2,7 @@ package import AviaryWire
 
 extension QuorumPeer {
     /// Why a server has stopped leading or following.
-    package enum Resignation: Hashable, Sendable {
+    package enum StepDownReason: Hashable, Sendable {
         case diskStalled
         /// A quorum's tree differs from this server's.
         case digestMismatch
@@ -46,7 +46,7 @@ extension QuorumPeer {
     }
 
     /// Why a leader disconnects a learner.
-    package enum Dismissal: Hashable, Sendable {
+    package enum DisconnectReason: Hashable, Sendable {
         /// The learner sent a message that is invalid at this point.
         case unexpected(String)
         /// The learner has a later version of the ensemble's configuration.
@@ -85,8 +85,8 @@ extension QuorumPeer {
     /// An event to report to the operator.
     package enum Report: Hashable, Sendable {
         /// The current role has ended.
-        case resigned(Resignation)
-        case dismissed(ServerID?, LinkID, Dismissal)
+        case steppedDown(StepDownReason)
+        case disconnectedLearner(ServerID?, LinkID, DisconnectReason)
         /// Another server's history has diverged from this one's: neither follows the other.
         case conflict(Conflict)
         /// Like `conflict`, but only the other server has a leader, so this server stays out of the

@@ -39,7 +39,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
     fileprivate var phase = Phase(.idle)
     package private(set) var role = Role.looking
     /// Why this server last stopped leading or following.
-    package private(set) var lastStepDownReason: Resignation?
+    package private(set) var lastStepDownReason: StepDownReason?
     /// An epoch that the next epoch must exceed. A voter reported it after this server had already
     /// chosen a lower epoch.
     private var epochToPass: Int64 = 0
@@ -360,10 +360,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
     }
 
     private mutating func leave(
-        _ reason: Resignation, at now: Instant, into effects: inout [Effect]
+        _ reason: StepDownReason, at now: Instant, into effects: inout [Effect]
     ) {
         lastStepDownReason = reason
-        effects.append(.report(.resigned(reason)))
+        effects.append(.report(.steppedDown(reason)))
         // No heartbeat will record the commit point now, and a restart must not forget why a leader
         // was refused.
         durable.noteCommitted(into: &effects)
@@ -422,7 +422,7 @@ extension QuorumPeer.Phase {
 
     fileprivate var epoch: Int64 { leader?.epoch ?? learner?.epoch ?? 0 }
 
-    fileprivate var stepDownReason: QuorumPeer.Resignation? {
+    fileprivate var stepDownReason: QuorumPeer.StepDownReason? {
         leader?.stepDownReason ?? learner?.stepDownReason ?? nil
     }
 

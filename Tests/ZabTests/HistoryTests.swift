@@ -242,7 +242,7 @@ struct HistoryTests {
                 ])
             #expect(
                 bench.ordered.contains(
-                    .report(.dismissed(nil, LinkID(11), .otherHistory))))
+                    .report(.disconnectedLearner(nil, LinkID(11), .otherHistory))))
             #expect(bench.peer.role == .leading)
         }
     }

@@ -202,7 +202,7 @@ struct RecoveryRuleTests {
         bench.introduce(1, .complete(upTo: zxid(5, 8)))
         bench.step(.epochsSaved)
         _ = bench.fromLearner(.ackEpoch(lastZxid: position, currentEpoch: 5), link: 1)
-        #expect(bench.reports == [.dismissed(ServerID(1), LinkID(1), .shouldLead(zxid(5, 8)))])
+        #expect(bench.reports == [.disconnectedLearner(ServerID(1), LinkID(1), .shouldLead(zxid(5, 8)))])
         #expect(bench.savedSummary == nil)
     }
 
@@ -233,7 +233,7 @@ struct RecoveryRuleTests {
         let info = LearnerInfo(
             server: ServerID(1), configurationVersion: zxid(9, 1), summary: .complete())
         _ = bench.fromLearner(.followerInfo(info, accepted: zxid(5, 0)), link: 1)
-        #expect(bench.reports == [.dismissed(nil, LinkID(1), .newerConfiguration(zxid(9, 1)))])
+        #expect(bench.reports == [.disconnectedLearner(nil, LinkID(1), .newerConfiguration(zxid(9, 1)))])
     }
 
     // MARK: Rule 7: damage blocks a lossy election
@@ -276,7 +276,7 @@ struct RecoveryRuleTests {
         twin.history = HistoryID(value: 56)
         var bench = PeerBench.serving()
         bench.introduce(1, twin)
-        #expect(bench.reports == [.dismissed(nil, LinkID(1), .otherHistory)])
+        #expect(bench.reports == [.disconnectedLearner(nil, LinkID(1), .otherHistory)])
         twin.history = nil
         bench.introduce(1, twin, link: 11)
         #expect(bench.reports == [] && bench.invited == [11])
@@ -291,7 +291,7 @@ struct RecoveryRuleTests {
         bench.step(.leaderConnected(LinkID(1)))
         _ = bench.fromLeader(.leaderInfo(zxid(10, 0), protocolVersion: 0x1_0000, summary: unused))
         let hasRefused = bench.reports.contains {
-            if case .resigned(.committedMissing) = $0 { true } else { false }
+            if case .steppedDown(.committedMissing) = $0 { true } else { false }
         }
         #expect(hasRefused && bench.savedEpochs == nil)
     }

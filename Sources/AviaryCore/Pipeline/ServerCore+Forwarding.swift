@@ -140,7 +140,7 @@ extension ServerCore {
                 // Only the leader can reject a single request, and the observer would block waiting
                 // for that reply, so disconnect it.
                 effects.notices.append(
-                    .quorum(.dismissed(nil, link, .sessionMoved(request.session))))
+                    .quorum(.disconnectedLearner(nil, link, .sessionMoved(request.session))))
                 effects.peers.append(.disconnectLearner(link))
                 return drive(.learnerLost(link))
             }

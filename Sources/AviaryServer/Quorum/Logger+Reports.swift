@@ -7,8 +7,8 @@ extension Logger {
     /// - Parameter dataArguments: where this server's data is, for commands to copy.
     func log(_ report: QuorumPeer.Report, dataArguments: String) {
         switch report {
-        case .resigned(let reason): log(reason, dataArguments: dataArguments)
-        case .dismissed(let server, let link, let reason):
+        case .steppedDown(let reason): log(reason, dataArguments: dataArguments)
+        case .disconnectedLearner(let server, let link, let reason):
             var metadata: Metadata = ["link": "\(link)", "reason": "\(reason.words)"]
             if let server { metadata["peer"] = "\(server)" }
             log(
@@ -52,7 +52,7 @@ extension Logger {
         }
     }
 
-    private func log(_ reason: QuorumPeer.Resignation, dataArguments: String) {
+    private func log(_ reason: QuorumPeer.StepDownReason, dataArguments: String) {
         switch reason {
         case .committedMissing(let conflict):
             logExclusion(conflict, dataArguments: dataArguments)
@@ -88,7 +88,7 @@ extension [ServerID] {
     var text: String { map(\.description).joined(separator: ",") }
 }
 
-extension QuorumPeer.Resignation {
+extension QuorumPeer.StepDownReason {
     fileprivate var words: String {
         switch self {
         case .noQuorum: "no quorum of followers"
@@ -116,7 +116,7 @@ extension QuorumPeer.Resignation {
     }
 }
 
-extension QuorumPeer.Dismissal {
+extension QuorumPeer.DisconnectReason {
     fileprivate var words: String {
         switch self {
         case .unexpected(let what): "protocol error: \(what)"

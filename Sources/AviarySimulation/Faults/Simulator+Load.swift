@@ -48,8 +48,8 @@ extension Simulator {
 
     /// Once the first leader serves, no member may give up a role or an attempt to join.
     func checkUndisturbed(_ report: QuorumPeer.Report, of server: LiveServer) {
-        guard knobs.hasOnlyLoad, case .resigned(let reason) = report, now > 4 * knobs.tick
+        guard knobs.hasOnlyLoad, case .steppedDown(let reason) = report, now > 4 * knobs.tick
         else { return }
-        fail(.loadCausesNoElection, "\(members[server.member].id) resigns: \(reason)")
+        fail(.loadCausesNoElection, "\(members[server.member].id) steps down: \(reason)")
     }
 }

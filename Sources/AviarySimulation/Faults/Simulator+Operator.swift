@@ -8,11 +8,11 @@ extension Simulator {
     func judge(_ report: QuorumPeer.Report, of server: LiveServer) {
         let id = members[server.member].id
         switch report {
-        case .resigned(.unexpected(let what)), .dismissed(_, _, .unexpected(let what)):
+        case .steppedDown(.unexpected(let what)), .disconnectedLearner(_, _, .unexpected(let what)):
             if knobs.habits.isEmpty {
                 fail(.shouldNotBeTriggered, "\(id) is sent what it does not expect: \(what)")
             }
-        case .resigned(.voterAhead(let other, let epoch)):
+        case .steppedDown(.voterAhead(let other, let epoch)):
             if !checker.goTogether(server.member, Int(other.rawValue) - 1), !checker.hadRollback {
                 fail(
                     .historiesStayApart,
@@ -27,8 +27,8 @@ extension Simulator {
             }
         case .duplicateID(let other):
             fail(.shouldNotBeTriggered, "\(id) reports that two servers are \(other)")
-        case .excluded, .resigned(.committedMissing): server.isExcluded = true
-        case .resigned(.epochPassed): server.isExcluded = !members[server.member].isVoter
+        case .excluded, .steppedDown(.committedMissing): server.isExcluded = true
+        case .steppedDown(.epochPassed): server.isExcluded = !members[server.member].isVoter
         default: break
         }
     }

@@ -37,7 +37,7 @@ extension Leader {
     /// Rejects a learner. The learner is sent the epoch first, so that it does not retry until the
     /// next epoch.
     private mutating func turnAway(
-        _ index: Int, _ reason: QuorumPeer.Dismissal, _ durable: borrowing DurableState,
+        _ index: Int, _ reason: QuorumPeer.DisconnectReason, _ durable: borrowing DurableState,
         into effects: inout [QuorumPeer.Effect]
     ) {
         if stage > .gathering { send(invitation(durable), to: index, into: &effects) }
@@ -47,7 +47,7 @@ extension Leader {
     /// Why a learner cannot follow this leader, if there is a reason.
     private func objection(
         to info: LearnerInfo, _ durable: borrowing DurableState
-    ) -> QuorumPeer.Dismissal? {
+    ) -> QuorumPeer.DisconnectReason? {
         if info.server == settings.server { return .sameNumber }
         if let summary = info.summary ?? peers.summaries[info.server],
             !durable.summary.covers(summary), settings.applies(.learnerCheck)

@@ -90,7 +90,7 @@ struct Leader: LearnerMaster, Sendable {
     var duplicates: Set<ServerID> = []
     var acknowledgementTimes = AcknowledgementTimes()
     /// Why this leader has stepped down.
-    private(set) var stepDownReason: QuorumPeer.Resignation?
+    private(set) var stepDownReason: QuorumPeer.StepDownReason?
 
     /// A standalone server, whose epoch never changes.
     init(alone settings: QuorumSettings, lastZxid: Zxid) {
@@ -151,7 +151,7 @@ struct Leader: LearnerMaster, Sendable {
         if next == .broadcasting { establishment = nil }
     }
 
-    mutating func stepDown(_ reason: QuorumPeer.Resignation) {
+    mutating func stepDown(_ reason: QuorumPeer.StepDownReason) {
         if stepDownReason == nil { stepDownReason = reason }
     }
 

@@ -52,11 +52,11 @@ extension LearnerMaster {
     }
 
     mutating func disconnect(
-        _ index: Int, _ reason: QuorumPeer.Dismissal, into effects: inout [QuorumPeer.Effect]
+        _ index: Int, _ reason: QuorumPeer.DisconnectReason, into effects: inout [QuorumPeer.Effect]
     ) {
         let handler = handlers.remove(at: index)
         let server = handler.phase == .connected ? nil : handler.server
-        effects.append(.report(.dismissed(server, handler.link, reason)))
+        effects.append(.report(.disconnectedLearner(server, handler.link, reason)))
         effects.append(.disconnectLearner(handler.link))
     }
 

@@ -50,7 +50,7 @@ extension Learner {
         }
     }
 
-    /// Resigns if the disk has stalled. Called at each heartbeat once the history is acknowledged,
+    /// Steps down if the disk has stalled. Called at each heartbeat once the history is acknowledged,
     /// so that serving never begins with a stale tree.
     mutating func checkDisk(at now: Instant, _ durable: inout DurableState) {
         timeline.record(durable.appended, at: now, horizon: settings.syncTime)

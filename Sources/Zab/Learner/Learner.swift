@@ -111,7 +111,7 @@ struct Learner: Sendable {
     let vote: Vote
     /// The observer master; nil unless this is a follower that serves observers.
     var observerMaster: ObserverMaster?
-    private(set) var stepDownReason: QuorumPeer.Resignation?
+    private(set) var stepDownReason: QuorumPeer.StepDownReason?
 
     init(
         of leader: ServerID, _ settings: QuorumSettings, by election: FastLeaderElection,
@@ -157,7 +157,7 @@ struct Learner: Sendable {
         return min(silenceDeadline, other, observerMaster?.deadline ?? other)
     }
 
-    mutating func stepDown(_ reason: QuorumPeer.Resignation) {
+    mutating func stepDown(_ reason: QuorumPeer.StepDownReason) {
         if stepDownReason == nil { stepDownReason = reason }
     }
 
