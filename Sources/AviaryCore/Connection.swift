@@ -131,8 +131,12 @@ struct Connection: Sendable {
     var exists: Bool { phase != .vacant && phase != .departed }
 
     /// Whether the next frame waits for the session, a login, or the client to read its replies.
-    @inline(__always) var isSuspended: Bool {
-        phase == .establishing || kerberos.isChecking || buffers.blocksRequests || !overdue.isEmpty
+    var isSuspended: Bool {
+        // Mutating, so that it is read in place: otherwise each frame copies the whole connection.
+        mutating get {
+            phase == .establishing || kerberos.isChecking || buffers.blocksRequests
+                || !overdue.isEmpty
+        }
     }
 
     func ended(_ end: ConnectionEnd) -> EndedConnection {

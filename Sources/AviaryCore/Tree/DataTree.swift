@@ -128,11 +128,11 @@ package struct DataTree: ~Copyable, Sendable {
 
     /// Writes the data as a jute buffer, preserving null, followed by the `Stat`.
     package func writeDataAndStat(of id: NodeID, to reply: inout ByteBuffer) {
-        nodes.read(id) { node in
-            reply.writeFields(byteCount: node.dataFieldByteCount + Stat.byteCount) { fields in
-                node.writeData(to: &fields)
-                node.clientStat(extendedTypes: extendedTypes).write(to: &fields)
-            }
+        // Read apart: doing more inside `read` would copy the whole node.
+        let (bytes, stat) = (nodes.read(id) { $0.bytes }, stat(of: id))
+        reply.writeFields(byteCount: 4 + bytes.dataLength + Stat.byteCount) { fields in
+            bytes.writeData(to: &fields)
+            stat.write(to: &fields)
         }
     }
 
