@@ -75,6 +75,13 @@ package struct DoctorCheck: Sendable {
         return .notMade(facts.hasQuorum ? remedy : "restore quorum first")
     }
 
+    /// Other names of checks. Findings keep the original name, which scripts read.
+    private static let aliases = [
+        "unreachable": "gone", "split-brain": "two-trees", "no-redundancy": "no-spare",
+    ]
+
+    package func isNamed(_ name: String) -> Bool { self.name == Self.aliases[name] ?? name }
+
     /// All checks, in the order in which their findings are best read.
     package static let all = membership + disks + load + safety
 }

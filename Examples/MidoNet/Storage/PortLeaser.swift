@@ -130,7 +130,7 @@ public actor PortLeaser {
                 guard let block = blocks[number], block.used.isEmpty, block.idleSince + idle < .now
                 else { continue }
                 blocks[number] = nil
-                try await leases.giveBack(block.lease)
+                try await leases.release(block.lease)
             }
         }
     }
@@ -138,7 +138,7 @@ public actor PortLeaser {
     private func giveBackAll() async throws {
         // One that is on its way is to be given back too.
         _ = await arrival?.result
-        for block in blocks.values { try await leases.giveBack(block.lease) }
+        for block in blocks.values { try await leases.release(block.lease) }
         blocks = [:]
     }
 }

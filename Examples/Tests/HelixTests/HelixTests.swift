@@ -167,7 +167,7 @@ struct HelixTests {
                     try await cluster.leader(of: "test-db_0") == instances[0]
                 }
                 try await cluster.zk.delete(cluster.liveInstances / instances[0])
-                await #expect(throws: SessionGuard.Loss.graceOver) { try await run.value }
+                await #expect(throws: SessionGuard.Loss.graceExpired) { try await run.value }
                 #expect(states.withLock { $0 } == [.standby, .leader, .standby, .offline])
                 // The session cannot take part again.
                 await #expect(throws: SessionGuard.Loss.graceOver) {

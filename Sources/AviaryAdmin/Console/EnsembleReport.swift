@@ -62,7 +62,10 @@ struct EnsembleReport: Sendable {
         if let learner {
             fields.append(("lag", .integer(max(0, zxid.rawValue - learner.acknowledged.rawValue))))
         }
-        if own == leader { fields.append(("inStep", .bool(member.id == own || learner != nil))) }
+        if own == leader {
+            let isInSync = JSON.bool(member.id == own || learner != nil)
+            fields += [("inStep", isInSync), ("inSync", isInSync)]
+        }
         return .object(fields)
     }
 
@@ -73,6 +76,7 @@ struct EnsembleReport: Sendable {
             JSON.object([
                 ("urgency", .string($0.urgency.rawValue)), ("check", .string($0.check)),
                 ("problem", .string($0.problem.asSentence)), ("advice", .string($0.advice)),
+                ("severity", .string($0.urgency.rawValue)),
             ])
         }
         return .object([

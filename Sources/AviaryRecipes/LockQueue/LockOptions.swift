@@ -9,6 +9,9 @@ public struct LockOptions: Sendable {
         /// The body is cancelled, as with Curator's latch: the lock is lost whenever a server
         /// restarts.
         case cancel
+
+        /// Another name for ``goOn``.
+        public static var `continue`: Suspension { .goOn }
     }
 
     /// How missing parents of the lock's nodes are created.

@@ -20,6 +20,9 @@ public struct BlockLeases: Sendable {
         let czxid: Zxid
     }
 
+    /// Another name for ``NoneFree``.
+    public typealias Exhausted = NoneFree
+
     /// All requested blocks are taken.
     public struct NoneFree: Error, Hashable {
         public let path: Path
@@ -52,9 +55,12 @@ public struct BlockLeases: Sendable {
     }
 
     /// Releases a block, retrying after connection loss and ignoring cancellation. Idempotent.
-    public func giveBack(_ lease: Lease) async throws(ClientError) {
+    public func release(_ lease: Lease) async throws(ClientError) {
         try await zk.release(lease.node, czxid: lease.czxid)
     }
+
+    /// Another name for ``release(_:)``.
+    public func giveBack(_ lease: Lease) async throws(ClientError) { try await release(lease) }
 
     private func find(in blocks: Range<Int>) async throws -> Int {
         // Most blocks are usually unused, so a random guess avoids a listing.

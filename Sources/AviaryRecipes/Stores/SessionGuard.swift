@@ -12,6 +12,9 @@ public struct SessionGuard: Sendable {
         case graceOver
         /// The session has ended, with everything that belonged to it.
         case sessionOver(ClientError)
+
+        /// Another name for ``graceOver``.
+        public static var graceExpired: Loss { .graceOver }
     }
 
     private let zk: ZooKeeper

@@ -55,10 +55,10 @@ package struct DoctorCommand: AsyncParsableCommand {
         guard let only else { return DoctorCheck.all }
         let names = only.split(separator: ",").map(String.init)
         for name in names.isEmpty ? [only] : names
-        where !DoctorCheck.all.contains(where: { $0.name == name }) {
+        where !DoctorCheck.all.contains(where: { $0.isNamed(name) }) {
             throw ValidationError("There is no check \"\(name)\"; aviary doctor --list names them.")
         }
-        return DoctorCheck.all.filter { names.contains($0.name) }
+        return DoctorCheck.all.filter { names.contains(where: $0.isNamed) }
     }
 
     func validate() throws { _ = try checks() }
@@ -130,6 +130,7 @@ extension Diagnosis {
                 $0.add("check", finding.check)
                 $0.add("problem", finding.problem)
                 $0.add("advice", finding.advice)
+                $0.add("severity", finding.urgency.rawValue)
                 $0.endObject()
             }
         }

@@ -82,9 +82,11 @@ struct EnsembleRun: Sendable {
                 json.beginArray("plan")
                 for step in plan.steps { json.add(nil, step.words) }
                 json.endArray()
-                json.beginArray("remarks")
-                for remark in notes + plan.remarks { json.add(nil, remark) }
-                json.endArray()
+                for key in ["remarks", "notes"] {
+                    json.beginArray(key)
+                    for remark in notes + plan.remarks { json.add(nil, remark) }
+                    json.endArray()
+                }
                 json.endObject()
             }
         } else {

@@ -39,7 +39,7 @@ def findings(hosts: str, check: str = '', options: tuple[str, ...] = ()) -> list
     """What the check finds, or all if none is named, as `check: problem`."""
     only = ('--only', check) if check else ()
     found = [json.loads(line) for line in run(hosts, '--json', *only, *options).splitlines()]
-    return [f"{one['check']}: {one['problem']}" for one in found if one['urgency'] != 'unknown']
+    return [f"{one['check']}: {one['problem']}" for one in found if one['severity'] != 'unknown']
 
 
 def needs(hosts: str) -> set[str]:

@@ -272,7 +272,7 @@ class Advice(DeploymentCase, ToolCase):
         self.serving(first, second)
         servers = [host.hosts for host in self.hosts]
         self.assertIn("aviary data set-aside", self.ends(1, "status", *servers))
-        findings = self.lines("doctor", *servers, "--seconds", 0, "--only", "two-trees,settings-differ", code=1)
+        findings = self.lines("doctor", *servers, "--seconds", 0, "--only", "split-brain,settings-differ", code=1)
         advice = {each["check"]: each["advice"] for each in findings}
         self.assertIn("aviary data set-aside", advice["two-trees"])
         self.assertNotIn("Copy the list", advice["settings-differ"])

@@ -103,7 +103,7 @@ struct ExclusiveResourcesTests {
                     let port = try await leaser.takePort(to: flow)
                     history.act(on: "block", owner)
                     await leaser.giveBack(port, to: flow)
-                } catch is BlockLeases.NoneFree {}
+                } catch is BlockLeases.Exhausted {}
                 try await Task.sleep(for: .milliseconds(20))
             }
         }
