@@ -22,11 +22,13 @@ struct CostTests {
         while others: @escaping @Sendable (ZooKeeper) async throws -> Void = { _ in }
     ) async throws -> Cost {
         var cost = Cost()
-        try await LockBench.run(settings: ["znode.container.checkIntervalMs": "600000"]) { bench in
+        let settings = ["znode.container.checkIntervalMs": "600000", "maxSessionTimeout": "600000"]
+        try await LockBench.run(settings: settings) { bench in
             try await bench.withSession { other in
                 try await other.create("/a")
                 let tap = Wiretap()
-                try await bench.withSession(tap: tap) { zk in
+                // So long that no periodic confirmation of a grant is counted, even on a slow machine.
+                try await bench.withSession(timeout: .seconds(600), tap: tap) { zk in
                     tap.reset()
                     try await withThrowingTaskGroup(of: Void.self) { group in
                         group.addTask { try await work(zk) }
