@@ -41,7 +41,8 @@ jobs:
         with:
           persist-credentials: false
       - run: |
-          docker build --tag "aviary:${GITHUB_REF_NAME#v}" --file Packaging/Containerfile .
+          docker build --tag "aviary:${GITHUB_REF_NAME#v}" --build-arg "AVIARY_COMMIT=${GITHUB_SHA::8}" \
+            --file Packaging/Containerfile .
           docker save "aviary:${GITHUB_REF_NAME#v}" | gzip > "aviary-${GITHUB_REF_NAME#v}-image-$ARCHITECTURE.tar.gz"
         shell: bash
         env:

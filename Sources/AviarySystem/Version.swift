@@ -15,6 +15,12 @@ extension AviaryVersion {
     package static let zooKeeperText =
         "\(compatible)-aviary-\(number), built on \(buildDate) 00:00 UTC"
 
+    /// The version, with the commit as build metadata if it is known: `0.4.0+1a2b3c4d`.
+    package static var withCommit: String {
+        let commit = unsafe String(cString: aviary_build_commit())
+        return commit.isEmpty ? number : "\(number)+\(commit)"
+    }
+
     private static let buildDate = isoDate(unsafe String(cString: aviary_build_date()))
 
     /// - Parameter date: as a C compiler writes it: `Feb  1 2026`.

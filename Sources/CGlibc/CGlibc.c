@@ -38,3 +38,7 @@ int aviary_look(int directory, const char *name, int flags, struct aviary_file *
 }
 
 const char *aviary_build_date(void) { return __DATE__; }
+
+extern const char aviary_commit[] __attribute__((weak));
+
+const char *aviary_build_commit(void) { return aviary_commit ? aviary_commit : ""; }

@@ -39,4 +39,7 @@ int aviary_look(int directory, const char *name, int flags, struct aviary_file *
 /// As `__DATE__` has it: `Feb  1 2026`.
 const char *aviary_build_date(void);
 
+/// The commit that `Scripts/build` linked into the program; empty if there is none.
+const char *aviary_build_commit(void);
+
 #endif

@@ -94,7 +94,7 @@ private struct ServerService {
         running.set(server)
         defer { running.set(nil) }
         started(
-            "Aviary \(AviaryVersion.number) listens on \(places(of: server)), data in "
+            "Aviary \(AviaryVersion.withCommit) listens on \(places(of: server)), data in "
                 + configuration.dataDir)
         server.announceAdminServer()
         // The readiness notification does not wait for a quorum: the first member of an ensemble

@@ -1,5 +1,6 @@
 """The server as a process: what it says when it starts, why it refuses to, and how it ends."""
 import pathlib
+import re
 import resource
 import signal
 import socket
@@ -52,7 +53,9 @@ class Process(unittest.TestCase):
     def test_a_start_says_where_it_listens_and_where_the_data_is(self):
         server = self.running()
         # It is printed when the port is open, so that a client may be faster.
-        line = harness.wait_until(lambda: server.log_text().splitlines(), what='a line of the log')[0]
+        line = harness.wait_until(lambda: re.search(r'(?m)^Aviary .*', server.log_text()), what='the start line')[0]
+        if (harness.ROOT / '.git').exists():
+            self.assertRegex(line, r'^Aviary [0-9.]+\+[0-9a-f]{8,}(-dirty)? listens on ')
         self.assertIn(f'127.0.0.1:{server.port}', line)
         self.assertIn(str(server.data), line)
 
