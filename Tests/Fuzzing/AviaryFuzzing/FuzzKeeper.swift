@@ -34,13 +34,18 @@ func fuzzKeeper(_ bytes: [UInt8]) {
             header.xid == xid, header.error == 0
         else { continue }
         do throws(WireError) {
-            try checkResults(answer, of: try OperationOutline.all(in: type, JuteReader(body.raw)))
+            try checkResults(answer, of: try operations(of: type, in: body))
         } catch {
             fatalError("a multi that was answered can be read, and so can its results: \(error)")
         }
     }
     innocent.checkPing()
     server.finish()
+}
+
+private func operations(of type: OpCode, in body: [UInt8]) throws(WireError) -> [OperationOutline] {
+    let reader = JuteReader(body.raw)
+    return try OperationOutline.all(in: type, reader)
 }
 
 private func checkResults(_ answer: [UInt8], of operations: [OperationOutline]) throws(WireError) {
