@@ -82,7 +82,7 @@ struct EnsembleRun: Sendable {
                 json.beginArray("plan")
                 for step in plan.steps { json.add(nil, step.words) }
                 json.endArray()
-                for key in ["remarks", "notes"] {
+                for key: StaticString in ["remarks", "notes"] {
                     json.beginArray(key)
                     for remark in notes + plan.remarks { json.add(nil, remark) }
                     json.endArray()
