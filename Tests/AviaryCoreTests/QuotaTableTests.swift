@@ -4,7 +4,7 @@ import Testing
 
 @testable import AviaryCore
 
-struct QuotaTests {
+struct QuotaTableTests {
     private static let exceeded = ZooKeeperError.quotaExceeded.rawValue
 
     private static func node(_ name: String, of root: String) -> String {
