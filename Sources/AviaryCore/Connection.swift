@@ -23,7 +23,7 @@ struct Connection: Sendable {
         case established
         /// A closeSession is in flight; later requests are ignored.
         case ending
-        /// Nothing more is read; what is in the outbox is sent, then the connection ends.
+        /// Nothing more is read. The connection is closed once its outbox has been sent.
         case closing
     }
 
@@ -38,11 +38,12 @@ struct Connection: Sendable {
 
     /// An entry in a connection's queue of unanswered requests, which is in request order.
     enum Waiting: Sendable {
-        /// A write or a sync in flight; its reply comes when it is committed.
+        /// A write or a sync in flight, which is answered when it is committed.
         case inFlight(cost: Int)
-        /// A request that must observe the requests before it, and the expected size of its reply.
+        /// A request that must see the effects of earlier requests on its connection, and the
+        /// expected size of its reply.
         case frame([UInt8], expected: Int)
-        /// A rejected request whose error reply waits for its turn.
+        /// A rejected request, whose error is sent after the replies to earlier requests.
         case refusal(xid: Int32, ZooKeeperError)
 
         /// The bytes of the pending request.
@@ -62,7 +63,7 @@ struct Connection: Sendable {
     var phase: Phase
     var session = SessionID.none
     var timeoutMilliseconds: Int32 = 0
-    /// Whether the connect response carries the read-only byte.
+    /// The read-only flag for the connect response; nil if the client expects no such flag.
     var readOnlyByte: Bool?
     var identities: [Identity]
     /// Whether the connection uses TLS.
@@ -76,27 +77,31 @@ struct Connection: Sendable {
     /// Whether the connection is in `StepEffects.clients` and its outbox has not been taken yet.
     var isListed = false
     var buffers = ConnectionBuffers()
-    /// The work of reads that were answered at a commit; it is added to the next turn.
+    /// The work spent on reads that were answered during a commit. It counts against the
+    /// connection's next turn; see `ServerSettings.maximumTurnWork`.
     var unchargedWork = 0
     /// Whether to drop unsent replies on close. Set if the session has expired or moved, or this
-    /// server has lost its role, since the replies would hide that from the client.
+    /// server has lost its role, because a client that still receives replies assumes that its
+    /// session is alive.
     var discardsBacklog = false
     /// Requests whose preceding write has completed, and which are answered as the client reads its
     /// replies. No further frame is consumed meanwhile. They do not count as outstanding, since
-    /// only the client holds them up.
+    /// they wait only for the client.
     var overdue: Deque<Waiting> = []
     private(set) var waiting: Deque<Waiting> = []
     /// The total cost of `waiting`.
     private(set) var waitingCost = 0
     private(set) var expectedReplyBytes = 0
-    /// The number of entries in `waiting` that are not in flight.
+    /// Requests queued behind an earlier request on this connection, and not in flight themselves:
+    /// the number of such entries in `waiting`.
     private(set) var parkedCount = 0
     var input = Input.consumed
-    /// That of the next frame, if one was left with the driver.
+    /// The memory needed by the next frame, if the driver still buffers one.
     var demand = RequestThrottle.Demand()
     /// Whether the connection is in `RequestThrottle.held`.
     var isHeld = false
-    /// The current frames were throttled for so long that they are rejected.
+    /// Whether the current frames were throttled for longer than `throttled_op_wait_time`, and are
+    /// therefore rejected.
     var isLate = false
     /// The ids of watched paths, including some whose watches have fired; see `WatchTable`.
     var watched: [UInt32] = []
@@ -130,9 +135,11 @@ struct Connection: Sendable {
 
     var exists: Bool { phase != .vacant && phase != .departed }
 
-    /// Whether the next frame waits for the session, a login, or the client to read its replies.
+    /// Whether the next frame must wait: until the session is established, a Kerberos token is
+    /// checked, or the client reads its replies.
     var isSuspended: Bool {
-        // Mutating, so that it is read in place: otherwise each frame copies the whole connection.
+        // The getter is mutating so that the connection is read in place. Otherwise the compiler
+        // would copy the whole connection for each frame.
         mutating get {
             phase == .establishing || kerberos.isChecking || buffers.blocksRequests
                 || !overdue.isEmpty
@@ -241,7 +248,7 @@ struct ConnectionTable: Sendable {
         return id
     }
 
-    /// The slot stays reserved until `vacate`.
+    /// Removes a connection. Its slot stays reserved until `vacate` is called.
     mutating func remove(_ id: ConnectionID) {
         guard contains(id) else { return }
         let remote = slots[Int(id.slot)].remote

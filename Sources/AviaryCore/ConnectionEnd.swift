@@ -95,6 +95,6 @@ extension ConnectionEnd {
         "GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "PRI ",
     ].map { Array($0.utf8) }
 
-    /// The type of a TLS record, and the first half of its version.
+    /// The first bytes of a TLS handshake: the record type and the major version.
     private static let tlsHandshake: [UInt8] = [0x16, 0x03]
 }

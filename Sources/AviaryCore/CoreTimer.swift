@@ -13,7 +13,8 @@ package struct CoreTimer: Sendable {
         case fire
     }
 
-    /// A pause is detected only by a late timer, so a member's timer is never further away than this.
+    /// The longest interval between an ensemble member's timers. A process pause is detected only
+    /// by a late timer, so timers must be frequent.
     private static let memberInterval: Int64 = 250
 
     private let tolerance: Int64
@@ -29,7 +30,7 @@ package struct CoreTimer: Sendable {
 
     /// Call after each step.
     ///
-    /// - Returns: when a new timer must fire; nil if the current one will do.
+    /// - Returns: when a new timer must fire; nil if the current timer is early enough.
     @inline(__always)
     package mutating func schedule(
         for core: borrowing ServerCore, at now: @autoclosure () -> Int64

@@ -30,8 +30,8 @@ package struct StepEffects: ~Copyable, Sendable {
         /// Answered by `QuorumPeer.Event.snapshotInstalled`.
         indirect case installSnapshot(TreeSnapshot)
 
-        /// Whether pending snapshots are cancelled first, because they hold a history that is
-        /// discarded.
+        /// Whether pending snapshots are cancelled first, because they contain transactions that
+        /// this effect discards.
         package var cancelsSnapshots: Bool {
             switch self {
             case .truncate, .installSnapshot: true
@@ -92,8 +92,8 @@ package struct StepEffects: ~Copyable, Sendable {
 
     package var disk: [Disk] = []
     package var peers: [Peer] = []
-    /// Connections with something in their outbox, or to be closed. Each is listed once until its
-    /// outbox is taken.
+    /// Connections that have output to send or must be closed. A connection is not added again
+    /// until the driver has taken its outbox.
     package var clients: [ConnectionID] = []
     /// Events for the driver to log or act on.
     package var notices: [Notice] = []

@@ -18,7 +18,7 @@ package struct NamespaceTraffic: Sendable {
     private var slots = [UInt8](repeating: 0, count: slotCount)
     /// The most recently used namespace, which is likely to be used next.
     private var last = 0
-    /// A copy of that namespace's name, which can be read without a retain.
+    /// A copy of the name of namespace `last`, which can be read without a retain.
     private var lastName: [UInt8] = []
 
     package init() {}

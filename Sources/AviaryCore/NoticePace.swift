@@ -21,7 +21,7 @@ package struct NoticePace: Sendable {
     }
 
     /// The number of notices suppressed in the last completed minute. Each is counted once,
-    /// provided that this is called before the next `admits`.
+    /// provided that this method is called before the next `admits`.
     package mutating func takeHeldBack(at time: Int64) -> Int {
         guard time - minuteBegan >= Self.minute, count > perMinute else { return 0 }
         defer { count = 0 }

@@ -16,7 +16,8 @@ package struct ServerCore: ~Copyable, Sendable {
     var connections = ConnectionTable()
     var sessions: SessionTracker
     var closedSessions = ClosedSessions()
-    /// The last transaction of a full slice of expiries. The next slice waits until it is applied.
+    /// The zxid of the last closeSession in a full slice of session expiries. The next slice waits
+    /// until it is applied.
     var expiryBarrier = Zxid.zero
     /// Sessions that may not reconnect here for now; tests use this to cut a client off.
     package var barred: Set<SessionID> = []
@@ -24,7 +25,7 @@ package struct ServerCore: ~Copyable, Sendable {
     let authentication: Authentication
     let frames: FrameDecoder
 
-    /// The time that the driver passed last.
+    /// The current time, as last supplied by the driver.
     private(set) var now: Now
     /// The driver's effects between `enter` and `leave`; otherwise empty.
     var effects = StepEffects()
@@ -72,7 +73,8 @@ package struct ServerCore: ~Copyable, Sendable {
     var tenants: TenantTable
     /// Rate-limits digest mismatch notices. After one mismatch, every later digest differs too.
     var mismatchNotices = NoticePace(perMinute: 5)
-    /// The allowance of changes reported to the console; nil unless the console is observing.
+    /// The rate limit on changes reported to the console; nil unless the console is observing
+    /// changes.
     package var observedChanges: ObservedChanges?
     /// The tree's digest after every 128th transaction, the newest last.
     package var digests: [(zxid: Zxid, digest: UInt64)] { Array(recentDigests) }
@@ -215,7 +217,9 @@ package struct ServerCore: ~Copyable, Sendable {
             readOnlyFrom ?? .max, abandonedWatches.deadline, tenants.deadline, buffers.deadline,
             tree.unfreed.isEmpty ? .max : now.monotonicMilliseconds + 1)
         if isLeading {
-            // A deadline that passed while the reaper waited for a commit would look like a pause.
+            // Never return a time in the past: the reaper's deadline may have passed while it
+            // waited for a commit, and `CoreTimer` would mistake the late timer for a process
+            // pause.
             let reaping = reaper.deadline(applied: tree.lastProcessedZxid)
             return min(due, expiryDeadline, max(reaping, now.monotonicMilliseconds))
         }

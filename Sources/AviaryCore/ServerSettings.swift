@@ -18,7 +18,8 @@ package struct ServerSettings: Hashable, Sendable {
     package var maxCnxns = 0
     /// How long a connection may take to ask for a session (`nio.sessionlessCnxnTimeout`).
     package var sessionlessTimeoutMilliseconds: Int64 = 10_000
-    /// A snapshot is taken after between half this many transactions and this many.
+    /// A snapshot is taken after a random number of transactions between `snapCount / 2` and
+    /// `snapCount`.
     package var snapCount = 100_000
     /// Maximum bytes of log between snapshots (`snapSizeLimitInKb`); 0 means no limit.
     package var snapSizeLimitBytes = 4 << 30
@@ -50,13 +51,14 @@ package struct ServerSettings: Hashable, Sendable {
     package var memoryLimitBytes = 0
     /// `refuseGrowthWhenFull`.
     package var refusesGrowthWhenFull = true
-    /// The most that the `MemoryBudget` sets aside for the buffers of connections.
+    /// The upper bound on the memory that the `MemoryBudget` allots to connection buffers.
     package var maximumBufferBytes = 512 << 20
     /// Bytes of this server's writes in flight beyond which a connection with pending requests is
     /// not read; at twice this amount, every large request is held back. This bounds the backlog on
     /// links between members, and the work of a commit.
     package var writeWindowBytes = 2 << 20
-    /// The same bound, as the leader enforces it for each learner: Apache and older members have no window.
+    /// The write window that a leader enforces for each learner, because Apache servers and earlier
+    /// releases do not enforce `writeWindowBytes` themselves.
     package var learnerWindowBytes = 4 << 20
     /// Maximum reply bytes that one socket read may produce before the next frame waits for them to
     /// be sent: small requests can have large replies.
@@ -64,12 +66,15 @@ package struct ServerSettings: Hashable, Sendable {
     /// Maximum work that one socket read may cause before other connections get a turn, in units of
     /// about 100 ns.
     package var maximumTurnWork = 5000
-    /// A multiRead, or a listing that reads each child, with a larger reply is rejected.
+    /// The maximum reply size of a multiRead, or of a listing that reads each child. A request with
+    /// a larger reply is rejected.
     package var maximumMultiReadBytes = 32 << 20
-    /// An outbox of this size is queued, and counts against the budget. Just below a power of two,
-    /// to which buffers round their capacity.
+    /// The size at which an outbox is moved to its connection's queue, where it counts against the
+    /// memory budget. It is just below a power of two, because buffers round their capacity up to a
+    /// power of two.
     package var outboxPieceBytes = 60 << 10
-    /// How long a client may read nothing before it is dropped, if memory is short.
+    /// How long a client may leave its replies unread before it is disconnected, if memory is
+    /// short.
     package var stalledReaderMilliseconds: Int64 = 2000
     /// Maximum entries in one ACL; a longer one is invalid.
     package var maximumACLEntries = 1024

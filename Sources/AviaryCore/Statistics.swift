@@ -29,7 +29,7 @@ package struct Statistics: Sendable {
     package var unsuccessfulHandshakes = 0
     package var authFailures = 0
     package var digestMismatches = 0
-    /// A leader's counts, including requests that learners forwarded.
+    /// The proposals and commits of a leader, including those for requests that learners forwarded.
     package var proposals = 0
     package var commits = 0
     package var responseSizes = ByteSizes()
@@ -91,12 +91,12 @@ package struct Statistics: Sendable {
         package var differencesSent = 0
         /// Session revalidations that learners requested.
         package var revalidations = 0
-        /// Counted on a learner.
+        /// The proposals and commits that this server received as a learner.
         package var proposalsReceived = 0
         package var commitsReceived = 0
         /// The time from the end of one serving role to the start of the next.
         package var unavailable = Distribution()
-        /// The part of `unavailable` after which this server became the leader.
+        /// The periods of `unavailable` that ended with this server as the leader.
         package var unavailableLeader = Distribution()
         /// The time from a leader's proposal to its acknowledgement by a quorum.
         package var quorumAcknowledgement = Distribution()

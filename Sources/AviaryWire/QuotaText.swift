@@ -1,4 +1,5 @@
-/// The text of a quota's nodes: `count=1,bytes=2`, and hard limits after a stray `=`.
+/// The text of a quota's nodes: `count=1,bytes=2`. In a limits node, ZooKeeper's format adds an
+/// extra `=` and then the hard limits.
 ///
 /// Source: StatsTrack, ZooKeeper 3.9.5.
 package struct QuotaText: Hashable, Sendable {

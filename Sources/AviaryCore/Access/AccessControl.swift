@@ -4,7 +4,7 @@ package import AviaryWire
 ///
 /// Source: ZooKeeperServer.checkACL and PrepRequestProcessor.fixupACL, ZooKeeper 3.9.5.
 struct AccessControl: Sendable {
-    /// `skipACL`: everything is allowed.
+    /// `skipACL`: ACL checks are disabled, so every operation is allowed.
     private let isOff: Bool
     private let hasDigest: Bool
     private let sasl: SASLPolicy
@@ -126,7 +126,7 @@ struct AccessControl: Sendable {
         return parts.lastIndex { !$0.isEmpty } == 1
     }
 
-    /// The ACL with digest hashes masked, unless the caller has the admin permission.
+    /// The ACL with its digest hashes masked, or unchanged if the caller has the admin permission.
     func masked(_ list: [ACL], for identities: [Identity]) -> [ACL] {
         if permits(list, .admin, identities) { return list }
         return list.map { entry in

@@ -50,7 +50,8 @@ package struct Authentication: Sendable {
             let id = digest.id(auth)
             let identity = Identity(scheme: "digest", id: id)
             return id == digest.superDigest ? [.superUser, identity] : [identity]
-        // The identity was already added during the TLS handshake.
+        // The `x509` identity was already added during the TLS handshake, so there is nothing to
+        // add.
         case X509Policy.scheme:
             return own.contains { $0.scheme == X509Policy.scheme } ? [] : nil
         case "ip": return [Identity(scheme: "ip", id: remote.host)]

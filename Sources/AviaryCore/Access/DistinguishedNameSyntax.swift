@@ -164,7 +164,7 @@ extension DistinguishedNameSyntax {
         "CN", "C", "L", "ST", "O", "OU", "STREET", "DC", "UID",
     ]
 
-    /// An escaped space is part of the value.
+    /// Removes leading and trailing spaces, but keeps an escaped space, which is part of the value.
     private static func trimmed(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         var text = text.drop { $0 == UInt8(ascii: " ") }
         while text.last == UInt8(ascii: " "), text.dropLast().last != UInt8(ascii: "\\") {

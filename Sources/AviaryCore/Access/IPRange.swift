@@ -34,7 +34,7 @@ struct IPRange: Sendable {
     }
 }
 
-/// Numeric addresses as text.
+/// Parses and formats numeric IP addresses.
 enum IPAddress {
     /// Four or sixteen bytes; nil if the text is not an address.
     static func bytes(of text: [UInt8]) -> [UInt8]? {

@@ -11,7 +11,7 @@ package enum KerberosStep: Hashable, Sendable {
     case challenge([UInt8])
     case authenticated(user: ByteString)
     case refused(reason: String)
-    /// The token was not checked, because too many are waiting.
+    /// The token was not checked, because too many other tokens are waiting to be checked.
     case busy
 }
 
@@ -21,7 +21,8 @@ enum KerberosState: Sendable {
     case unused
     /// Waiting for the next token.
     indirect case idle(any KerberosExchange)
-    /// The driver is checking a token. The connection's later frames stay with the driver.
+    /// The driver is checking a token. Until it finishes, the connection's later frames are not
+    /// processed.
     indirect case checking(any KerberosExchange, xid: Int32, token: [UInt8])
 
     var isChecking: Bool { if case .checking = self { true } else { false } }

@@ -28,7 +28,7 @@ package struct LoginThrottle: Sendable {
     /// The maximum number of tracked keys. Further addresses share one allowance for each user.
     private static let maximumKeys = 10_000
 
-    /// The time at which each key regains its full allowance.
+    /// The time at which each key regains its full allowance of attempts.
     private var paidAt: [Key: Int64] = [:]
     private var sweptAt = Int64.min / 2
 
@@ -53,7 +53,7 @@ package struct LoginThrottle: Sendable {
 }
 
 extension ServerCore {
-    /// Every checked password passes through here.
+    /// Applies the login throttle to an attempt. Every password check must call this.
     ///
     /// - Returns: false if the attempt is throttled. The caller then must not reveal whether it was correct.
     package mutating func admit(
@@ -101,7 +101,8 @@ extension ServerCore {
         effects.notices.append(.loginFailed(attempt, isThrottled: isThrottled))
     }
 
-    /// There is nothing to guess about a certificate or a ticket, so it is not throttled.
+    /// Counts a rejected certificate or Kerberos ticket. These cannot be guessed, so they are not
+    /// throttled.
     package mutating func countRefusedCredential() { statistics.authFailures += 1 }
 
     var knownDigests: KnownDigests {

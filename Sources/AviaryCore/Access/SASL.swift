@@ -5,7 +5,7 @@ import NIOCore
 package protocol SASLExchange: Sendable {
     /// Processes the client's next token.
     mutating func step(_ token: [UInt8]) -> SASLStep
-    /// The known user whose password the last token was checked against.
+    /// The user whose password the last token was checked against; nil if the user is unknown.
     var checkedUser: ByteString? { get }
 }
 
@@ -52,7 +52,7 @@ package struct SASLPolicy: Sendable {
         }
     }
 
-    /// A user's name, or a Kerberos principal: `user`, `service/host@REALM`.
+    /// Whether an id is a user name or a Kerberos principal: `user`, `service/host@REALM`.
     ///
     /// Source: org.apache.zookeeper.server.auth.KerberosName, 3.9.5.
     static func isValid(_ id: ByteString) -> Bool {

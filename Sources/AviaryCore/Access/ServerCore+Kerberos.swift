@@ -24,7 +24,8 @@ extension ServerCore {
         return true
     }
 
-    /// The work that `StepEffects.Notice.kerberosToken` announces; nil if the connection has ended.
+    /// The token check that a `StepEffects.Notice.kerberosToken` asks the driver to run; nil if the
+    /// connection has ended.
     package func kerberosCheck(
         of id: ConnectionID
     ) -> (exchange: any KerberosExchange, token: [UInt8], remote: RemoteAddress)? {
@@ -34,7 +35,7 @@ extension ServerCore {
         return (exchange, token, connections[id.slot].remote)
     }
 
-    /// Answers the token, and resumes the connection.
+    /// Replies to the client with the result of a token check, and resumes the connection.
     package mutating func finishKerberosCheck(
         of id: ConnectionID, _ step: KerberosStep, at now: Now, into output: inout StepEffects
     ) {

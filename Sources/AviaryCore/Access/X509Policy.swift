@@ -4,7 +4,8 @@ package import AviaryWire
 ///
 /// Source: X509AuthenticationProvider, ZooKeeper 3.9.5.
 package struct X509Policy: Sendable {
-    /// `X509AuthenticationProvider.superUser`: the client of this name bypasses all checks.
+    /// `X509AuthenticationProvider.superUser`: a client whose certificate has this subject bypasses
+    /// all access checks.
     package var superUser: ByteString?
 
     /// Whether ACLs may use the `x509` scheme. Apache enables it only with `secureClientPort`.
@@ -17,8 +18,9 @@ package struct X509Policy: Sendable {
 
     static let scheme: ByteString = "x509"
 
-    /// The normalized form of a valid name that would never match, since names are compared as
-    /// text. Nil if the name is already normalized or its normalized form is unknown.
+    /// The normalized form of a valid distinguished name. Names are compared as text, so only the
+    /// normalized form can match a certificate. Nil if the name is already normalized or its
+    /// normalized form is unknown.
     package static func usualForm(of name: ByteString) -> ByteString? {
         let usual = DistinguishedNameSyntax.usualForm(of: name)
         return usual == name ? nil : usual
@@ -31,7 +33,7 @@ package struct X509Policy: Sendable {
 }
 
 extension ServerCore {
-    /// The connection is encrypted from now on.
+    /// Records that a connection has completed its TLS handshake.
     ///
     /// - Parameter name: the subject of the client's certificate, in Java's format; nil if the
     ///   client presented none.

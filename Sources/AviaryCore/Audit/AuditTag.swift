@@ -11,15 +11,15 @@ struct AuditAuthor: Sendable {
     var createFlags: [UInt8] = []
 }
 
-/// Follows the digest of a transaction, so that every member can write its audit lines. Apache and earlier
-/// releases ignore bytes in that place.
+/// Audit information appended after a transaction's digest, so that every member can write the
+/// transaction's audit lines. Apache and earlier releases ignore bytes after the digest.
 struct AuditTag: Sendable {
     /// The process that is responsible for writing the audit lines.
     var writer: Int64
     var isLeaders: Bool
-    /// The zxid up to which that process had written its lines.
+    /// The zxid up to which `writer` had written its audit lines.
     var written: Zxid
-    /// Every change up to this zxid had been logged by some member.
+    /// Some member had written the audit lines of every change up to this zxid.
     var covered: Zxid
     var author: AuditAuthor
 

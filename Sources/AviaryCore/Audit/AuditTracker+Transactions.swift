@@ -3,7 +3,8 @@ import NIOCore
 import Zab
 
 extension AuditTracker {
-    /// To be called for exactly the requests of this server's clients that become transactions.
+    /// Records a pending request. Call this for every request from this server's clients that will
+    /// become a transaction, and for no other request.
     mutating func note(
         _ xid: Int32, _ code: OpCode, _ body: JuteReader, on connection: borrowing Connection,
         _ known: KnownDigests
@@ -29,14 +30,15 @@ extension AuditTracker {
             identities: known.redacted(identities),
             host: identities.first { $0.scheme == "ip" }?.id ?? "unknown")
         var reader = body
-        // A malformed request changes nothing, and has no line.
+        // A malformed request changes nothing, and gets no audit line.
         let change = try? AuditedChange.requested(code, &reader, flags: &author.createFlags)
         return (author, change)
     }
 
     /// Makes the audit lines of a transaction that is about to be applied to `tree`.
     ///
-    /// - Returns: false if nobody asked this server to account for the transaction.
+    /// - Returns: false if this server is an ensemble member, and the transaction has neither an
+    ///   audit tag nor a matching request from one of this server's clients.
     mutating func record(
         _ bytes: RawSpan, in tree: borrowing DataTree, isMember: Bool, at now: Int64,
         into effects: inout StepEffects

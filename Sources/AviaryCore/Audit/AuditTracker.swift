@@ -21,7 +21,7 @@ struct AuditTracker: ~Copyable, Sendable {
         let appliedAt: Int64
     }
 
-    /// How long a leader waits for a learner to confirm its lines.
+    /// How long a leader waits for a learner to confirm that it has written its audit lines.
     private static let confirmationMilliseconds: Int64 = 3000
     /// The limit on standby entries. Above it, the oldest lines are written immediately.
     private static let maximumStandby = 200_000
@@ -84,8 +84,9 @@ struct AuditTracker: ~Copyable, Sendable {
         effects.notices += (entries.dropLast() + [last]).map { .audited($0) }
     }
 
-    /// Drops standby lines that another member has written. A leader writes overdue lines itself; a
-    /// learner assumes so once it has followed the same leader for long enough.
+    /// Drops standby lines that another member has written. A leader writes overdue lines itself. A
+    /// learner drops overdue lines once it has followed the same leader for long enough to assume
+    /// that the leader has written them.
     mutating func settle(
         as role: QuorumPeer.Role, since: Int64, at now: Int64, into effects: inout StepEffects
     ) {

@@ -32,7 +32,8 @@ struct AuditedChange: Sendable {
             }
             return changes
         case .check(_, let version):
-            // The node existed, so the flags of this create must not go to the next one.
+            // A createIfNotExists found an existing node. Skip its flags, so that they are not
+            // attributed to the next create.
             if version == OpCode.createIfNotExists.checkVersion { flags = flags.dropFirst() }
             return []
         case .createSession: return []

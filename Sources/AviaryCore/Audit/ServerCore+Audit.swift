@@ -16,7 +16,7 @@ extension ServerCore {
         knownDigests.redacted(identities)
     }
 
-    /// To be called before the transaction is applied.
+    /// Generates a transaction's audit lines. Call this before the transaction is applied.
     mutating func audit(_ bytes: RawSpan) throws(WireError) {
         let time = now.monotonicMilliseconds
         guard try audits.record(bytes, in: tree, isMember: isMember, at: time, into: &effects)

@@ -6,7 +6,8 @@ struct FreeList: Sendable {
     /// - Parameter end: the table's size, which may grow only after this has returned nil.
     mutating func take(below end: Int) -> UInt32? {
         while let number = numbers.popLast() {
-            // Higher indices were truncated, and the table does not grow while they are listed.
+            // Skip indices beyond the end, which were truncated. They cannot become valid again,
+            // because the table grows only once this list is empty.
             if number < end { return number }
         }
         return nil

@@ -12,12 +12,13 @@ struct ConnectionBuffers: Sendable {
         let share: BufferLedger.Share?
     }
 
-    /// What one more holder of a shared piece costs, with room for its queue to grow.
+    /// The memory cost of each additional reference to a shared piece, including spare capacity in
+    /// the queue.
     fileprivate static let referenceBytes = 2 * MemoryLayout<Piece>.stride
 
     /// The output that precedes `Connection.outbox`.
     private var pieces: Deque<Piece> = []
-    /// How many pieces must be taken before the next request is.
+    /// The number of pieces that the driver must take before the next request is processed.
     private var piecesBeforeNextTurn = 0
     fileprivate(set) var usage = BufferUsage()
     /// When the client was last seen to read, and when the driver last reported; in monotonic
@@ -38,7 +39,7 @@ struct ConnectionBuffers: Sendable {
 
     /// - Parameters:
     ///   - isRepeat: an earlier piece of this connection has the same storage.
-    ///   - share: identifies storage that other connections get too.
+    ///   - share: identifies storage that is shared with other connections.
     mutating func append(
         _ bytes: ByteBuffer, isRepeat: Bool = false, share: BufferLedger.Share? = nil,
         _ ledger: inout BufferLedger, at now: Now
@@ -84,7 +85,7 @@ struct ConnectionBuffers: Sendable {
 struct BufferUsage: Hashable, Sendable {
     /// Output and deferred reads in the core.
     var queued = 0
-    /// Output that the driver has taken, and the socket has not.
+    /// Output that the driver has taken from the core but not yet written to the socket.
     var unsent = 0
     /// Requests that the driver has read ahead, beyond each connection's own allowance.
     var readAhead = 0
@@ -97,13 +98,15 @@ struct BufferLedger: Sendable {
     typealias Share = Int
 
     var budget: MemoryBudget
-    /// Counts a shared piece once, whereas each of its connections counts it in full.
+    /// The total usage. A shared piece counts once here, but in full in the usage of each
+    /// connection that references it.
     private(set) var usage = BufferUsage()
-    /// By how much that makes `usage` smaller than the sum of the connections'.
+    /// The bytes saved by sharing pieces: the sum of the connections' usage minus `usage`.
     private(set) var savedBytes = 0
     private var referenceCounts: [Share: Int] = [:]
     private var lastShare: Share = 0
-    /// Connections that may read further ahead once another has released some of its input.
+    /// Connections that have reached the read-ahead limit, and may resume when another connection
+    /// releases some of its input.
     var starved: [ConnectionID] = []
     /// When to look for stalled connections next, in monotonic milliseconds.
     var deadline = Int64.max

@@ -1,8 +1,8 @@
 import AviaryWire
 
 extension DataTree {
-    /// About how large the reply to a request would be now. This only decides when requests wait;
-    /// nobody is charged for it.
+    /// An estimate of the size of a request's reply, based on the current tree. It is used only for
+    /// throttling, and is not charged to any tenant.
     func expectedReplyBytes(_ frame: RawSpan, of session: SessionID) -> Int {
         var reader = JuteReader(frame)
         guard let header = try? RequestHeader(from: &reader),

@@ -2,14 +2,14 @@
 package struct MemoryBudget: Hashable, Sendable {
     private static let maximumHistoryBytes = 32 << 20
     private static let maximumCacheBytes = 256 << 20
-    /// The program, its fixed tables, and the buffers of its disk threads.
+    /// The memory reserved for the program, its fixed tables, and the buffers of its disk threads.
     private static let processBytes = 48 << 20
 
     /// The whole limit; nil if it is unknown.
     package let limitBytes: Int?
-    /// Requests, replies and events of all connections.
+    /// The budget for the requests, replies and events of all connections.
     package let bufferBytes: Int
-    /// Committed proposals that are kept for learners.
+    /// The budget for committed proposals that are kept to synchronize learners.
     package let historyBytes: Int
     /// The size at which the tree stops growing; nil if it never does.
     package let treeBytes: Int?
@@ -22,7 +22,8 @@ package struct MemoryBudget: Hashable, Sendable {
         self.limitBytes = limitBytes > 0 ? limitBytes : nil
         bufferBytes = min(limit / 4, settings.maximumBufferBytes)
         historyBytes = min(limit / 32, Self.maximumHistoryBytes)
-        // Nodes that change during a snapshot, the reserve, and the allocator's waste.
+        // Headroom for nodes copied during a snapshot, the reserve of a full tree, and allocator
+        // overhead.
         let slack = limit / 8
         let rest =
             limit - bufferBytes - historyBytes - min(limit / 8 * 3, Self.processBytes) - slack
@@ -34,7 +35,7 @@ package struct MemoryBudget: Hashable, Sendable {
     /// requests and large reads wait.
     var replyBytes: Int { bufferBytes / 4 }
 
-    /// Requests that are read ahead from clients with unread replies.
+    /// The budget for requests that are read ahead from clients with unread replies.
     var readAheadBytes: Int { bufferBytes / 2 }
 
     /// Above this many buffered bytes, stalled connections are dropped.
@@ -45,8 +46,8 @@ package struct MemoryBudget: Hashable, Sendable {
         min(max(0, treeShareBytes - treeBytes) / 4, Self.maximumCacheBytes)
     }
 
-    /// Above this many buffered bytes, even a client that reads is dropped. Backlogs may borrow half
-    /// of the memory that the tree does not use.
+    /// Above this many buffered bytes, even a client that is still reading its replies may be
+    /// disconnected. Backlogs may borrow half of the memory that the tree does not use.
     func ceilingBytes(treeBytes: Int) -> Int {
         max(bufferBytes, ((limitBytes ?? 0) - Self.processBytes - treeBytes) / 2)
     }

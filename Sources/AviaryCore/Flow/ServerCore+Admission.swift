@@ -6,11 +6,11 @@ import NIOCore
 extension ServerCore {
     enum Admission: Equatable {
         case admit
-        /// The frame stays with the driver. `next(on:)` says until when.
+        /// The frame stays in the driver's buffer; `next(on:)` determines when it is retried.
         case wait
-        /// The request fails, in its turn.
+        /// The request is rejected; the error is sent after the replies to earlier requests.
         case refuse(ZooKeeperError)
-        /// The client had to authenticate first; its connection is closed.
+        /// The client has not authenticated as required, so its connection is closed.
         case unauthenticated
     }
 
@@ -42,8 +42,9 @@ extension ServerCore {
         return mayBeRefused ? verdict(on: frame, slot) : .admit
     }
 
-    /// A client that asks for one reply at a time is held only at twice the limit. Such clients could
-    /// keep the buffers full for ever, so they also yield to a connection that has waited long.
+    /// Whether clients that do not pipeline may still read while the buffers are full. They are
+    /// throttled only once unsent output reaches twice the limit, or another connection has been
+    /// throttled for long: otherwise they could keep the buffers full forever and starve it.
     private var admitsLoneReads: Bool {
         if buffers.usage.unsent > 2 * buffers.budget.replyBytes { return false }
         for id in throttle.held where connections.contains(id) {
@@ -79,7 +80,7 @@ extension ServerCore {
             outstanding: outstandingCount, isFull: areBuffersFull)
     }
 
-    /// What the driver is to do with a connection's socket next.
+    /// The driver's next action on a connection's socket.
     mutating func next(on slot: UInt32) -> Outbox.Next {
         if !connections[slot].overdue.isEmpty { return .takeMore }
         let input = connections[slot].input

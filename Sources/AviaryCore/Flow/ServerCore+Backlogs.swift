@@ -44,7 +44,8 @@ extension ServerCore {
                 connections[slot].outbox = reply
             }
         }
-        // No connection gets more than it leaves for the others.
+        // Limit each connection's read-ahead to the budget that is still free, so that one
+        // connection cannot take all of it.
         let free = max(0, buffers.budget.readAheadBytes - buffers.usage.readAhead)
         if readAhead >= free, !connections[slot].buffers.isStarved {
             connections[slot].buffers.isStarved = true
@@ -53,8 +54,9 @@ extension ServerCore {
         return BacklogReport.ownInputBytes + free
     }
 
-    /// A client's pings are behind its waiting request, and it would give up on a silent server. Call
-    /// only when its session has just been renewed, since the reply tells it so.
+    /// Sends an unsolicited ping reply. The client's pings are queued behind its waiting request,
+    /// and without a reply it would consider the server dead. Call only when the session has just
+    /// been renewed, since the client takes the reply to mean that its session is alive.
     mutating func answerPingEarly(on slot: UInt32, waitingSince: Int64, reply: inout ByteBuffer) {
         let interval = Int64(connections[slot].timeoutMilliseconds / Self.keepAlivesPerTimeout)
         let silentSince = max(waitingSince, connections[slot].statistics.lastResponseAt)
@@ -82,8 +84,8 @@ extension ServerCore {
         if hadInput { wakeStarved() }
     }
 
-    /// Under pressure: drops the connections that have been stalled for longest, and asks the driver
-    /// for fresh reports on the others.
+    /// Under memory pressure, drops the connections that have been stalled for longest, and asks
+    /// the driver for fresh reports on the others.
     mutating func sweepBacklogs() {
         let time = now.monotonicMilliseconds
         guard buffers.deadline <= time else { return }
@@ -91,7 +93,8 @@ extension ServerCore {
             .map { (slot: $0.id.slot, progressAt: $0.buffers.progressAt) }
             .sorted { ($0.progressAt, $0.slot) < ($1.progressAt, $1.slot) }
         for (slot, progressAt) in backlogs where buffers.isUnderPressure {
-            // Judge by what the driver has seen: a pause of this server is not the client's fault.
+            // Measure the stall up to the driver's last report, not up to now, so that a pause of
+            // this server does not count against the client.
             let reportedAt = connections[slot].buffers.reportedAt
             let usage = connections[slot].buffers.usage
             if usage.unsent > 0, reportedAt - progressAt >= settings.stalledReaderMilliseconds,
@@ -105,9 +108,9 @@ extension ServerCore {
         buffers.deadline = buffers.isUnderPressure ? time + Self.sweepMilliseconds : .max
     }
 
-    /// The last resort, since committed transactions fire watches however slowly their clients read:
-    /// drops the connections that are furthest behind, by size and by time. A single reply is
-    /// never a reason.
+    /// Enforces the hard limit on buffers by dropping the connections with the largest and oldest
+    /// backlogs. Throttling alone is not enough, because commits fire watches however slowly the
+    /// watchers read. A connection with only one queued piece is never dropped.
     mutating func enforceCeiling() {
         let ceiling = buffers.budget.ceilingBytes(treeBytes: tree.memoryBytes + tree.cacheBytes)
         guard buffers.usage.total > ceiling, buffers.usage.queued > ceiling / 8 else { return }
@@ -116,7 +119,7 @@ extension ServerCore {
             let age = Double(time - $0.buffers.progressAt + 1)
             return (weight: Double($0.buffers.usage.queued) * age, slot: $0.id.slot)
         }
-        // Free more than is needed, so that the next event does not sort again.
+        // Free more than is needed, so that the next event does not trigger another sort.
         let target = ceiling - ceiling / 8
         for (_, slot) in backlogs.sorted(by: >) where buffers.usage.total > target { drop(slot) }
     }

@@ -5,7 +5,7 @@ import Zab
 extension ServerCore {
     package var memoryBudget: MemoryBudget { buffers.budget }
 
-    /// On a leader, the lowest of the voters' limits; its own if none is lower.
+    /// On a leader, the lowest tree size limit of all voters, including the leader itself.
     package var treeLimit: TreeLimit? { preparer.treeLimit }
 
     /// Sets the memory limit, which may change while the server runs.
@@ -21,14 +21,14 @@ extension ServerCore {
         releaseHeld()
     }
 
-    /// The memory that cached listings may take now. A member without clients has none, since it may
-    /// be about to receive a second tree.
+    /// The memory that cached listings may use now. It is 0 on a member that is not serving
+    /// clients, which may need the memory to receive the leader's snapshot.
     var listingLimitBytes: Int {
         guard servesClients else { return 0 }
         return buffers.budget.cacheBytes(treeBytes: tree.memoryBytes) - tree.parentPaths.byteCount
     }
 
-    /// Returns the memory that cached listings have borrowed, if it is needed.
+    /// Evicts cached listings if they exceed the memory that is now available to them.
     @inline(__always)
     mutating func shrinkListings() {
         if tree.listings.isEmpty { return }
@@ -36,14 +36,16 @@ extension ServerCore {
         tree.listings.shrink(to: limitBytes)
     }
 
-    /// Call when the role has changed.
+    /// Discards the limits that learners have reported, and reports this server's limit to its
+    /// leader. Call when the role has changed.
     mutating func exchangeTreeLimits() {
         learnerTreeLimits = [:]
         updateTreeLimit()
         announceTreeLimit()
     }
 
-    /// A voter's limit still counts while it is away, since it has to come back.
+    /// Records a member's tree size limit. A voter's limit still applies while it is disconnected,
+    /// because the tree must fit when it rejoins.
     mutating func noteTreeLimit(_ bytes: Int, of server: ServerID) {
         learnerTreeLimits[server] = bytes > 0 ? bytes : nil
         updateTreeLimit()

@@ -10,7 +10,7 @@ extension ServerCore {
             /// Call `receive` again with the buffered frames, if any, once these bytes have been
             /// sent.
             case takeMore
-            /// Pass no more frames until the connection is listed again.
+            /// Pass no more frames until the connection appears in `StepEffects.clients` again.
             case wait
             case close
         }
@@ -58,14 +58,15 @@ extension ServerCore {
         connections.contains(id) && connections[id.slot].discardsBacklog
     }
 
-    /// Notes that a connection has something for the driver to do.
+    /// Adds a connection to `StepEffects.clients`, so that the driver takes its outbox.
     mutating func list(_ slot: UInt32) {
         if connections[slot].isListed { return }
         connections[slot].isListed = true
         effects.clients.append(connections[slot].id)
     }
 
-    /// Lists a connection even if the driver has left its outbox because it is unwritable.
+    /// Like `list`, but also adds a connection that is already listed. The driver does not take the
+    /// outbox of an unwritable socket, so such a connection stays marked as listed.
     mutating func listAgain(_ slot: UInt32) {
         connections[slot].isListed = false
         list(slot)

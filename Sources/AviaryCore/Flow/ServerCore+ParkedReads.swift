@@ -4,11 +4,12 @@ import NIOCore
 
 /// Answers the reads that have waited for an earlier write of their connection.
 extension ServerCore {
-    /// Large replies by their requests, both without the xid. Valid while the tree is unchanged.
+    /// Large replies, keyed by request; the xid is omitted from both. Valid while the tree is
+    /// unchanged.
     private typealias SharedReplies = [ArraySlice<UInt8>: ByteBuffer]
 
-    /// A write follows at most this many multiReads or listings with data at once: a small one can
-    /// have a huge reply.
+    /// The limit on a connection's multiReads and listings with data that wait behind a write. Such
+    /// a request can be small but have a huge reply.
     private static let maximumParkedMultiReads = 8
 
     mutating func park(_ frame: RawSpan, _ code: OpCode?, on slot: UInt32) {
@@ -19,8 +20,9 @@ extension ServerCore {
         throttle.wait(.frame([UInt8](copying: frame), expected: expected), on: &connections[slot])
     }
 
-    /// Answers the requests up to the connection's next write. They must not observe that write, so
-    /// they can be deferred until the client reads only if no write follows.
+    /// Answers the queued requests up to the connection's next write. They must not observe that
+    /// write, so they can be deferred until the client reads its replies only if no write is queued
+    /// behind them.
     mutating func answerWaiting(on slot: UInt32, reply: inout ByteBuffer) {
         let mayDefer = connections[slot].parkedCount == connections[slot].waiting.count
         let workBefore = turnWork
@@ -54,8 +56,9 @@ extension ServerCore {
         if connections[slot].overdue.isEmpty { connections[slot].overdue = [] }
     }
 
-    /// Reads are admitted by the size that their nodes had then. If a node has grown since, many
-    /// reads of it could multiply that growth, so equal reads share one copy of a large reply.
+    /// Answers a queued read, sharing one copy of a large reply among identical reads. Reads are
+    /// admitted based on a node's size at that time, so if the node has grown since, separate
+    /// copies could take far more memory than expected.
     private mutating func answer(
         parked: Connection.Waiting, sharing shared: inout SharedReplies, on slot: UInt32,
         reply: inout ByteBuffer
@@ -66,7 +69,7 @@ extension ServerCore {
         let (xid, request) = (frame.prefix(4), frame.dropFirst(4))
         var reader = JuteReader(frame.raw)
         let code = (try? RequestHeader(from: &reader)).flatMap { OpCode(rawValue: $0.type) }
-        // A repeated read would have to set its watch again.
+        // After a removeWatches, a repeated read must run again to set its watch.
         if code == .removeWatches { shared = [:] }
         if let rest = shared[request] {
             reply.writeInteger(Int32(xid.count + rest.readableBytes))

@@ -1,9 +1,9 @@
 import AviaryWire
 import NIOCore
 
-/// A node's children one by one, for requests that filter or remove them.
+/// Access to a node's individual children, for requests that filter or remove them.
 extension DataTree {
-    /// In no particular order. O(children).
+    /// The ids of a node's children, in no particular order. O(children).
     func children(of parent: NodeID) -> [NodeID] {
         var children: [NodeID] = []
         children.reserveCapacity(Int(nodes.read(parent) { $0.numChildren }))

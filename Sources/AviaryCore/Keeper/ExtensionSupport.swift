@@ -7,11 +7,11 @@ import Zab
 /// The knowledge therefore outlasts a member's absence, a restart and a change of leader.
 struct ExtensionSupport: Sendable {
     private let own: ServerID
-    /// Sorted, and including this server.
+    /// The members known to support the extensions, sorted, including this server.
     private(set) var supporters: [ServerID]
     /// The latest link of each of this server's learners, and whether it has reported support there.
     private var links: [ServerID: (id: LinkID, hasReported: Bool)] = [:]
-    /// Members that this leader has seen without support, whatever other members remember.
+    /// Members that this leader has found to lack support. This overrides other members' reports.
     private var lacking: Set<ServerID> = []
 
     init(_ own: ServerID) {
@@ -24,13 +24,14 @@ struct ExtensionSupport: Sendable {
         links.sorted { $0.key < $1.key }.filter(\.value.hasReported).map(\.value.id)
     }
 
-    /// Call when the role has changed.
+    /// Forgets the learners' links and any former members. Call when the role has changed.
     mutating func restart(with members: [ServerID]) {
         (links, lacking) = ([:], [])
         supporters.removeAll { $0 != own && !members.contains($0) }
     }
 
-    /// A leader may have been downgraded, so it counts only once it has answered.
+    /// Stops counting the leader as a supporter until it answers this learner's report, because it
+    /// may have been downgraded.
     mutating func forget(leader: ServerID) { supporters.removeAll { $0 == leader } }
 
     mutating func adopt(_ leadersList: [ServerID]) {
@@ -41,7 +42,8 @@ struct ExtensionSupport: Sendable {
         links[server] = (link, true)
     }
 
-    /// A learner with support reports it before it answers a ping.
+    /// Records a learner's ping. A learner that supports the extensions reports so before it
+    /// answers its first ping.
     ///
     /// - Returns: true if this ping is the first sign that the learner lacks support.
     mutating func notePing(from server: ServerID, over link: LinkID) -> Bool {

@@ -54,8 +54,8 @@ extension ServerCore {
         return listed
     }
 
-    /// Unlike in ZooKeeper's multiRead, a read may set a watch, and a failed one keeps its type and
-    /// has no body.
+    /// Answers a multiRead in Keeper's dialect. Unlike in ZooKeeper's multiRead, a read may set a
+    /// watch, and the result of a failed read keeps its op code and has no body.
     mutating func writeKeeperMultiRead(
         _ reader: JuteReader, on slot: UInt32, to reply: inout ByteBuffer
     ) throws(ZooKeeperError) {

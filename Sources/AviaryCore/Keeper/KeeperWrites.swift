@@ -63,7 +63,7 @@ extension WritePreparer {
 
 extension LogEntryWriter {
     /// Writes a check in place of one of Keeper's operations. Applying a check does nothing, so its
-    /// version is free to name the operation, as the negated op code.
+    /// version field is reused to identify the operation: it holds the negated op code.
     mutating func writeCheck(of path: Path = .root, for code: OpCode) {
         let bytes = path.bytes
         let record = VersionRecord(path: bytes.raw, version: code.checkVersion)

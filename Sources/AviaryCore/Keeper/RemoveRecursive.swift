@@ -6,9 +6,9 @@ struct RemovalWork: Sendable {
     /// fits into the default `jute.maxbuffer` takes a quarter of this.
     private static let maximumSteps = 500_000
 
-    /// About one for each node that was visited.
+    /// The work done so far: about one step for each node visited.
     private(set) var steps = 0
-    /// The size of the deletes, also of those that were rolled back.
+    /// The encoded size of the deletes, including those that were rolled back.
     var byteCount = 0
 
     fileprivate mutating func spend(_ count: Int) throws(ZooKeeperError) {
@@ -19,13 +19,14 @@ struct RemovalWork: Sendable {
 
 /// The nodes that a removal has found so far.
 private struct Subtree {
-    /// What a delete takes in a multi, besides its path.
+    /// The encoded size of a delete in a multi, excluding its path.
     static let deleteByteCount = 12
 
     let limit: Int
     var remainingBytes: Int
     var paths: [Path] = []
-    /// The top node, and the children of all nodes in `paths`.
+    /// The number of nodes known to be in the subtree: the top node, and the children of all nodes
+    /// in `paths`.
     var expectedCount = 1
 
     mutating func add(_ path: Path, _ node: NodeState) throws(ZooKeeperError) {
@@ -57,7 +58,7 @@ extension WritePreparer {
             remainingBytes: settings.maximumRemovalBytes - entry.byteCount - Self.checkByteCount)
         try collect(Path([UInt8](copying: top)), into: &subtree, for: requester, in: tree)
         let start = entry.byteCount
-        // A child's path is longer than its parent's.
+        // Sorting by descending path length puts children before their parents.
         for found in subtree.paths.sorted(by: { $0.bytes.count > $1.bytes.count }) {
             let bytes = found.bytes
             let path = bytes.raw
@@ -96,7 +97,7 @@ extension WritePreparer {
             if let (parent, id) = unvisited.popLast() { next = parent.child(tree.name(of: id)) }
         }
         if subtree.paths.isEmpty || subtree.paths.count == subtree.expectedCount { return }
-        // The missing nodes are not in the tree yet.
+        // The remaining nodes were created by outstanding writes, and are not in the tree yet.
         try removalWork.spend(outstanding.recordCount / Self.recordsPerStep)
         for (path, node) in outstanding.nodes(below: top) where tree.find(path) == nil {
             try checkAccess(to: node, .delete, for: requester, in: tree)
@@ -106,15 +107,16 @@ extension WritePreparer {
 }
 
 extension ServerSettings {
-    /// The size of a transaction up to which a recursive removal may add deletes to it.
+    /// The transaction size that the deletes of a recursive removal must not exceed.
     fileprivate var maximumRemovalBytes: Int { min(maximumFrameLength, maximumTransactionBytes) }
 }
 
 extension ServerCore {
     private static let typicalNameBytes = 32
 
-    /// About how many bytes of deletes a write will become, going by the applied tree. They count
-    /// against the write window, since a small request can become a large transaction.
+    /// Estimates, from the applied tree, the bytes of deletes that a write's recursive removals
+    /// will produce. These bytes count against the write window, since a small request can become a
+    /// large transaction.
     func expectedRemovalBytes(_ body: borrowing WriteBody) -> Int {
         guard body.usesExtensions,
             let operations = try? OperationOutline.all(in: body.code, body.reader)

@@ -20,7 +20,7 @@ extension ServerCore {
 
     // MARK: Clients
 
-    /// To be called with each request of a connection whose dialect is undecided.
+    /// Chooses a connection's dialect. Call this for each request while the dialect is undecided.
     mutating func chooseDialect(_ code: OpCode?, _ body: JuteReader, on slot: UInt32) {
         if code == .ping || code?.kind == .authentication { return }
         let isKeepers = Self.asksForFeatures(code, body) && announcesExtensions
@@ -29,7 +29,7 @@ extension ServerCore {
 
     /// Answers a read that has found no node, if it asks for the feature flags.
     ///
-    /// - Returns: false if the read fails after all.
+    /// - Returns: false if the read is not answered here, and so fails with `noNode`.
     mutating func writeFeatureFlags(
         _ code: OpCode, _ body: JuteReader, on slot: UInt32, to reply: inout ByteBuffer
     ) -> Bool {
@@ -56,7 +56,8 @@ extension ServerCore {
 
     // MARK: Members
 
-    /// Call when the role has changed.
+    /// On a learner, reports the known supporters of the extensions to the leader. Call when the
+    /// role has changed.
     mutating func reportExtensions() {
         guard settings.keeperExtensions else { return }
         extensionSupport.restart(with: memberIDs)
@@ -65,7 +66,8 @@ extension ServerCore {
         extensionSupport.forget(leader: leaderID)
     }
 
-    /// Takes a learner's report, or a ping that shows that it has sent none.
+    /// Handles a learner's report of supporters. A ping without an earlier report shows that the
+    /// learner lacks support.
     mutating func noteExtensions(
         in message: LearnerMessage, from server: ServerID, over link: LinkID
     ) {
@@ -74,7 +76,8 @@ extension ServerCore {
         case .extensions(let subject, let list):
             if subject == server { extensionSupport.noteReport(from: server, over: link) }
             takeSupporters(list, of: subject)
-        // A learner also answers confirmation rounds before it serves.
+        // Ignore replies to leadership confirmation rounds: a learner may send those before it
+        // starts serving, and so before its report.
         case .ping(let zxid, _) where zxid.round == nil:
             if extensionSupport.notePing(from: server, over: link) {
                 takeSupporters([], of: server)

@@ -46,7 +46,7 @@ extension ServerCore {
         }
     }
 
-    /// checkWatches and removeWatches.
+    /// Handles checkWatches and removeWatches.
     mutating func findWatches(
         _ request: WatchRequest, removing: Bool, on slot: UInt32
     ) throws(ZooKeeperError) {
@@ -85,7 +85,8 @@ extension ServerCore {
 
     /// Applies the next slice of a long setWatches, unless it is the last one or is malformed.
     ///
-    /// - Returns: true if the frame must stay with the driver until the connection's next turn.
+    /// - Returns: true if the frame must stay in the driver's buffer until the connection's next
+    ///   turn.
     mutating func applySliceOfSetWatches(
         _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer
     ) -> Bool {

@@ -85,8 +85,8 @@ struct CommittedRecord: ~Escapable {
         MultiHeader.end.write(to: &fields)
     }
 
-    /// Visits each operation of the request, with the op code that the client used. The check that
-    /// ends a recursive removal stands for its deletes.
+    /// Visits each operation of the request, with the op code that the client used. A recursive
+    /// removal is visited once, at the check that ends it; its deletes are skipped.
     @inline(__always)
     private func forEachResult(_ body: (OpCode, OperationResult, TxnParts.Part) -> Void) {
         guard let multi else { return }

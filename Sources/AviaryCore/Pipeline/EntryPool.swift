@@ -9,7 +9,7 @@ import NIOCore
 struct EntryPool: ~Copyable, Sendable {
     static let maximumByteCount = 2 << 20
     private static let maximumBufferByteCount = 4 << 10
-    /// Buffers added when the oldest one is still in use.
+    /// The number of buffers to add to the pool when the oldest buffer is still in use.
     private static let growthCount = 127
 
     private var buffers = Backlog<ByteBuffer>()

@@ -8,7 +8,8 @@ struct InFlight: Sendable {
     enum Work: Sendable {
         /// An encoded transaction. A local client's multi keeps its `WriteBody.requestedCodes`.
         case transaction(ByteBuffer, requestedCodes: [Int: OpCode]?)
-        /// A sync. On a leader it also waits until a quorum has confirmed this round.
+        /// A sync. On a leader it also waits until a quorum has confirmed its leadership in this
+        /// round.
         case sync(path: ByteString?, round: Int64 = 0)
         /// A client, here or at a learner, is waiting to learn whether its session is valid.
         case revalidation(of: SessionID, isValid: Bool, over: LinkID?)
@@ -38,8 +39,8 @@ struct InFlight: Sendable {
         }
     }
 
-    /// Whether the request can be answered. A sync is also confirmed by the commit of a later
-    /// transaction.
+    /// Whether the request can be answered. A sync need not wait for its confirmation round once a
+    /// later transaction is committed.
     func isDecided(committed: Zxid, confirmedRound: Int64) -> Bool {
         guard zxid == committed, case .sync(_, let round) = work else { return zxid <= committed }
         return round <= confirmedRound
@@ -79,8 +80,8 @@ struct ForwardedRequests: ~Copyable, Sendable {
     private var revalidations: Deque<Revalidation> = []
     /// Sessions that observers reported as active, for the next reply to the leader's ping.
     var touched: [SessionID: SessionTouch] = [:]
-    /// Where sessions were last resumed through this server. The leader cannot distinguish this
-    /// server from its observers.
+    /// The connection or observer that last resumed each session through this server. It is tracked
+    /// here because the leader cannot distinguish this server from its observers.
     var owners: [SessionID: Requester<ConnectionID>] = [:]
 
     var count: Int { writes.count + syncs.count }

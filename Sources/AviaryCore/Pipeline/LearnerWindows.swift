@@ -5,8 +5,8 @@ import Zab
 /// Limits the bytes of each learner's writes that the leader has proposed but not committed. Further
 /// requests wait here, and the learners take turns.
 ///
-/// The links are still read, because the ACKs that open a window arrive on them. What waits is
-/// bounded by each learner's own throttle.
+/// The links are still read, because the ACKs that open a window arrive on them. The number of
+/// waiting requests is bounded by each learner's own throttle.
 struct LearnerWindows: Sendable {
     private struct Window: Sendable {
         let link: LinkID

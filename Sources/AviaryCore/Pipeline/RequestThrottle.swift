@@ -1,5 +1,5 @@
-/// Counts the requests that connections wait for, and decides when a connection is not read. Nothing is refused for
-/// load: the connection resumes when some requests have completed.
+/// Counts pending requests, and decides when to stop reading from a connection. Requests are never
+/// rejected because of load: reading resumes when some requests have completed.
 ///
 /// Source: RequestThrottler and ZooKeeperServer.shouldThrottle, ZooKeeper 3.9.5. The bounds in bytes
 /// are Aviary's own.
@@ -14,7 +14,8 @@ struct RequestThrottle: Sendable {
     private static let smallFrameBytes = 4096
 
     private let settings: ServerSettings
-    /// Requests that wait on their connections without being in flight themselves.
+    /// The number of requests queued behind an earlier request on the same connection, and not in
+    /// flight themselves.
     private(set) var parkedCount = 0
     /// Connections with at least one pending request.
     private(set) var waitingConnectionCount = 0
@@ -31,7 +32,7 @@ struct RequestThrottle: Sendable {
 
     init(_ settings: ServerSettings) { self.settings = settings }
 
-    /// Queues a request behind those that a connection waits for.
+    /// Queues a request behind the connection's other pending requests.
     mutating func wait(_ next: Connection.Waiting, on connection: inout Connection) {
         if case .inFlight(let cost) = next { inFlightBytes += cost } else { parkedCount += 1 }
         outstandingCost += next.cost
@@ -60,7 +61,8 @@ struct RequestThrottle: Sendable {
     /// Whether a connection's next frame has to wait.
     ///
     /// - Parameters:
-    ///   - waitingCost: the connection's; nil if it has no pending request.
+    ///   - waitingCost: the bytes of the connection's pending requests and their expected replies;
+    ///     nil if it has no pending request.
     ///   - outstanding: the number of requests on the whole server.
     ///   - isFull: whether the buffers have used up their budget.
     @inline(__always)

@@ -113,8 +113,10 @@ extension ServerCore {
         if case .observing = peer.role { !peer.followsAviary } else { false }
     }
 
-    /// See `confirmSession`. An Apache leader answers a revalidation at once, and an observer sees
-    /// no proposals to wait for. The leader answers a sync only after committing them.
+    /// Defers a session's confirmation until a sync completes; see `confirmSession`. An Apache
+    /// leader answers a revalidation immediately, and an observer receives no proposals, so it
+    /// cannot wait for the session's pending transactions itself. The leader answers the sync only
+    /// after committing them.
     private mutating func confirmAfterSync(_ session: SessionID, for id: ConnectionID) {
         let waiting = InFlight(
             zxid: .zero, work: .revalidation(of: session, isValid: true, over: nil),
@@ -137,8 +139,8 @@ extension ServerCore {
         switch message {
         case .request(let request):
             if hasMoved(request.session, from: link) {
-                // Only the leader can reject a single request, and the observer would block waiting
-                // for that reply, so disconnect it.
+                // Disconnect the observer. Only the leader can reject a single request, and without
+                // a reply the observer would block.
                 effects.notices.append(
                     .quorum(.disconnectedLearner(nil, link, .sessionMoved(request.session))))
                 effects.peers.append(.disconnectLearner(link))

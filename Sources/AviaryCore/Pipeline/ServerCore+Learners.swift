@@ -27,8 +27,9 @@ extension ServerCore {
         }
     }
 
-    /// Takes the requests whose windows have opened. Not to be called while the peer's effects are
-    /// executed, which a new proposal would overtake.
+    /// Processes waiting requests from learners whose windows have opened. Must not be called while
+    /// the peer's effects are being executed, because a new proposal would overtake the remaining
+    /// effects.
     mutating func takeWaitingRequests() {
         while let (message, link) = learnerWindows.next(committed: tree.lastProcessedZxid) {
             take(message, over: link)

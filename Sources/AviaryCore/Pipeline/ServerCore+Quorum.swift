@@ -62,7 +62,8 @@ extension ServerCore {
         drive(.handOverRequested(epoch: epoch, successor: ids.dropFirst().first))
     }
 
-    /// A follower looks for the request only when its leader may be stepping down.
+    /// Makes a follower check for a hand-over request, but only on events that suggest that its
+    /// leader is stepping down.
     @inline(__always)
     mutating func expectHandOver(before event: borrowing QuorumPeer.Event) {
         switch event {
@@ -129,7 +130,7 @@ extension ServerCore {
         case .sendToLearners(let message, let links):
             effects.peers.append(.sendToLearners(message, links))
         case .sendSnapshot(let zxid, let link):
-            // The tree may be at the start of a later epoch, which holds the same data.
+            // The tree's zxid may already be the start of a later epoch; its data is the same.
             let last = tree.lastProcessedZxid
             precondition(
                 last == zxid || (last > zxid && last.counter == 0),
@@ -267,8 +268,10 @@ extension ServerCore {
         effects.notices.append(.readOnlyBegun)
     }
 
-    /// Disconnects the clients whose sessions the leader may expire, because their activity has not
-    /// reached it for this long. A client is silent for at most a third of its timeout.
+    /// Disconnects the clients whose sessions the leader may expire, because this learner's
+    /// activity reports have not reached the leader for `lag` milliseconds. The threshold is two
+    /// thirds of the session timeout, since a client may already have been idle for the other
+    /// third.
     private mutating func disconnectClients(outlastedBy lag: Int64) {
         for slot in connections.slotsInUse where connections[slot].session != .none {
             guard Int64(connections[slot].timeoutMilliseconds) * 2 / 3 <= lag,
@@ -278,8 +281,8 @@ extension ServerCore {
         }
     }
 
-    /// Closes all connections. Their pending writes may or may not commit; clients find out from
-    /// another server.
+    /// Closes all connections. Their pending writes may or may not commit; clients learn the
+    /// outcome after reconnecting.
     private mutating func abandonClients() {
         inFlight.removeAll {
             switch $0.work {

@@ -135,7 +135,7 @@ extension ServerCore {
     /// The offset after the frame length and the request header.
     private static let startOfBody = 12
 
-    /// A request on a connection whose session is established.
+    /// Handles a request on a connection whose session is established.
     private mutating func request(
         _ frame: RawSpan, _ admission: Admission, on slot: UInt32, reply: inout ByteBuffer
     ) throws(WireError) {
@@ -153,7 +153,7 @@ extension ServerCore {
             return close(slot, .notAuthenticated)
         }
         if connections[slot].dialect == .undecided { chooseDialect(code, reader, on: slot) }
-        // Without the extensions, Keeper's requests are unknown ones.
+        // On a connection without the extensions, Keeper's requests are treated as unknown.
         switch code?.kind {
         case .authentication where code == .auth:
             try authenticate(header, reader, on: slot, reply: &reply)
@@ -172,7 +172,8 @@ extension ServerCore {
                 park(frame, code, on: slot)
             }
         case .keeperWrite, .keeperRead, .ofServers, .part, nil:
-            // Apache sends this ahead of pending replies, and closes.
+            // As Apache does, send this error ahead of any pending replies, and close the
+            // connection.
             writeReply(header.xid, Zxid(-1), error: .unimplemented, to: &reply, slot)
             close(slot, .unknownRequest(header.type))
         }

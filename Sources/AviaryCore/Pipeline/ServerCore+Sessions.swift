@@ -91,7 +91,8 @@ extension ServerCore {
             return
         }
         let isKnown = sessions[id].map { !$0.isClosing } ?? false
-        // A local session has ended with its server's role, so its client should open another.
+        // Local sessions end when their server's role changes, so report such a session as expired:
+        // its client can then open a new one.
         let wasLocal = settings.localSessions && tree.sessions[id] == nil
         if isReadOnly && !isKnown && !wasLocal {
             // Only the leader knows whether a global session is still valid.
@@ -142,13 +143,15 @@ extension ServerCore {
     /// Answers a client or a learner that resumes a valid session.
     ///
     /// A learner matches transactions with requests by session and xid, and some clients restart
-    /// their xids on each connection. So the answer waits until the session's earlier transactions
-    /// are applied, and none can be mistaken for the result of a new request.
+    /// their xids on each connection. The answer therefore waits until the session's earlier
+    /// transactions are applied, so that none of them can be mistaken for the result of a new
+    /// request.
     mutating func confirmSession(
         _ id: SessionID, for connection: ConnectionID? = nil, over link: LinkID? = nil
     ) {
         if inFlight.contains(where: { $0.session == id }) {
-            // A learner may have received the session's close since the leader answered.
+            // A learner may have received a closeSession proposal since the leader confirmed the
+            // session.
             let isEnding =
                 isLearner
                 && inFlight.contains(where: {
@@ -202,7 +205,7 @@ extension ServerCore {
         establish(on: slot, reply: &reply)
     }
 
-    /// The createSession of a connection is committed.
+    /// Completes a connection's handshake once its session has been created.
     mutating func sessionCreated(on slot: UInt32, reply: inout ByteBuffer) {
         let id = connections[slot].session
         let timeout = connections[slot].timeoutMilliseconds
@@ -244,7 +247,8 @@ extension ServerCore {
         return expire(id)
     }
 
-    /// The work of one slice of expiries, in ephemeral nodes: a few milliseconds.
+    /// The work limit for one slice of session expiries, measured in ephemeral nodes. It amounts to
+    /// a few milliseconds.
     static let expirySliceWork = 2048
     private static let workPerExpiry = 4
 
@@ -253,8 +257,8 @@ extension ServerCore {
         return tree.lastProcessedZxid < expiryBarrier ? .max : now.monotonicMilliseconds + 1
     }
 
-    /// Expires a slice of the sessions that have timed out. Slices wait for each other's commits,
-    /// or one commit would apply them all.
+    /// Expires a slice of the sessions that have timed out. Each slice waits until the previous one
+    /// is committed; otherwise a single commit could apply all slices at once.
     mutating func expireSessions() {
         if sessions.hasOverdue, tree.lastProcessedZxid < expiryBarrier { return }
         var work = 0
@@ -280,7 +284,7 @@ extension ServerCore {
         return true
     }
 
-    /// Closes the connection that a session has here. The session lives on until it times out.
+    /// Closes a session's connection to this server. The session lives on until it times out.
     ///
     /// - Returns: whether the session had a connection here.
     @discardableResult

@@ -64,7 +64,8 @@ extension ServerCore {
         }
     }
 
-    /// The request is about to be proposed or forwarded, and is answered when its transaction is committed.
+    /// Queues a request on its connection just before it is proposed or forwarded. The request is
+    /// answered when its transaction is committed.
     mutating func awaitTransaction(
         _ xid: Int32, _ code: OpCode, _ body: JuteReader, removalBytes: Int = 0, on slot: UInt32
     ) {
@@ -181,8 +182,8 @@ extension ServerCore {
         if log(proposal) { orderSnapshot(rollingLog: true) }
     }
 
-    /// A leader that has run out of zxids steps down instead of proposing. The entry must not be
-    /// applied along with a later leader's first transaction.
+    /// Discards an entry that was not proposed because the leader ran out of zxids and stepped
+    /// down. Otherwise the entry would be applied along with a later leader's first transaction.
     private mutating func forgetUnproposed(_ zxid: Zxid) {
         precondition(inFlight.last?.zxid == zxid, "a leader stays if it has proposed")
         inFlight.removeLast()

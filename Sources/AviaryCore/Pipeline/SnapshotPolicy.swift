@@ -1,5 +1,6 @@
-/// When a snapshot is due: after a random number of transactions between half of `snapCount` and
-/// all of it, so that the servers of an ensemble do not all write snapshots at once.
+/// Decides when a snapshot is due: after a random number of transactions between half of
+/// `snapCount` and all of it, so that the servers of an ensemble do not all write snapshots at
+/// once.
 ///
 /// Deviation: no snapshot is taken until as many operations are logged as the tree has nodes.
 /// Replaying an operation costs about what loading a node does, so startup takes at most twice as

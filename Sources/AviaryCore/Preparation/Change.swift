@@ -118,7 +118,8 @@ extension WritePreparer {
         entry.write(.check, byteCount: record.byteCount) { record.write(to: &$0) }
     }
 
-    /// All or nothing: after the first failure every operation becomes an error.
+    /// Prepares a multi atomically: the first operation that fails, and all later ones, become
+    /// errors.
     ///
     /// Source: PrepRequestProcessor.pRequest, case multi, ZooKeeper 3.9.5.
     ///
@@ -144,8 +145,9 @@ extension WritePreparer {
                 let errors = (request.operationCount - index) * LogEntryWriter.errorByteCount
                 let isTooLarge = entry.byteCount + errors > settings.maximumTransactionBytes
                 if isTooLarge || request.usesExtensions {
-                    // No operation is applied. With the errors appended no server could read the
-                    // entry, or it would keep the deletes of a recursive removal.
+                    // No operation will be applied, so replace the earlier records with errors too.
+                    // Otherwise the entry would be too large for any server to read, or would still
+                    // contain the deletes of a recursive removal.
                     entry.dropAll()
                     for _ in 0..<index { entry.writeError(0) }
                 }

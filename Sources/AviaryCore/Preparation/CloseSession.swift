@@ -5,7 +5,8 @@ extension WritePreparer {
     /// deleted for later writes.
     ///
     /// A session may have very many ephemerals, so nodes that no outstanding write has touched get
-    /// no record of their own: their owner marks them as deleted.
+    /// no record of their own: they count as deleted because their owning session is recorded as
+    /// ending.
     /// Source: PrepRequestProcessor.pRequest2Txn, case closeSession, ZooKeeper 3.9.5.
     mutating func prepareCloseSession(
         _ id: SessionID, zxid: Zxid, in tree: borrowing DataTree
@@ -23,7 +24,8 @@ extension WritePreparer {
                 parent = ([UInt8](copying: cursor.path.extracting(first: cursor.parentLength)), 0)
             }
             let path = cursor.path
-            // Changed by an outstanding write; another session may even have recreated it.
+            // Skip nodes changed by an outstanding write; another session may even have recreated
+            // the node.
             if outstanding.find(path, hash: tree.hasher.hash(path)) != nil { continue }
             list.append(path)
             digest &+= tree.digestValue(of: id)
@@ -53,9 +55,9 @@ extension WritePreparer {
     }
 }
 
-/// The paths that a closeSession lists, or none if they do not fit: an oversized transaction takes
-/// an ensemble down (ZOOKEEPER-4306). Without the list every server, including Apache's, finds the
-/// same nodes by their owner.
+/// The paths that a closeSession lists, or an empty list if they do not fit into a transaction: an
+/// oversized transaction takes an ensemble down (ZOOKEEPER-4306). Without the list every server,
+/// including Apache's, finds the same nodes by their owner.
 private struct EphemeralList {
     /// One buffer for all paths, so that a list that turns out too long costs no allocation per
     /// path.

@@ -1,7 +1,8 @@
 import AviaryWire
 import DequeModule
 
-/// The ACL of a `NodeState`. An id, because states are copied too often to hold references.
+/// The ACL of a `NodeState`. It is stored as an id, because states are copied too often to hold
+/// references.
 enum NodeACL: Hashable, Sendable {
     /// An id in the tree's table; no outstanding change has set the ACL.
     case applied(ACLTable.ID)
@@ -34,7 +35,7 @@ struct NodeState: Sendable {
 /// Source: ZooKeeperServer.outstandingChanges and PrepRequestProcessor, 3.9.5.
 struct OutstandingChanges: ~Copyable, Sendable {
     private struct Record: Sendable {
-        /// A free slot keeps its buffer for reuse.
+        /// The node's path. A free slot keeps this buffer for reuse.
         var buffer = PathBuffer()
         var hash: UInt32
         /// The zxid of the newest change; `.zero` in a free slot.

@@ -1,6 +1,7 @@
 import AviaryWire
 
-/// How much the writes that are proposed but not applied add to the tree, and below each quota.
+/// The growth that proposed but unapplied writes will cause, in the whole tree and under each
+/// quota.
 struct OutstandingGrowth: ~Copyable, Sendable {
     struct QuotaGrowth: Sendable {
         var nodes = 0
@@ -16,8 +17,8 @@ struct OutstandingGrowth: ~Copyable, Sendable {
     private var memory = Backlog<(zxid: Zxid, bytes: Int)>()
     private(set) var memoryBytes = 0
     private var quotas = Backlog<(zxid: Zxid, slot: Int, growth: QuotaGrowth)>()
-    /// The quotas that have outstanding writes. They are known by their roots, because a quota may
-    /// be removed and set again meanwhile.
+    /// The quotas that have outstanding writes. They are identified by their root paths, because a
+    /// quota may be removed and set again meanwhile.
     private var totals: [Total] = []
     private var freeSlots: [Int] = []
     /// Maps a root to its slot in `totals`.

@@ -51,7 +51,7 @@ extension WritePreparer {
         }
     }
 
-    /// Counts an accepted operation until it is applied.
+    /// Counts an accepted operation against its quota until the operation is applied.
     mutating func noteQuota(
         of place: QuotaTable.Place?, nodes: Int, bytes: Int, by zxid: Zxid,
         in tree: borrowing DataTree

@@ -3,7 +3,8 @@ import Zab
 
 /// Source: PrepRequestProcessor.pRequest2Txn, case reconfig, ZooKeeper 3.9.5.
 extension WritePreparer {
-    /// The checks are in ZooKeeper's order, with authorization last.
+    /// Validates a reconfig and writes its record. The checks are in ZooKeeper's order, with
+    /// authorization last.
     func prepareReconfiguration(
         _ request: ReconfigRequest, for requester: Requester, isMember: Bool,
         _ peer: borrowing QuorumPeer,

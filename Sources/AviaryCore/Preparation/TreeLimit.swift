@@ -8,21 +8,24 @@ package struct TreeLimit: Hashable, Sendable {
 
 /// Refuses writes that would make the tree larger than a voter can hold.
 extension WritePreparer {
-    /// A full tree may still grow by this fraction of its limit, for small ephemeral nodes and
-    /// those below `/zookeeper`: locks, elections and operators keep working.
+    /// A full tree may still grow by its limit divided by this number, but only for small nodes
+    /// that are ephemeral or below `/zookeeper`. This keeps locks, leader elections and operators'
+    /// tools working.
     private static let reservesPerLimit = 32
     private static let maximumReservedWriteBytes = 2048
 
-    /// A refusal under another limit has a new cause, and is reported at once.
+    /// Sets the tree's size limit. A change resets the rate limit on notices, so that the first
+    /// write rejected under the new limit is reported immediately.
     mutating func limitTree(to limit: TreeLimit?) {
         if limit != treeLimit { fullNotices = NoticePace(perMinute: 1) }
         treeLimit = limit
     }
 
-    /// Call after all other checks of an operation.
+    /// Accounts for the memory that an operation adds, or rejects the operation if the tree is
+    /// full. Call after all of the operation's other checks.
     ///
-    /// The error is one that clients of all versions know. Java clients before 3.7 have no
-    /// exception for `quotaExceeded`.
+    /// The error is `systemError`, which clients of all versions recognize; Java clients before 3.7
+    /// have no exception for `quotaExceeded`.
     ///
     /// - Parameter node: the node after the write.
     mutating func claimMemory(
@@ -44,7 +47,8 @@ extension WritePreparer {
         noteMemory(bytes, by: requester.zxid, in: tree)
     }
 
-    /// The tools need these nodes to replace a member whose limit is too low.
+    /// Whether a path is below `/zookeeper/config`. Such nodes are exempt from the limit, because
+    /// the tools need them to replace a member whose limit is too low.
     private static func isBelowMembers(_ path: RawSpan) -> Bool {
         [UInt8](copying: path).starts(with: ReservedPath.config.bytes + [UInt8(ascii: "/")])
     }

@@ -30,7 +30,8 @@ struct WritePreparer: ~Copyable, Sendable {
     var removalWork = RemovalWork()
     /// See `ServerCore.treeLimit`.
     var treeLimit: TreeLimit?
-    /// Writes that the tree limit has rejected, until the core counts them.
+    /// The number of writes rejected by the tree size limit, and not yet added to the core's
+    /// statistics.
     var refusedGrowthCount = 0
     var fullNotices = NoticePace(perMinute: 1)
     /// Notices for the operator, until the core drains them.

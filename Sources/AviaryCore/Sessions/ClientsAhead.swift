@@ -3,7 +3,8 @@ import AviaryWire
 /// Distinguishes data loss from replication lag when a client has seen a later zxid than this
 /// server.
 struct ClientsAhead: Sendable {
-    /// A lagging learner catches up with its clients well within this time.
+    /// A lagging learner is expected to reach any zxid that a client has seen well within this
+    /// time.
     private static let gracePeriodMilliseconds: Int64 = 5000
 
     /// The zxid that this learner is missing, and since when.

@@ -17,11 +17,11 @@ struct ContainerReaper: Sendable {
     private var nextStep: Int64
     /// The next slot of the node table; nil between scans.
     private var cursor: Int?
-    /// The deletes that are left until `renewAt`.
+    /// The number of deletes still allowed before `renewAt`.
     private var allowance = 0
     private var renewAt = Int64.min
-    /// The last delete that was proposed. Slices wait for each other's commits, or one commit would
-    /// apply them all.
+    /// The zxid of the last proposed delete. Each slice waits until the previous one is committed;
+    /// otherwise a single commit could apply all slices at once.
     fileprivate var barrier = Zxid.zero
 
     init(settings: ServerSettings, at now: Now) {

@@ -70,7 +70,7 @@ struct SessionTracker: Sendable {
         return nextID
     }
 
-    /// Session ids found in the data must not be given out again.
+    /// Ensures that a session id found in the tree is never issued again.
     mutating func reserve(_ id: SessionID) {
         let isSameServer = id.rawValue >> 56 == nextID.rawValue >> 56
         if isSameServer && id >= nextID { nextID.rawValue = id.rawValue &+ 1 }
@@ -90,8 +90,8 @@ struct SessionTracker: Sendable {
     }
 
     /// Takes over a session from the previous leader, whose partition may keep serving the client
-    /// for `overlap` more milliseconds. A client waits two thirds of its timeout for a silent
-    /// server, and the session must outlive that.
+    /// for `overlap` more milliseconds. After that, the client may wait two thirds of its timeout
+    /// before it reconnects, and the session must not expire meanwhile.
     mutating func inherit(_ id: SessionID, timeoutMilliseconds: Int32, overlap: Int64, at now: Now)
     {
         let grace = max(0, overlap - Int64(timeoutMilliseconds) / 3)
@@ -205,7 +205,7 @@ struct SessionTracker: Sendable {
         for id in sessions.keys { touch(id, at: now) }
     }
 
-    /// When `popExpired` is to be called next.
+    /// When `popExpired` must next be called.
     var deadline: Int64? { isPaused ? nil : nextTick }
 
     var hasOverdue: Bool { !isPaused && !overdue.isEmpty }

@@ -2,7 +2,7 @@
 struct RateLimiter: Sendable {
     private static let nanosecondsPerMillisecond: Int64 = 1_000_000
     private static let burstMilliseconds: Int64 = 1000
-    /// More debt than this is forgiven.
+    /// The limit on the bucket's debt, as the time needed to repay it. Any excess is discarded.
     private static let maximumDebtMilliseconds: Int64 = 60_000
 
     /// The allowed rate; 0 means no limit.

@@ -42,7 +42,7 @@ package struct TenantUsage: Hashable, Sendable {
     package var ephemerals: Int?
 }
 
-/// The tenants that a watch or a node counts for: at most one of each scope.
+/// The tenants that a watch or a node is charged to: at most one by identity and one by subtree.
 struct TenantPair: Hashable, Sendable {
     // These fields are not optionals, so that a pair fits in a watcher's padding.
     private var identity = Tenant.ID.max

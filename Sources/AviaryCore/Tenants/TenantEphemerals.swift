@@ -17,7 +17,7 @@ struct TenantEphemerals: Sendable {
         TenantPair(identity: owners[session], subtree: subtrees[path])
     }
 
-    /// To be called once the session's nodes are gone.
+    /// Forgets a session's tenant. Call after the session's nodes have been deleted.
     mutating func forget(_ session: SessionID) {
         owners[session] = nil
         owners.releaseSpareCapacity()
@@ -38,7 +38,7 @@ extension DataTree {
         tenantEphemerals = tally
     }
 
-    /// From now on all ephemeral nodes of the session count for this tenant.
+    /// Charges all of a session's ephemeral nodes, existing and future, to this tenant.
     mutating func assign(_ session: SessionID, to tenant: Tenant.ID?) {
         let former = tenantEphemerals.owners[session]
         if former == tenant { return }

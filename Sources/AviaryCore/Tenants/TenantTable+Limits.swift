@@ -2,8 +2,8 @@ import AviaryWire
 import DequeModule
 import HeapModule
 
-/// Measures and limits tenants. Above a rate, requests wait; above a count, they fail with `quotaExceeded`.
-/// Neither ends a session.
+/// Measures and limits the usage of tenants. Requests over a rate limit are delayed, and requests
+/// over a count limit fail with `quotaExceeded`. Neither ends a session.
 extension TenantTable {
     // MARK: Connections
 
@@ -33,7 +33,8 @@ extension TenantTable {
     mutating func refusal(ofNewSessionOn connection: inout Connection, _ access: AccessControl)
         -> ConnectionEnd?
     {
-        // A client identified only by address may still authenticate as another tenant.
+        // Refuse only tenants identified by certificate: a client identified only by address may
+        // still authenticate as another tenant.
         guard !isEmpty, let id = join(&connection, access),
             case .identity(let identity) = self[id].tenant.scope,
             identity.scheme == X509Policy.scheme
@@ -60,13 +61,13 @@ extension TenantTable {
         /// The request's delay begins.
         ///
         /// Kazoo drops a connection whose ping goes unanswered, however many other replies it gets.
-        /// That ping may not even have been read, so the reply is sent unasked; clients do not match
-        /// ping replies with requests.
+        /// That ping may not even have been read, so an unsolicited ping reply is sent; clients do
+        /// not match ping replies with requests.
         case delay(answersPing: Bool)
         case stillDelayed
     }
 
-    /// Caps a delay at this fraction of the session timeout, because the client's pings queue
+    /// Caps a delay at the session timeout divided by this number, because the client's pings queue
     /// behind the delayed request and cannot renew the session.
     private static let maximumDelaysPerTimeout: Int32 = 8
 
@@ -220,8 +221,9 @@ extension TenantTable {
         return change
     }
 
-    /// The paths of the ephemeral nodes that a write may create, and of the nodes that it is certain
-    /// to delete. What Keeper's conditional removals delete stops counting once they are applied.
+    /// The paths of the ephemeral nodes that a write may create, and of the nodes that it is
+    /// certain to delete. Nodes deleted by Keeper's conditional removals are not included; they
+    /// count against the limit until the removal is applied.
     private static func paths(
         in body: borrowing WriteBody, _ preparer: borrowing WritePreparer,
         _ tree: borrowing DataTree
@@ -246,7 +248,8 @@ extension TenantTable {
 }
 
 extension OpCode {
-    /// False for the requests that a client needs to keep, resume or close its session.
+    /// Whether tenant limits apply to the request. False for the requests that a client needs to
+    /// keep, resume or close its session.
     fileprivate var isMetered: Bool {
         kind != .authentication && self != .ping && self != .closeSession && !setsWatches
     }

@@ -104,7 +104,8 @@ struct TenantTable: ~Copyable, Sendable {
         }
     }
 
-    /// The superuser belongs to no tenant, so that an operator always gets in.
+    /// The tenant that these identities belong to. The superuser belongs to no tenant, so that
+    /// tenant limits never lock an operator out.
     func tenant(of own: [Identity], _ access: AccessControl) -> Tenant.ID? {
         if own.contains(.superUser) { return nil }
         return identities.first { access.matches($0.identity, own) }?.tenant

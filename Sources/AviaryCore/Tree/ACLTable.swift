@@ -4,7 +4,7 @@ package import AviaryWire
 package struct ACLTable: Sendable {
     package struct ID: Hashable, Sendable {
         let rawValue: UInt32
-        /// world:anyone with every permission, which is never in the table.
+        /// The id of `world:anyone` with all permissions, which is not reference-counted.
         package static let openToAll = ID(rawValue: 0)
     }
 

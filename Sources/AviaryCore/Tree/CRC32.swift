@@ -73,7 +73,7 @@ struct CRC32: Hashable, Sendable {
     mutating func updateByTables(_ words: InlineArray<8, UInt64>) {
         var words = words
         for index in words.indices { words[index] = words[index].bigEndian }
-        // An array of integers has no padding.
+        // Viewing the words as bytes is safe, because an array of integers has no padding.
         updateByTables(unsafe words.span.bytes.extracting(droppingFirst: 4))
     }
 
@@ -95,7 +95,8 @@ struct CRC32: Hashable, Sendable {
         register = result
     }
 
-    /// Eight tables of 256: what a byte contributes when 0 to 7 more follow it in the word.
+    /// Eight tables of 256 entries, which give a byte's contribution when 0 to 7 more follow it in
+    /// the word.
     private static let tables: [UInt32] = {
         var tables = [UInt32](repeating: 0, count: 8 * 256)
         for byte in 0..<256 {
@@ -111,11 +112,12 @@ struct CRC32: Hashable, Sendable {
     }()
 }
 
-/// What a node adds to the digest of the tree.
+/// A node's contribution to the tree's digest.
 ///
 /// Source: DigestCalculator.calculateDigest, ZooKeeper 3.9.5.
 enum NodeDigest {
-    /// The part that changes only with the data: the register after path and data.
+    /// The CRC state after the path and data. This part of the digest changes only when the data
+    /// does.
     static func content(path: RawSpan, data: RawSpan?) -> CRC32 {
         var checksum = CRC32()
         checksum.update(path)

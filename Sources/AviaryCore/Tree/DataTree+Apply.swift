@@ -302,7 +302,7 @@ extension DataTree {
     /// The number of nodes freed per batch: about half a millisecond's work.
     private static let nodesFreedAtOnce = 4096
 
-    /// Frees a batch of the nodes that a large session left behind.
+    /// Frees a batch of the nodes that were deleted when a session with many ephemerals ended.
     mutating func freeDeletedNodes() {
         unfreed.removeLast(min(unfreed.count, Self.nodesFreedAtOnce))
         if unfreed.isEmpty { unfreed = [] }
@@ -412,8 +412,9 @@ extension DataTree {
         }
     }
 
-    /// Apache's snapshots are fuzzy: they may show children under a node that the log deletes
-    /// first, and creates again, with those children, later.
+    /// Removes all nodes below a node. This is needed because Apache's snapshots are fuzzy: a
+    /// snapshot may already contain children of a node that the log first deletes, and later
+    /// recreates along with those children.
     private mutating func removeDescendants(of id: NodeID) {
         while descendantCount(of: id) > 0 {
             var leaf = nodes[id].firstChild
@@ -451,7 +452,8 @@ extension DataTree {
         digest &+= nodes[id].changeStat(change)
     }
 
-    /// The checksum is computed outside the read, for which the compiler would otherwise copy the node.
+    /// Computes the checksum outside the `nodes.read` closure; inside it, the compiler would copy
+    /// the node.
     func digestValue(of id: NodeID) -> UInt64 {
         let (content, isCounted) = nodes.read(id) { ($0.content, $0.isCounted) }
         return isCounted ? NodeDigest.value(content: content, stat: nodes.read(id) { $0.stat }) : 0

@@ -1,9 +1,10 @@
 import AviaryWire
 
 extension DataTree {
-    /// A slot in the node table and the index, and the allocation for name and data.
+    /// The fixed cost of a node: its slots in the node table and the index, and the overhead of the
+    /// allocation for its name and data.
     private static let bytesPerNode = 120
-    /// What an ephemeral, container or TTL node takes in addition.
+    /// The additional cost of an ephemeral, container or TTL node.
     private static let bytesPerOwner = 96
     private static let bytesPerSession = 256
 
@@ -18,7 +19,7 @@ extension DataTree {
     /// The memory of the caches. Unlike `memoryBytes`, it differs between members.
     package var cacheBytes: Int { parentPaths.byteCount + listings.byteCount }
 
-    /// What one node adds to `memoryBytes`, without its ACL.
+    /// One node's contribution to `memoryBytes`, excluding its ACL.
     static func memoryBytes(nameLength: Int, dataLength: Int, owner: NodeOwner) -> Int {
         bytesPerNode + nameLength + dataLength + (owner == .none ? 0 : bytesPerOwner)
     }

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// Counts the usage of quotas, and keeps `QuotaTable` equal to the quotas' nodes.
+/// Tracks quota usage, and keeps `QuotaTable` in sync with the nodes below `/zookeeper/quota`.
 extension DataTree {
     /// Accounts for a created node.
     mutating func countQuota(ofCreated path: RawSpan, bytes: Int) {
@@ -82,7 +82,8 @@ extension DataTree {
             && path.extracting(first: prefix.count).isEqual(to: prefix.raw)
     }
 
-    /// A created quota node starts the counting.
+    /// Handles a new node below `/zookeeper/quota`: a limits node adds a quota, and a stats node is
+    /// initialized with the current usage.
     private mutating func noteQuotaNode(created path: Path) {
         if let root = QuotaTable.root(named: QuotaTable.limitsName, at: path) { quotas.add(root) }
         if let root = QuotaTable.root(named: QuotaTable.statsName, at: path), let id = find(path) {

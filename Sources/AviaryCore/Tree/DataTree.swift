@@ -13,7 +13,8 @@ package struct DataTree: ~Copyable, Sendable {
     var ephemerals: [SessionID: [NodeID]] = [:]
     package internal(set) var ephemeralCount = 0
     var tenantEphemerals = TenantEphemerals()
-    /// The deleted nodes of large sessions, until `freeDeletedNodes` frees them.
+    /// Deleted ephemeral nodes of sessions that had very many, kept until `freeDeletedNodes` frees
+    /// them in batches.
     var unfreed: [Znode.Remains] = []
     /// The number of containers and nodes with a time to live.
     var reapableCount = 0
@@ -26,12 +27,12 @@ package struct DataTree: ~Copyable, Sendable {
     var listings = ListingCache()
     /// Write traffic since this server started.
     package internal(set) var writes = NamespaceTraffic()
-    /// The timeouts, in milliseconds, of the sessions that live at `lastProcessedZxid`.
+    /// The timeouts, in milliseconds, of the sessions that are open as of `lastProcessedZxid`.
     package internal(set) var sessions: [SessionID: Int32] = [:]
     package internal(set) var lastProcessedZxid = Zxid.zero
     /// The sum of the nodes' digests, modulo 2^64.
     package internal(set) var digest: UInt64 = 0
-    /// Bytes of paths and data, as `zk_approximate_data_size` has it: the root counts as `/`.
+    /// Bytes of paths and data, as reported in `zk_approximate_data_size`: the root counts as `/`.
     package internal(set) var approximateDataSize = 1
     /// Whether owners with the top byte 0xff are TTL nodes (`extendedTypesEnabled`).
     let extendedTypes: Bool
@@ -75,7 +76,7 @@ package struct DataTree: ~Copyable, Sendable {
     /// The node at a path; `/` and the empty path are the root.
     package func find(_ path: RawSpan) -> NodeID? { find(path, hash: hasher.hash(path)) }
 
-    /// - Parameter hash: what `hasher` gives for the path.
+    /// - Parameter hash: the path's hash, computed by `hasher`.
     func find(_ path: RawSpan, hash: UInt32) -> NodeID? {
         if path.byteCount <= 1 {
             if path.byteCount == 0 || path.byte(at: 0) == UInt8(ascii: "/") { return .root }
@@ -128,7 +129,8 @@ package struct DataTree: ~Copyable, Sendable {
 
     /// Writes the data as a jute buffer, preserving null, followed by the `Stat`.
     package func writeDataAndStat(of id: NodeID, to reply: inout ByteBuffer) {
-        // Read apart: doing more inside `read` would copy the whole node.
+        // Read the bytes and the stat separately: with more work inside the `read` closure, the
+        // compiler would copy the whole node.
         let (bytes, stat) = (nodes.read(id) { $0.bytes }, stat(of: id))
         reply.writeFields(byteCount: 4 + bytes.dataLength + Stat.byteCount) { fields in
             bytes.writeData(to: &fields)
@@ -227,7 +229,7 @@ package struct DataTree: ~Copyable, Sendable {
         return Zxid(number)
     }
 
-    /// To be called once after the nodes and sessions of a snapshot.
+    /// Call once, after all nodes and sessions of a snapshot have been loaded.
     package mutating func finishLoading(zxid: Zxid) {
         lastProcessedZxid = zxid
     }
@@ -239,7 +241,8 @@ package enum ReservedPath {
     package static let quota: Path = "/zookeeper/quota"
     package static let config: Path = "/zookeeper/config"
     /// An Aviary-specific node that asks a leader to hand over. It holds the leader's id, and
-    /// optionally a space and the successor's. It counts only in the epoch in which it was written.
+    /// optionally a space and the successor's. The request is valid only in the epoch in which it
+    /// was written.
     package static let handOver: Path = "/zookeeper/config/hand-over"
 
     /// Whether a node is `/zookeeper` or below it.
@@ -269,7 +272,7 @@ package enum ReservedPath {
 }
 
 extension Znode {
-    /// What the node adds to the tree's digest.
+    /// The node's contribution to the tree's digest.
     @inline(__always) var digestValue: UInt64 { digestValue(with: stat) }
 
     @inline(__always)
@@ -295,7 +298,7 @@ extension Znode {
 }
 
 extension StatPersisted {
-    /// What a client sees of a node. Source: DataNode.copyStat, ZooKeeper 3.9.5.
+    /// The node's stat as clients see it. Source: DataNode.copyStat, ZooKeeper 3.9.5.
     ///
     /// - Parameter extendedTypes: whether there are TTL nodes. If not, an owner that looks like a
     ///   TTL marker is a session of server 255.

@@ -15,7 +15,7 @@ package struct HashIndex: Sendable {
     /// An index with more entries is sharded.
     private static let largestWhole = 8192
 
-    /// What an entry takes, with its share of the free slots.
+    /// The memory used by one entry, including its share of the free slots.
     static let bytesPerEntry = 12
 
     package init() {}
@@ -91,7 +91,7 @@ private struct Part: Sendable {
     /// free slot.
     private(set) var slots = [UInt64](repeating: 0, count: smallestSize)
     private var count = 0
-    /// How many bits all hashes here have in common.
+    /// The length, in bits, of the prefix that all hashes in this shard share.
     private let bits: UInt64
 
     static let smallestSize = 16
@@ -230,7 +230,7 @@ package struct ByteHasher: Sendable {
         }
         var tail: UInt64 = 0
         if count >= 8, offset < count {
-            // Overlaps bytes that are already hashed.
+            // Load the last eight bytes, although some of them were already hashed.
             tail = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: count - 8, as: UInt64.self)
             offset = count
         }

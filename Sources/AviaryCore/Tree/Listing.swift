@@ -1,7 +1,7 @@
 import AviaryWire
 import NIOCore
 
-/// The names of a node's children as a reply has them: the newest first, each after its length.
+/// The names of a node's children, encoded as in a reply: newest first, each with a length prefix.
 struct Listing: Sendable {
     /// The names are at the end, with room for new ones before them.
     private var storage: [UInt8]
@@ -54,7 +54,7 @@ struct Listing: Sendable {
         }
     }
 
-    /// O(newer names).
+    /// Removes a name. O(names added after it).
     ///
     /// - Precondition: the name is listed.
     mutating func remove(_ name: RawSpan) {

@@ -15,7 +15,8 @@ struct ListingCache: Sendable {
 
         var byteCount: Int { Self.overheadBytes + (listing?.byteCount ?? 0) }
 
-        /// The entry, its slot in the index, and the header of an allocation.
+        /// The fixed cost of an entry: the entry itself, its slot in the index, and an allocation
+        /// header.
         static let overheadBytes = 128
     }
 
@@ -76,7 +77,8 @@ struct ListingCache: Sendable {
         while byteCount > limitBytes, !isEmpty { remove(at: entries.count - 1) }
     }
 
-    /// Makes room gradually, so that more parents than fit do not keep evicting each other.
+    /// Advances the clock by one entry, and evicts that entry if it is unused. Evicting gradually
+    /// prevents thrashing when more parents are listed than fit into the cache.
     private mutating func advanceHand() {
         if isEmpty { return }
         hand = (hand + 1) % entries.count

@@ -30,7 +30,7 @@ struct NodeBytes: Sendable {
         var dataLength: Int { Int(bits >> 8) & Self.maximumDataBytes }
         var isCounted: Bool { bits & Self.uncountedMark == 0 }
         var dataIsNull: Bool { bits & Self.nullDataMark != 0 }
-        /// Where the name begins.
+        /// The size of the tag and any long lengths, which is the offset of the name.
         var byteCount: Int { isLong ? 12 : 4 }
 
         mutating func noteData() { bits &= ~Self.nullDataMark }

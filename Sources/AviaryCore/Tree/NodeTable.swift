@@ -6,7 +6,7 @@ struct NodeTable: Sendable {
     private static let chunkSize = 64
     private var chunks: ContiguousArray<ContiguousArray<Znode>> = []
     private var freeList = FreeList()
-    /// Nodes in each chunk.
+    /// The number of nodes in each chunk.
     private var used: ContiguousArray<UInt8> = []
     private(set) var count = 0
 

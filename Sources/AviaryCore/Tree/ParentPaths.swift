@@ -3,9 +3,11 @@ import AviaryWire
 /// The full paths of parents with many children. A look-up compares a path with one of these
 /// instead of visiting every ancestor, at two cache misses each.
 struct ParentPaths: Sendable {
-    /// The ancestors in a shorter path are few, and likely to be in the processor's cache.
+    /// Shorter paths are not stored: they have few ancestors, which are likely to be in the
+    /// processor's cache.
     static let minimumLength = 32
-    /// Enough for about 40,000 parents. Look-ups below any others visit the ancestors.
+    /// Enough for about 40,000 parents. Look-ups below parents that do not fit visit each ancestor
+    /// instead.
     static let maximumBytes = 4 << 20
 
     private struct Header: BitwiseCopyable {
@@ -44,7 +46,8 @@ struct ParentPaths: Sendable {
         }
     }
 
-    /// Call when a node loses its last child, and so before its id can be reused.
+    /// Removes a node's stored path. Call when the node loses its last child, which is always
+    /// before its id can be reused.
     mutating func remove(_ id: NodeID) {
         guard let offset = offset(of: id) else { return }
         index.remove(hash: id.uniqueHash, UInt32(offset))

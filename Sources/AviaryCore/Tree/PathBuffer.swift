@@ -14,7 +14,7 @@ struct PathBuffer: Sendable {
         }
     }
 
-    /// Replaces what follows the first `start` bytes.
+    /// Replaces everything after the first `start` bytes.
     @inline(__always)
     mutating func replace(from start: Int, with bytes: RawSpan) {
         count = start + bytes.byteCount

@@ -5,7 +5,7 @@ import AviaryWire
 struct PathCursor {
     private var buffer = PathBuffer()
     private(set) var parent = NodeID.none
-    /// The length of the parent's path; 0 for the root.
+    /// The length of the parent's path; 0 if the parent is the root.
     private(set) var parentLength = 0
 
     var path: RawSpan {

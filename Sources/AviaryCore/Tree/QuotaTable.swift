@@ -1,12 +1,12 @@
 import AviaryWire
 
-/// The paths that have a quota, that is a `zookeeper_limits` node below `/zookeeper/quota`, with
-/// the numbers in their nodes.
+/// The paths that have a quota (a `zookeeper_limits` node below `/zookeeper/quota`), with each
+/// quota's limits and usage.
 struct QuotaTable: Sendable {
     static let limitsName = [UInt8]("zookeeper_limits".utf8)
     static let statsName = [UInt8]("zookeeper_stats".utf8)
 
-    /// A quota's place in the table, valid until a quota is removed.
+    /// A quota's index in the table, valid until a quota is removed.
     typealias Place = Int
 
     /// The parsed content of a quota's two nodes.
@@ -21,7 +21,8 @@ struct QuotaTable: Sendable {
         /// Nil if the stats node is missing or malformed.
         var usage: QuotaUsage?
         var statsNode = NodeID.none
-        /// Whether the stats node has exactly the text of `usage`. A client may write any other.
+        /// Whether the stats node has exactly the text of `usage`. It may not, because clients can
+        /// write arbitrary text to the node.
         var isPrinted = false
     }
 
@@ -31,9 +32,9 @@ struct QuotaTable: Sendable {
     }
 
     private(set) var roots: [Root] = []
-    /// In the order of `roots`.
+    /// Each quota's limits and usage, in the order of `roots`.
     var numbers: [Numbers] = []
-    /// Maps a root's path to its place.
+    /// Maps a root's path to its index in `roots`.
     private var index = HashIndex()
     /// The lengths of the roots' paths, longest first: only these prefixes of a path are looked up.
     private var lengths: [(length: Int, count: Int)] = []

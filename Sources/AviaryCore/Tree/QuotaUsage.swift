@@ -14,12 +14,12 @@ struct QuotaUsage: Hashable, Sendable {
         text.prepend(count)
         text.prepend("count=")
         let (characters, start) = (text.characters, text.start)
-        // An array of integers has no padding.
+        // Viewing the characters as bytes is safe, because an array of integers has no padding.
         body(unsafe characters.span.bytes.extracting(droppingFirst: start))
     }
 }
 
-/// Text that is written from its end, as digits are computed.
+/// A text buffer that is filled backwards, because a number's last digit is computed first.
 private struct BackwardText {
     /// Enough for both labels, and two numbers of 20 characters.
     private(set) var characters = InlineArray<56, UInt8>(repeating: 0)

@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// The numbers that sequential nodes get: how many nodes were ever created below their parent, of
-/// whatever kind, in 31 bits.
+/// Limits on the numbers of sequential nodes. Such a number is a 31-bit count of the children, of
+/// any kind, ever created under the parent.
 enum SequenceNumbers {
     /// Never assigned: the counter saturates here, so every later node would get the same number.
     static let end = Int32.max
@@ -38,7 +38,7 @@ extension WritePreparer {
     /// The number of the next sequential node below a parent.
     ///
     /// Deviation: ZooKeeper keeps reusing the last number, so a create fails or a name is reused
-    /// for another node. The error thrown here is one that clients of all versions know.
+    /// for another node. Aviary throws `badArguments`, which clients of all versions recognize.
     mutating func nextSequenceNumber(
         below parent: RawSpan, _ state: NodeState, for requester: Requester
     ) throws(ZooKeeperError) -> Int32 {
@@ -65,7 +65,8 @@ extension WritePreparer {
 }
 
 extension DataTree {
-    /// Warnings for a new leader, of parents that have passed the threshold before.
+    /// Warnings about the parents that are already past the warning threshold, for a new leader to
+    /// report.
     var sequenceWarnings: [StepEffects.Notice] {
         busyParents.sorted().compactMap { id in
             let count = nodes[id].stat.cversion

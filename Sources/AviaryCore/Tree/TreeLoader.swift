@@ -2,11 +2,12 @@ package import AviaryWire
 
 /// Fills an empty tree with the nodes of a snapshot.
 ///
-/// Aviary and Apache both write nodes depth first, so a node's parent is the previous node or one of
-/// its ancestors, and needs no look-up. Each parent is updated once, and the index is built at the
-/// end. From the first node in any other order, the loader falls back to `DataTree.load`.
+/// Aviary and Apache both write nodes depth first, so a node's parent is the previous node or one
+/// of its ancestors, and needs no look-up. Each parent is updated once, and the index is built at
+/// the end. From the first node that breaks this order on, the loader falls back to
+/// `DataTree.load`.
 package struct TreeLoader: Sendable {
-    /// Why the nodes form no tree. The tree is then unusable.
+    /// The reason that the loaded nodes do not form a tree. The tree is then unusable.
     package enum Flaw: Hashable, Sendable {
         case missingParent
         case duplicate
@@ -20,12 +21,13 @@ package struct TreeLoader: Sendable {
     }
 
     private let refusesDuplicates: Bool
-    /// The root first, and the previous node last.
+    /// The chain of nodes from the root down to the previously added node.
     private var ancestors: [Ancestor] = []
     private var previous = PathBuffer()
     /// The hashes of all paths but the root's, in the order of the nodes' ids.
     private var hashes: [UInt32] = []
-    /// Neighbours usually share an ACL, which is then not hashed again.
+    /// The last ACL that was interned. Consecutive nodes usually share an ACL, so this avoids
+    /// hashing it again.
     private var previousACL = (list: ACL.openToAll, id: ACLTable.ID.openToAll)
     private var isIndexed = false
 
@@ -35,8 +37,8 @@ package struct TreeLoader: Sendable {
         self.refusesDuplicates = refusesDuplicates
     }
 
-    /// Adds a node. The tree must not be used until `finish`, which may be the first to notice a
-    /// duplicate.
+    /// Adds a node. The tree must not be used until `finish` is called; some duplicates are
+    /// detected only then.
     ///
     /// - Parameter path: empty for the root, which comes first and only once.
     package mutating func add(
@@ -99,7 +101,7 @@ package struct TreeLoader: Sendable {
     private mutating func leaveAncestor(in tree: inout DataTree) {
         let node = ancestors.removeLast()
         if node.numChildren == 0 { return }
-        // Every later node is a descendant.
+        // Nodes are loaded depth first, so every node added after this one is its descendant.
         let descendants = Int32(tree.nodeCount - Int(node.id.rawValue) - 1)
         tree.nodes[node.id].setChildren(
             first: node.firstChild, count: node.numChildren, descendants: descendants)
@@ -117,7 +119,7 @@ package struct TreeLoader: Sendable {
         return previousACL.id
     }
 
-    /// Nil if two nodes have the same path.
+    /// Builds the path index; nil if two nodes have the same path.
     private static func index(of nodes: NodeTable, _ hashes: [UInt32]) -> HashIndex? {
         HashIndex(hashes: hashes, firstID: 1) { first, second in
             let (first, second) = (NodeID(first), NodeID(second))

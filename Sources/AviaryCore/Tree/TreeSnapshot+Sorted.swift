@@ -1,8 +1,8 @@
 package import AviaryWire
 
 extension TreeSnapshot {
-    /// A walk in which each node is followed by its children, and siblings are in the order of their
-    /// names' bytes. Two trees are walked in the same order.
+    /// A depth-first, pre-order walk with siblings sorted bytewise by name, so that any two trees
+    /// are walked in the same order.
     package var sorted: SortedWalk { SortedWalk(self) }
 
     /// The highest zxid that any node's stat shows.
@@ -75,7 +75,7 @@ extension Path {
 }
 
 extension RawSpan {
-    /// Whether these bytes come before others.
+    /// Whether these bytes sort lexicographically before `other`.
     fileprivate func precedes(_ other: RawSpan) -> Bool {
         for offset in 0..<min(byteCount, other.byteCount) {
             let left = byte(at: offset)

@@ -44,13 +44,13 @@ package struct TreeSnapshot: Sendable {
     /// A walk over the nodes from the root on.
     package var cursor: Cursor { Cursor(nodes: nodes) }
 
-    /// Where a walk over the nodes is: parents come before their children.
+    /// A position in a walk over the nodes, which visits parents before their children.
     package struct Cursor: Sendable {
         private let nodes: NodeTable
         fileprivate var id = NodeID.root
         /// The current node's path; empty for the root.
         fileprivate var place = PathBuffer()
-        /// The length of its parent's path.
+        /// The length of the path of the current node's parent.
         private var parentLength = 0
         private var isAtEnd = false
 
@@ -58,7 +58,7 @@ package struct TreeSnapshot: Sendable {
             self.nodes = nodes
         }
 
-        /// Goes to the next node; false if there is none.
+        /// Advances to the next node; returns false if there is none.
         fileprivate mutating func advance() -> Bool {
             var (next, sibling) = nodes.read(id) { ($0.firstChild, $0.nextSibling) }
             if next != .none {

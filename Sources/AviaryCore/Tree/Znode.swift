@@ -38,7 +38,8 @@ struct Znode: Sendable {
     private var ctime: Int64
     private var mtime: Int64
     private(set) var bytes: NodeBytes
-    /// Zero or one element. If empty, `pzxid` equals `czxid`.
+    /// The extra fields, as an array of zero or one element. If it is empty, `pzxid` equals
+    /// `czxid`.
     private var extras: [Extras] = []
     private var version: Int32
     /// The checksum state after path and data; see `NodeDigest`.
@@ -99,7 +100,7 @@ struct Znode: Sendable {
     /// Sets only the data. For nodes that the digest does not cover.
     mutating func setData(_ data: RawSpan?) { bytes.setData(data) }
 
-    /// What a setData changed.
+    /// The changes made by a setData.
     struct DataChange {
         let acl: ACLTable.ID
         /// The change in the data's size, in bytes.
@@ -147,7 +148,6 @@ struct Znode: Sendable {
             return stat
         }
         set {
-            // Set the extras before the fields that they are compared with.
             setExtras(of: newValue)
             czxid = newValue.czxid
             mzxid = newValue.mzxid
@@ -189,7 +189,7 @@ struct Znode: Sendable {
         return parent
     }
 
-    /// Where an ephemeral node is in its session's list.
+    /// An ephemeral node's index in its session's list in `DataTree.ephemerals`.
     var ownerIndex: Int {
         get { Int(extras[0].ownerIndex) }
         set { extras[0].ownerIndex = UInt32(newValue) }

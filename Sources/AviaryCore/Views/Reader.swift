@@ -11,11 +11,12 @@ package struct Reader: Sendable {
         audience.acls?.allSatisfy(mayRead) ?? false
     }
 
-    /// The list as `getACL` shows it to this reader, who may not see password hashes.
+    /// The ACL as `getACL` returns it to this reader: password hashes are masked unless the reader
+    /// has the admin permission.
     package func masked(_ list: [ACL]) -> [ACL] { access.masked(list, for: identities) }
 
-    /// Whether this reader could come across a path: it may list every ancestor, and read the node if
-    /// that exists.
+    /// Whether this reader could find a path by browsing: the reader may list every ancestor, and
+    /// may read the node if it exists.
     func mayDiscover(_ path: Path, in tree: borrowing DataTree) -> Bool {
         let bytes = path.bytes
         for end in 0...bytes.count where end == bytes.count || bytes[end] == UInt8(ascii: "/") {

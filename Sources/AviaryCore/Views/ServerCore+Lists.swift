@@ -6,7 +6,7 @@ package struct PathWatchers: Sendable {
     package let watchers: [(session: SessionID, modes: WatchModes)]
 }
 
-/// Lists whose length grows with the data. None holds the lock for long.
+/// Administrative listings whose length grows with the data. None of them holds the lock for long.
 extension ServerCore {
     /// The watches listed in one call: about a millisecond's work.
     static let watchesPerSlice = 4096
@@ -17,8 +17,8 @@ extension ServerCore {
             nodes: tree.nodes)
     }
 
-    /// A slice of the watched paths, unsorted. A copy of the table would be cheap, but the next
-    /// change would have to duplicate it.
+    /// A slice of the watched paths, unsorted. The table is listed in slices because a
+    /// copy-on-write snapshot would force the next change to copy the whole table.
     ///
     /// - Parameter position: 0, or `next` of the previous slice.
     package func watchedPaths(from position: Int) -> (paths: [PathWatchers], next: Int?) {

@@ -9,7 +9,7 @@ extension ServerCore {
         package let acl: [ACL]
         /// The address of an ephemeral node's owner, if it is connected to this server.
         package let owner: RemoteAddress?
-        /// Sessions with this server that are notified when the node changes.
+        /// The sessions on this server that have a watch on the node's path.
         package let watchers: [SessionID]
     }
 

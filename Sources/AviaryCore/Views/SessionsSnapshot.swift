@@ -7,7 +7,7 @@ package struct SessionsSnapshot: Sendable {
     let owned: [SessionID: [NodeID]]
     let nodes: NodeTable
 
-    /// The sessions due at each time, in order; times are monotonic milliseconds.
+    /// The sessions grouped by expiry time, in order; times are monotonic milliseconds.
     package var dueTimes: [(at: Int64, sessions: [SessionID])] { tracker.dueTimes }
 
     /// All sessions and their timeouts, in the order of their ids, on a learner. Nil on a leader,

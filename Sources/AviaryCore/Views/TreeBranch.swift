@@ -1,6 +1,6 @@
 package import AviaryWire
 
-/// All that is needed to list what is below a node, without the lock.
+/// A subtree in a snapshot, with everything needed to list it without the lock.
 package struct TreeBranch: Sendable {
     package let tree: TreeSnapshot
     let root: NodeID

@@ -10,7 +10,8 @@ struct AbandonedWatches: Sendable {
     /// When the next slice is due, in monotonic milliseconds.
     fileprivate(set) var deadline = Int64.max
 
-    /// Watches removed at disconnects since `since`, so that a storm of small ones is sliced too.
+    /// The number of watches removed immediately at disconnects since `since`. It ensures that many
+    /// disconnects with few watches each are also processed in slices.
     private var recent = (count: 0, since: Int64(0))
     private static let recentMilliseconds: Int64 = 100
 
@@ -49,7 +50,8 @@ extension ServerCore {
                 abandonedWatches.connections.append(last)
             }
         }
-        // The clock is read before the slice, so this leaves clients at least a millisecond.
+        // `now` was read before this slice, which takes about a millisecond, so a delay of 2 ms
+        // leaves at least a millisecond for serving clients.
         abandonedWatches.deadline = abandonedWatches.isEmpty ? .max : now.monotonicMilliseconds + 2
     }
 

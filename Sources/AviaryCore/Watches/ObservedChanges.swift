@@ -1,11 +1,11 @@
 /// Limits the changes reported to the console: a fixed number individually until the allowance is
-/// renewed, and the rest as a count. Otherwise a high write rate would pay for events that nobody
-/// can read.
+/// renewed, and the rest as a count. Otherwise, at a high write rate, the server would spend time
+/// on more events than anybody can read.
 package struct ObservedChanges: Sendable {
     private static let maximumAtOnce = 1000
 
     private var budget = maximumAtOnce
-    /// Transactions whose changes are left out.
+    /// The number of transactions whose changes were not reported.
     private var skipped = 0
 
     package init() {}

@@ -6,7 +6,7 @@ struct SetWatchesCursor: Sendable {
     /// The size of the Java client's batches: a few milliseconds' work.
     static let sliceBytes = 128 << 10
 
-    /// In monotonic milliseconds.
+    /// When processing of the request began, in monotonic milliseconds.
     let begunAt: Int64
     private let listCount: Int
     /// The offset of the next path or list, after the request's zxid.

@@ -7,11 +7,11 @@ struct WatchEvents: Sendable {
     struct Event: Sendable {
         let type: WatchEventType
         fileprivate let path: Range<Int>
-        /// A watcher is notified only if it may read the node.
+        /// The node's ACL. A watcher is notified only if it may read the node.
         let acl: [ACL]
     }
 
-    /// Events are recorded only if there is a watcher.
+    /// Whether to record events. False if there are no watches and the console needs no events.
     var areWanted = false
     private(set) var list: [Event] = []
     private var paths: [UInt8] = []

@@ -1,6 +1,6 @@
 import AviaryWire
 
-/// How a connection watches a path; several may hold at once.
+/// The kinds of watch that a connection has on a path; it may have several at once.
 package struct WatchModes: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
 
@@ -8,15 +8,16 @@ package struct WatchModes: OptionSet, Hashable, Sendable {
         self.rawValue = rawValue
     }
 
-    /// Set by getData and exists, gone when it fires.
+    /// A one-time watch set by getData or exists.
     package static let data = WatchModes(rawValue: 1)
-    /// Set by getChildren, gone when it fires.
+    /// A one-time watch set by getChildren.
     package static let child = WatchModes(rawValue: 2)
     package static let persistent = WatchModes(rawValue: 4)
     package static let persistentRecursive = WatchModes(rawValue: 8)
     package static let all: WatchModes = [.data, .child, .persistent, .persistentRecursive]
 
-    /// Whether Apache has the watch in its table of data watches, the only one that it reports.
+    /// Whether Apache would keep the watch in its data watch table, which is the only table that it
+    /// reports.
     package var coversData: Bool { !isDisjoint(with: [.data, .persistent, .persistentRecursive]) }
 }
 
@@ -29,7 +30,7 @@ package struct WatchSummary: Hashable, Sendable {
 
 /// The watches of all connections.
 ///
-/// Source: DataTree's two WatchManagers, ZooKeeper 3.9.5, whose tables are one here.
+/// Source: DataTree's two WatchManagers, ZooKeeper 3.9.5, which are merged into one table here.
 package struct WatchTable: Sendable {
     private struct Watcher: Sendable {
         let slot: UInt32
@@ -71,8 +72,8 @@ package struct WatchTable: Sendable {
 
     // MARK: Setting and removing
 
-    /// - Returns: the path's number if the connection did not watch it before, to be handed to
-    ///   `removeAll` when the connection ends.
+    /// - Returns: the path's id if the connection did not watch it before. Pass it to `removeAll`
+    ///   when the connection ends.
     mutating func add(
         _ modes: WatchModes, at path: RawSpan, slot: UInt32, tenants: TenantPair = .none
     ) -> UInt32? {
@@ -101,14 +102,14 @@ package struct WatchTable: Sendable {
 
     /// Ends every watch of a connection.
     ///
-    /// - Parameter numbers: what `add` returned for the connection; some may be stale.
+    /// - Parameter numbers: the path ids that `add` returned for the connection; some may be stale.
     mutating func removeAll(of slot: UInt32, numbers: ArraySlice<UInt32>) {
         for number in numbers where number < paths.count {
             remove(.all, number: number, slot: slot)
         }
     }
 
-    /// Whether a number that `add` returned still stands for a watch of this connection.
+    /// Whether this connection still has a watch on the path id that `add` returned.
     func isLive(_ number: UInt32, slot: UInt32) -> Bool {
         number < paths.count && place(of: slot, at: number).modes != nil
     }
@@ -130,7 +131,7 @@ package struct WatchTable: Sendable {
         }
     }
 
-    /// Which watches an event is for, and which of them it uses up.
+    /// The watch modes that an event triggers, and the one-time modes among them, which it removes.
     private static func modes(for type: WatchEventType) -> (WatchModes, spent: WatchModes) {
         switch type {
         case .nodeCreated, .nodeDataChanged:
@@ -215,7 +216,7 @@ package struct WatchTable: Sendable {
 
     // MARK: Views
 
-    /// The slots of connections with a watch on this very path.
+    /// The slots of connections with a watch on exactly this path.
     func watchers(of path: RawSpan) -> [UInt32] {
         find(path).map { paths[Int($0)].watchers.map(\.slot) } ?? []
     }
@@ -296,7 +297,8 @@ package struct WatchTable: Sendable {
         count += Self.weight(new) - Self.weight(old)
         guard old.coversData != new.coversData else { return }
         let change: Int32 = new.coversData ? 1 : -1
-        // The count that the first watch has produced, or the last one has left.
+        // The count that a connection or path has after gaining its first watch (1) or losing its
+        // last (0).
         let edge: Int32 = new.coversData ? 1 : 0
         while dataCounts.count <= slot { dataCounts.append(0) }
         dataCounts[Int(slot)] += change
@@ -316,7 +318,8 @@ package struct WatchTable: Sendable {
         return inData + inChild
     }
 
-    /// Where a connection is, or belongs, among a path's watchers; and its modes if it is there.
+    /// A connection's index among a path's watchers, or its insertion point; and its modes, if it
+    /// watches the path.
     private func place(of slot: UInt32, at number: UInt32) -> (position: Int, modes: WatchModes?) {
         let watchers = paths[Int(number)].watchers
         var low = 0

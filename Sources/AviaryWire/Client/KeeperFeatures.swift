@@ -22,7 +22,7 @@ package struct KeeperFeatures: OptionSet, Hashable, Sendable {
     package static let tryRemove = Self(flag: 9)
     package static let listWithStatAndData = Self(flag: 10)
 
-    /// The features that are requests of their own.
+    /// The features that each add an op code.
     package static let requests: Self = [
         .filteredList, .checkNotExists, .createIfNotExists, .removeRecursive, .checkStat,
         .tryRemove, .listWithStatAndData,
@@ -31,7 +31,7 @@ package struct KeeperFeatures: OptionSet, Hashable, Sendable {
     /// A client reads the flags with a getData of this path. The node is not in the tree.
     package static let path: Path = "/keeper/feature_flags"
 
-    /// Ignores the flags from 16 on.
+    /// Decodes the flags. Flags numbered 16 or higher are ignored.
     package init(bytes: [UInt8]) {
         rawValue = UInt16(bytes.first ?? 0) << 8 | UInt16(bytes.dropFirst().first ?? 0)
     }

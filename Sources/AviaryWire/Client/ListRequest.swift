@@ -55,9 +55,10 @@ package struct ListRequest: Hashable, Sendable {
 /// The reply of listWithStatAndData.
 package struct ListReply: Hashable, Sendable {
     package var names: [ByteString]
-    /// The parent's.
+    /// The parent's stat.
     package var stat: Stat
-    /// In the order of `names`, as is `data`. Each is empty unless it was requested.
+    /// The children's stats. Both `stats` and `data` are in the order of `names`, and are empty
+    /// unless they were requested.
     package var stats: [Stat] = []
     package var data: [[UInt8]?] = []
 

@@ -1,5 +1,6 @@
-/// Where an operation lies in its frame, and what limits need to know about it. It covers every
-/// operation that a multi or multiRead can hold, in either dialect, and copies nothing.
+/// An operation's position in its frame, and the fields needed to enforce limits. It supports every
+/// operation that a multi or multiRead can hold, in ZooKeeper's or Keeper's dialect, and copies
+/// nothing.
 package struct OperationOutline: Hashable, Sendable {
     package let code: OpCode
     /// Ranges in the reader's bytes.
@@ -8,7 +9,7 @@ package struct OperationOutline: Hashable, Sendable {
     /// The flags of a create; nil for other operations.
     package let createFlags: Int32?
 
-    /// Skips the operation's body.
+    /// Reads an operation's outline, and advances the reader past the operation.
     package init(_ code: OpCode, from reader: inout JuteReader) throws(WireError) {
         let start = reader.position
         var probe = copy reader

@@ -65,7 +65,7 @@ package enum MultiReply: Hashable, Sendable {
         while true {
             let header = try MultiHeader(from: &reader)
             if header.done { return results }
-            // In Keeper's dialect a failed read keeps its type, and has no body.
+            // In Keeper's dialect the result of a failed read keeps its op code, and has no body.
             let isBare = header.error != 0 && header.type != OpCode.error.rawValue
             results.append(
                 isBare ? .error(header.error) : try MultiReply(type: header.type, from: &reader))

@@ -25,7 +25,7 @@ package struct AuthenticationPacket: Hashable, Sendable {
         self.token = token
     }
 
-    /// The packet at the start of some bytes and where it ends, or nil if it has not all arrived.
+    /// Parses the first packet, and returns it with its end offset; nil if it is incomplete.
     package static func first(
         in bytes: RawSpan, maximumTokenBytes: Int
     ) throws(WireError) -> (packet: AuthenticationPacket, end: Int)? {

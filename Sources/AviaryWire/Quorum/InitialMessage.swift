@@ -30,7 +30,8 @@ package struct InitialMessage: Hashable, Sendable {
     private static let manyAddressesVersion: Int64 = -65535
     private static let separator = UInt8(ascii: "|")
 
-    /// The message at the start of a connection and where it ends, or nil if it has not all arrived.
+    /// Parses the first message of a connection, and returns it with its end offset; nil if it is
+    /// incomplete.
     package static func first(
         in bytes: RawSpan
     ) throws(WireError) -> (message: InitialMessage, end: Int)? {

@@ -12,7 +12,8 @@ package enum LeaderMessage: Hashable, Sendable {
     case trunc(Zxid)
     /// A snapshot follows in the stream, ending with its signature.
     case snap(Zxid)
-    /// The end of the history: the epoch with a counter of zero, and the leader's configuration.
+    /// Ends synchronization. It carries the new epoch with a counter of zero, and the leader's
+    /// configuration.
     case newLeader(Zxid, configuration: ByteString?)
     case upToDate
     /// A transaction, serialized as in the log.
@@ -28,8 +29,8 @@ package enum LeaderMessage: Hashable, Sendable {
     case revalidated(SessionID, isValid: Bool)
     /// Answers the oldest sync that the learner has asked for.
     case sync
-    /// Asks whether the learner still follows. On the wire it is a ping with the round in place of its zxid,
-    /// which every ZooKeeper server echoes.
+    /// Asks the learner to confirm that it still follows this leader. On the wire it is a ping with
+    /// the round in place of its zxid, which every ZooKeeper server echoes.
     case confirm(round: Int64)
     /// The learner's tree differs from the quorum's, and has to be replaced.
     case digestMismatch

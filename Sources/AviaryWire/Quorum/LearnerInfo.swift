@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// How a learner introduces itself to a leader.
+/// The identification that a learner sends when it connects to a leader.
 ///
 /// Source: `LearnerInfo` of zookeeper.jute; LearnerHandler.run reads its shorter forms, 3.9.5.
 package struct LearnerInfo: WireRecord, Hashable {
@@ -61,7 +61,7 @@ package struct SessionTouch: Hashable, Sendable {
     static let byteCount = 12
 }
 
-/// A client's write or sync, on its way from its server to the leader.
+/// A client's write or sync that a learner forwards to the leader.
 package struct ForwardedRequest: Hashable, Sendable {
     package var session: SessionID
     package var cxid: Int32
@@ -75,7 +75,7 @@ package struct ForwardedRequest: Hashable, Sendable {
     static let headerByteCount = 16
 
     /// The type of a multi that contains Keeper's extensions. Apache's learners forward any multi
-    /// unread, so the leader rejects extensions in a multi of the usual type.
+    /// without parsing it, so the leader rejects extensions in a multi of the usual type.
     package static let extendedMultiType: Int32 = 0x4156_000e
 
     /// - Parameter body: the request's record.

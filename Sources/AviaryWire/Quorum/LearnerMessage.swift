@@ -28,8 +28,9 @@ package enum LearnerMessage: Hashable, Sendable {
     case audited(Zxid, writer: Int64)
     /// The size, in bytes, beyond which the tree would not fit into this follower's memory.
     case treeLimit(Int64)
-    /// The members that a learner knows to support Keeper's extensions. The list is empty if the
-    /// learner itself does not, which only its observer master reports.
+    /// The members that a learner knows to support Keeper's extensions. An empty list means that
+    /// the learner itself lacks support; only an observer master sends one, on behalf of an
+    /// observer.
     case extensions(of: ServerID, supporters: [ServerID])
     /// A packet type that a leader does not handle.
     case unknown(type: Int32)

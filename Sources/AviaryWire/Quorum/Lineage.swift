@@ -1,4 +1,4 @@
-/// The epochs that a server's transactions come from.
+/// The epochs in which a server's transactions were proposed.
 ///
 /// An epoch's number alone does not identify its leader: unrelated ensembles use the same numbers,
 /// and an ensemble whose disks were rolled back may reuse a number. So each of Aviary's leaders
@@ -6,7 +6,7 @@
 package struct Lineage: Hashable, Sendable {
     package struct Epoch: Hashable, Sendable {
         package let number: Int64
-        /// The epoch's nonce; 0 if its leader generated none, as Apache leaders do not.
+        /// The epoch's nonce; 0 if its leader, such as an Apache leader, generated none.
         package let nonce: UInt64
         /// The last transaction of earlier epochs.
         package let base: Zxid
@@ -24,8 +24,8 @@ package struct Lineage: Hashable, Sendable {
         }
     }
 
-    /// The epochs, in ascending order. Epochs before the first are unknown, unless no transaction
-    /// precedes the first.
+    /// The epochs, in ascending order. If any transactions precede the first listed epoch, their
+    /// epochs are unknown.
     package private(set) var epochs: [Epoch] = []
 
     /// The maximum number of epochs kept: the first epoch and the most recent ones.

@@ -3,8 +3,8 @@ import NIOCore
 /// Identifies the history of one ensemble, from the time it was bootstrapped or restored.
 package struct HistoryID: Hashable, Sendable {
     package let value: UInt64
-    /// The epoch whose leader generated the id, which may never have been established; 0 if a tool
-    /// generated it.
+    /// The epoch whose leader generated the id; 0 if a tool generated it. That epoch may never have
+    /// been established.
     package let epoch: Int64
 
     package init(value: UInt64, epoch: Int64 = 0) {
@@ -27,7 +27,7 @@ package struct LogSummary: Hashable, Sendable {
 
     package struct Status: Hashable, Sendable {
         package var standing: Standing
-        /// Whether the sender has no trace of any data.
+        /// Whether the sender has no data, and no sign of ever having had any.
         package var isNew: Bool
         /// A random number that changes at each start of the sender's process.
         package var incarnation: UInt64

@@ -8,7 +8,8 @@ package struct CommitRun: Sendable {
 
     package init() {}
 
-    /// Delivers, in order, the messages that need not be held back.
+    /// Delivers a message, or holds it back if it is a commit. Any message other than a proposal or
+    /// a consecutive commit first flushes the commits held so far.
     package mutating func pass(_ message: LeaderMessage, _ deliver: (LeaderMessage) -> Void) {
         switch message {
         case .commit(let zxid, let more):

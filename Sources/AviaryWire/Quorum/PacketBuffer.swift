@@ -4,7 +4,7 @@ package import NIOCore
 ///
 /// Packets are slices of this buffer, because copying each would cost more than parsing it. Each
 /// socket read is therefore copied once into a buffer without spare capacity, so that a proposal
-/// kept for lagging learners retains only its neighbours.
+/// kept for lagging learners retains only the bytes that were received with it.
 package struct PacketBuffer: Sendable {
     package var bytes = ByteBuffer()
     private var memo = IdentityMemo()

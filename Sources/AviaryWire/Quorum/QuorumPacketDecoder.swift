@@ -43,8 +43,8 @@ package struct PacketLayout: Sendable {
 
 /// Finds packet boundaries in the bytes read from a quorum link.
 package struct QuorumPacketDecoder: Sendable {
-    /// The longest data and the longest identity that are accepted, in bytes: `jute.maxbuffer` and
-    /// its extra size.
+    /// The longest data and the longest identity that are accepted, in bytes: `jute.maxbuffer` plus
+    /// ZooKeeper's `jute.maxbuffer.extrasize`.
     package let maximumLength: Int
 
     /// Source: `BinaryInputArchive.maxBuffer` and `extraMaxBuffer`, ZooKeeper 3.9.5.
@@ -58,7 +58,7 @@ package struct QuorumPacketDecoder: Sendable {
         self.maximumLength = maximumLength
     }
 
-    /// Where the next packet is, or nil if it has not all arrived.
+    /// The layout of the next packet; nil if the packet is incomplete.
     ///
     /// - Throws: as soon as an invalid length is seen, without waiting for the payload.
     package func nextPacket(

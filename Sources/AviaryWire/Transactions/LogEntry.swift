@@ -41,8 +41,8 @@ package struct LogEntry: WireRecord, Hashable {
 
     /// Whether nothing, or only a digest, follows the header of a closeSession.
     ///
-    /// A digest begins with its version, 2. A list of two paths does not fit in its 12 bytes, so the
-    /// two cannot be confused.
+    /// A digest begins with its version, 2. A list of two paths would begin with 2 as well, but
+    /// does not fit in a digest's 12 bytes, so they cannot be confused.
     private static func hasNoList(_ reader: borrowing JuteReader) throws(WireError) -> Bool {
         if reader.remaining == 0 { return true }
         guard reader.remaining == TxnDigest.byteCount else { return false }

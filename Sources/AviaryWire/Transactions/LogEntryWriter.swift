@@ -26,7 +26,7 @@ package struct LogEntryWriter: ~Copyable {
     }
 
     private static let countByteCount = 4
-    /// How much larger than its request a record can be: a sequence number and a flag.
+    /// The most by which a record can exceed its request in size: a sequence number and a flag.
     private static let spareByteCount = 16
 
     /// The current size of a multi's entry, including the digest.

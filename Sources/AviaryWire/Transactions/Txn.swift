@@ -16,7 +16,8 @@ package enum Txn: Hashable, Sendable {
     /// A failed request, which consumed a zxid but changes nothing.
     case error(Int32)
 
-    /// One operation of a multi; `type` is `.error` for all of them if the multi failed.
+    /// One operation of a multi. If the multi failed, `type` is `.error` for at least the failed
+    /// operation and those after it.
     package struct Part: Hashable, Sendable {
         package var type: OpCode
         package var txn: Txn

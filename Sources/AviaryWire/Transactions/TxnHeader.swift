@@ -5,7 +5,7 @@ package struct TxnHeader: WireRecord, Hashable {
     package var session: SessionID
     package var cxid: Int32
     package var zxid: Zxid
-    /// Milliseconds since 1970, the leader's clock.
+    /// Milliseconds since 1970, by the leader's clock.
     package var time: Int64
     package var type: OpCode
 

@@ -29,8 +29,8 @@ public struct Path: Hashable, Comparable, Sendable, ExpressibleByStringInterpola
         left.bytes.lexicographicallyPrecedes(right.bytes)
     }
 
-    /// The length of the parent's path, which is a prefix of this one; 0 for the root. Nil if there
-    /// is no slash.
+    /// The length of the parent's path, which is a prefix of this one; 0 if the parent is the root.
+    /// Nil if there is no slash.
     package var parentLength: Int? { bytes.raw.parentLength }
 
     /// The parent's path; nil if this path has no slash. The root is its own parent.

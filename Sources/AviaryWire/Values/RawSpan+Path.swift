@@ -1,7 +1,7 @@
 /// Path operations on borrowed bytes.
 extension RawSpan {
-    /// The length of the parent's path, which is a prefix of this one; 0 for the root. Nil if there
-    /// is no slash.
+    /// The length of the parent's path, which is a prefix of this one; 0 if the parent is the root.
+    /// Nil if there is no slash.
     package var parentLength: Int? { lastOffset(of: UInt8(ascii: "/")) }
 
     package var isRoot: Bool { byteCount == 1 && byte(at: 0) == UInt8(ascii: "/") }
@@ -70,7 +70,7 @@ extension RawSpan {
         }
     }
 
-    /// Whether every byte is printable ASCII. May give false negatives.
+    /// Whether every byte is printable ASCII.
     private var hasOnlyPrintableASCII: Bool {
         if byteCount < 8 {
             for offset in 0..<byteCount where !(0x20..<0x7f).contains(byte(at: offset)) {
@@ -114,7 +114,8 @@ extension RawSpan {
         return ~(((difference & low) &+ low) | difference | low)
     }
 
-    /// The subtraction sets the top bit of any byte that is too small. May give false negatives.
+    /// Whether all eight bytes are printable ASCII. The subtractions set the top bit of a byte that
+    /// is below 0x20 or equals 0x7f.
     private static func isPrintableASCII(_ word: UInt64) -> Bool {
         let control = word &- 0x2020_2020_2020_2020
         let delete = (word ^ 0x7f7f_7f7f_7f7f_7f7f) &- 0x0101_0101_0101_0101

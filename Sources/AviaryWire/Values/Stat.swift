@@ -4,7 +4,7 @@ package import NIOCore
 public struct Stat: WireRecord, Hashable, Sendable {
     public var czxid: Zxid = .zero
     public var mzxid: Zxid = .zero
-    /// Milliseconds since 1970, the leader's clock.
+    /// Milliseconds since 1970, by the leader's clock.
     public var ctime: Int64 = 0
     public var mtime: Int64 = 0
     public var version: Int32 = 0

@@ -12,10 +12,12 @@ public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
     public var counter: UInt32 { UInt32(truncatingIfNeeded: rawValue) }
     public var next: Zxid { Zxid(rawValue &+ 1) }
 
-    /// A clock-derived epoch for a new history, whose clients may have seen an unknown part of an
-    /// older history. It increases every ten minutes from 2026, which outpaces elections and keeps
-    /// zxids below 2^53 (exact as doubles) until 2065. A history that is already beyond that range
-    /// keeps the formula that put it there: minutes since 2020.
+    /// An epoch derived from the clock, for a new history that replaces an older one. Clients may
+    /// have seen unknown epochs of the older history, so the new epoch must be higher than those.
+    /// It counts ten-minute intervals since 2026, which grows faster than elections raise the
+    /// epoch, and keeps zxids below 2^53 (exact as doubles) until 2065. If the older history is
+    /// already beyond that range, the formula that produced such epochs is used instead: minutes
+    /// since 2020.
     ///
     /// - Parameters:
     ///   - milliseconds: the current time, since 1970.
@@ -69,8 +71,8 @@ public struct Zxid: Hashable, Comparable, Sendable, CustomStringConvertible {
 
     /// Marks a packet that has no zxid.
     package static let none = Zxid(-1)
-    /// A last zxid that a learner reports to make any leader send a snapshot. Unlike with `none`,
-    /// the learner still counts towards the quorum.
+    /// A last zxid that a learner reports to make any leader send a snapshot. Unlike a learner that
+    /// reports `none`, this learner still counts towards the quorum.
     package static let beforeAll = Zxid(-2)
 
     /// The zxid of the ping for `LeaderMessage.confirm`, and of its answer.
