@@ -8,7 +8,7 @@ package struct Diagnosis: Sendable {
     package let findings: [Finding]
     /// Checks that ran and found nothing.
     package let silentCount: Int
-    /// Checks that did not run, grouped by what would let them run.
+    /// Checks that did not run, grouped by the remedy that would let them run.
     package let skipped: [(remedy: String, checks: [String])]
 
     package init(_ facts: EnsembleFacts, _ checks: [DoctorCheck]) {
@@ -31,7 +31,8 @@ package struct Diagnosis: Sendable {
         self.skipped = skipped.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    /// The commands have no DIGEST-MD5 login, and neither --cert nor --auth is SASL.
+    /// How to log in, for use in advice. Only Kerberos satisfies a server that requires SASL: the
+    /// commands have no DIGEST-MD5 login, and neither --cert nor --auth uses SASL.
     static let waysToLogIn =
         "with --cert or --auth, or with --kerberos or --keytab if the servers require SASL"
 

@@ -90,7 +90,7 @@ extension DoctorCheck {
             })
     }
 
-    /// The minimum number of syncs for a mean. With fewer syncs, a single slow one would skew the
+    /// The minimum number of fsyncs for a mean. With fewer, a single slow fsync would skew the
     /// mean.
     private static let fewestSyncs = 20.0
 
@@ -154,7 +154,8 @@ extension DoctorCheck {
     private static let maximumLag: Int64 = 1000
 
     private static let behind = DoctorCheck("behind", comparesMembers: true) { facts in
-        // By the second sample, the others should have what the leader had at the first.
+        // By the second sample, the other members should have reached the leader's zxid from the
+        // first sample.
         guard let leader = facts.leader?.before.zxid else { return withoutLeader(facts) }
         return .all(
             facts.serving.compactMap { member in
@@ -199,7 +200,8 @@ extension DoctorCheck {
     }
 
     /// The zxid from which the digests differ continuously, up to the last zxid that both servers
-    /// report. A difference that went away came from a tree that was still being loaded.
+    /// report. Earlier, temporary differences are ignored: they are caused by a tree that was still
+    /// being loaded.
     private static func difference(_ own: [String: String], _ other: [String: String]) -> String? {
         let common = own.keys.filter { other[$0] != nil }
             .sorted { ($0.count, $0) < ($1.count, $1) }
@@ -230,8 +232,8 @@ extension DoctorCheck {
         ])
     }
 
-    /// The result of a leader check without the leader's data. A standalone server needs no such
-    /// check.
+    /// The result of a check that needs the leader's data, when that data is missing. A standalone
+    /// server needs no such check.
     private static func withoutLeader(_ facts: EnsembleFacts) -> Result {
         facts.leader != nil || facts.serving.contains { $0.now.mode == "standalone" }
             ? .nothing : .missing("add the leader to --server")

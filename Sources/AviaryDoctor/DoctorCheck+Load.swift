@@ -116,7 +116,8 @@ extension DoctorCheck {
         return .all(
             known.compactMap { member in
                 let owners = Set((member.now.ephemerals ?? []).map(\.session))
-                // Without `dump`, each ephemeral node may belong to another idle session.
+                // Without `dump`, the owners are unknown, so assume that each ephemeral node
+                // belongs to a different idle session.
                 let possibleOwners =
                     member.now.ephemerals == nil
                     ? Int(exactly: member.now.value("ephemerals_count") ?? 0) ?? 0 : 0
@@ -183,7 +184,7 @@ extension DoctorCheck {
 
     private static let mebibyte = Double(1 << 20)
 
-    /// Apache's servers do not report a limit.
+    /// Skips Apache's servers, which do not report a memory limit.
     private static let memory = ofValues("memory") { member, _ in
         guard let used = member.now.value("memory_resident_bytes"),
             let limit = member.now.value("memory_limit_bytes"), limit > 0, used >= 0.6 * limit
@@ -199,7 +200,8 @@ extension DoctorCheck {
     /// docs/alerts.yml uses the same value.
     private static let nearlyFullShare = 0.8
 
-    /// The leader knows the lowest limit of all voters; a follower knows only its own.
+    /// Prefers the leader's values, because the leader reports the lowest limit of all voters, and
+    /// a follower only its own.
     private static let fullTree = ofValues("tree-full") { member, facts in
         let mode = member.now.mode
         guard mode == "leader" || mode == "standalone" || mode == "follower" && facts.leader == nil,

@@ -1,7 +1,7 @@
 import AviaryWire
 import Zab
 
-/// Checks of who is up, who leads, and whether all agree on the membership.
+/// Checks of member availability, leadership, and agreement on the membership.
 extension DoctorCheck {
     static let membership = [
         gone, leaderless, twoWorlds, noSpare, wrongNumber, names, differentSettings, clocks,
@@ -34,8 +34,8 @@ extension DoctorCheck {
         }
         guard let view = facts.view else { return .all(found) }
         let missed = view.members(.down).filter { view[$0].server == nil }
-        // The missing members may be named servers that could not be identified, which have their
-        // own findings.
+        // The missing members may be servers from --server that could not be identified. Those
+        // servers already have findings, so report only if more members are missing.
         let unidentified = facts.members.count { $0.id == nil && $0.now.mode == nil }
         for id in missed where missed.count > unidentified {
             let reason = facts.failedGuesses[id].map { ", and \($0)" } ?? ""
@@ -49,7 +49,8 @@ extension DoctorCheck {
     }
 
     private static let leaderless = DoctorCheck("no-leader") { facts in
-        // A member that has left because of its disk has its own finding.
+        // A member that has left the quorum because of its disk is reported by `stalled-writes`
+        // instead.
         let members = facts.members
             .filter { $0.now.isLeaderless && $0.before.isLeaderless && $0.now.isLogWritable }
         if members.isEmpty { return .nothing }
@@ -90,7 +91,8 @@ extension DoctorCheck {
             + "no longer members with aviary ensemble add."
         let isSplit = !alone.isEmpty && facts.serving.count > 1 || leaders.count > 1
         guard isSplit else {
-            // During an election, one sample may have followers of the old leader and the new one.
+            // Require the split in both samples: during an election, a single sample may show
+            // followers of both the old leader and the new one.
             guard let split = facts.view?.split, facts.earlier.view?.split == split else {
                 return .nothing
             }
@@ -266,8 +268,8 @@ extension DoctorCheck {
         return .all(found)
     }
 
-    /// The members whose list differs from the most common one, and a member that has the most
-    /// common list. Host names are not compared: a member often lists itself as 0.0.0.0.
+    /// The members whose member list differs from the most common list, and a member that has the
+    /// most common list. Host names are not compared: a member often lists itself as 0.0.0.0.
     private static func otherLists(_ members: [MemberFacts]) -> (names: String, reference: String)?
     {
         let lists = members.compactMap { member in
@@ -320,7 +322,8 @@ extension DoctorCheck {
         if known.isEmpty { return .lacking("mntr") }
         // A rolling restart can cause one election for each member.
         let expected = Double(max(3, facts.voterCount))
-        // A server also looks for a leader while it waits to be added. Only elections raise the epoch.
+        // `looking_count` also grows while a server waits to be added, so check the epoch too,
+        // which only elections raise.
         if let epoch = newest(facts.members.map(\.now)), Double(epoch) <= expected {
             return .nothing
         }

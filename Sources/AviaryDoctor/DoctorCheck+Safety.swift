@@ -8,7 +8,8 @@ extension DoctorCheck {
     private static let logInRemedy =
         "log in as a user who may read the ACL of /, \(Diagnosis.waysToLogIn)"
 
-    /// Without any authentication an open root is ZooKeeper's normal state, and nobody could own it.
+    /// Reported only if authentication is in use. Without it, an open root is ZooKeeper's normal
+    /// state, and there is no identity to restrict the root to.
     private static let openRoot = DoctorCheck("open-root") { facts in
         guard let acl = facts.rootACL else { return .missing(logInRemedy) }
         let hasIdentities =
@@ -32,7 +33,8 @@ extension DoctorCheck {
             return .missing(logInRemedy)
         }
         let isOpen = acl.contains { $0.identity.scheme == "world" && $0.permissions == .all }
-        // Aviary's admin server neither copies nor replaces a tree.
+        // Only Apache's servers are affected: Aviary's admin server has no commands to download or
+        // restore a tree.
         let names = facts.members.filter { $0.isAdminOpen && $0.now.version?.isAviary == false }
         guard isOpen else { return .nothing }
         return .all(
@@ -86,7 +88,8 @@ extension DoctorCheck {
         return .all(found)
     }
 
-    /// A revocation makes a list at least this much longer. Signatures of equal lists differ by a few bytes.
+    /// The minimum number of bytes that one revocation adds to a CRL. Smaller differences are
+    /// ignored, because the signatures of equal lists can differ by a few bytes.
     private static let revocationByteCount = 20.0
 
     private static let revocations = DoctorCheck("revocations") { facts in

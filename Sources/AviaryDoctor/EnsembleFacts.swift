@@ -1,8 +1,8 @@
 package import AviaryWire
 package import Zab
 
-/// Facts about an ensemble, Apache's or Aviary's, from two samples of each member. Whatever
-/// could not be obtained is nil, and the checks that need it are reported as skipped.
+/// Facts about an Apache or Aviary ensemble, from two samples of each member. A fact that could not
+/// be obtained is nil, and the checks that need it are reported as skipped.
 package struct EnsembleFacts: Sendable {
     package var members: [MemberFacts]
     /// The member list from `/zookeeper/config`; nil if it could not be read, or the server is
@@ -24,7 +24,7 @@ package struct EnsembleFacts: Sendable {
     package var seconds: Double
     /// How long it took to open a session, in milliseconds: two writes through the quorum.
     package var sessionMilliseconds: Int64?
-    /// Each host of the members' list that does not resolve to a usable address, with the problem;
+    /// Each host in the member list that does not resolve to a usable address, with the problem;
     /// nil if no host was looked up.
     package var wrongNames: [(member: ServerID, host: String, problem: String)]? = []
 
@@ -44,7 +44,8 @@ package struct EnsembleFacts: Sendable {
         return facts
     }
 
-    /// Whether a named server is known not to be a member: it says so, or all members were found elsewhere.
+    /// Whether a probed server is known not to be a member: either its id is not in the member
+    /// list, or it does not answer and all members were found at other addresses.
     package func isOutsider(_ server: MemberFacts) -> Bool {
         guard let view, server.listedAs == nil, server.now.mode != "standalone",
             server.now.mode != "leader"
@@ -56,7 +57,7 @@ package struct EnsembleFacts: Sendable {
             }
     }
 
-    /// Whether nothing is known of the other members.
+    /// Whether only one member of a larger ensemble was probed.
     var isOfOneMember: Bool { members.count == 1 && configuration?.members.count ?? 1 > 1 }
     var serving: [MemberFacts] { members.filter { $0.now.mode != nil } }
     /// Whether any server can take writes. A read-only member serves, but has no quorum.
@@ -69,7 +70,8 @@ package struct EnsembleFacts: Sendable {
     /// Whether any server has answered a four letter word.
     func hasAnswer(to word: String) -> Bool { serving.contains { $0.now.hasAnswer(to: word) } }
 
-    /// How to get an answer to a word. All words that the whitelist lacks share one remedy.
+    /// The advice for getting an answer to a four letter word. All words missing from the whitelist
+    /// are combined into one piece of advice.
     func remedy(forMissing word: String) -> String {
         let failed = Set(serving.flatMap(\.now.failedWords))
         if failed.contains(word) {
@@ -139,7 +141,8 @@ package struct MemberFacts: Sendable {
         self.now = now
     }
 
-    /// The member that this server is; nil if that is unknown, or list and server disagree.
+    /// This server's member id; nil if it is unknown, or if the member list and the server
+    /// disagree.
     package var id: ServerID? {
         guard let listedAs else { return now.serverID }
         return now.serverID ?? listedAs == listedAs ? listedAs : nil
@@ -168,7 +171,8 @@ package struct MemberSample: Sendable {
     /// The directory sizes from `dirs`, in bytes.
     package var dataBytes: Int?
     package var logBytes: Int?
-    /// From Aviary's `mntr`: the fuller of the disks with the data and the log, in bytes.
+    /// From Aviary's `mntr`: the free and total bytes of the data disk or the log disk, whichever
+    /// is fuller.
     package var disk: (free: Int, size: Int)?
     /// From `hash`: digests by zxid.
     package var digests: [String: String]?
@@ -176,7 +180,7 @@ package struct MemberSample: Sendable {
     package var isWithoutQuorum = false
     /// From Aviary's `wait`: what a member without a leader is waiting for, and the remedy.
     package var waiting: String?
-    /// Words that got neither an answer nor a refusal by the whitelist.
+    /// Four letter words that failed for a reason other than the whitelist.
     package var failedWords: [String] = []
 
     package init() {}
@@ -188,8 +192,8 @@ package struct MemberSample: Sendable {
     /// The leader that a follower names; only Aviary's followers report this.
     var leaderID: ServerID? { values?["leader_id"].flatMap { Int64($0) }.map { ServerID($0) } }
 
-    /// The elections that the server has entered, including its first. Apache's servers also count
-    /// those for reconfigurations, and their attempts to join.
+    /// The number of elections that the server has entered, including its first. Apache's servers
+    /// also count elections caused by reconfigurations, and their attempts to join.
     var unplannedElections: Double? {
         value("leader_losses").map { $0 + 1 } ?? value("looking_count")
     }
@@ -197,7 +201,8 @@ package struct MemberSample: Sendable {
     /// False if the disk is full or hung. Apache's servers do not report that.
     package var isLogWritable: Bool { server["Log"] == nil && value("log_writable") != 0 }
 
-    /// A leader's followers that are in sync, without removed members that still follow.
+    /// The leader's synced followers, excluding non-voting ones (removed members that are still
+    /// connected).
     var syncedVotingFollowers: Int? {
         guard let all = values?["synced_followers"].flatMap({ Int32($0) }) else { return nil }
         let nonVoting = values?["synced_non_voting_followers"].flatMap { Int32($0) } ?? 0

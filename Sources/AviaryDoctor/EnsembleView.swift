@@ -38,7 +38,7 @@ package struct EnsembleView: Sendable {
 
     package let configuration: EnsembleConfiguration
     private var statuses: [ServerID: Status]
-    /// The names of the servers that lead, members or not.
+    /// The names of all servers that report being the leader, including non-members.
     private var leaders: [String] = []
 
     package init(_ configuration: EnsembleConfiguration, statuses: [ServerID: Status]) {
@@ -46,8 +46,9 @@ package struct EnsembleView: Sendable {
         self.statuses = statuses
     }
 
-    /// - Parameter unresponsive: members whose host did not respond. A leader counts such a follower for
-    ///   `syncLimit` more ticks, so its count does not vouch for them.
+    /// - Parameter unresponsive: members whose host did not respond. A leader keeps counting such a
+    ///   follower for `syncLimit` more ticks, so the leader's count does not prove that they are in
+    ///   sync.
     package init(
         _ configuration: EnsembleConfiguration, servers: [MemberFacts],
         unresponsive: [ServerID] = []
@@ -94,8 +95,8 @@ package struct EnsembleView: Sendable {
         configuration.members.map(\.id).filter { self[$0].state == state }
     }
 
-    /// How many more voters may fail, whichever they are, without losing the quorum; negative if it
-    /// is lost. A lower bound while voters are unknown.
+    /// How many more voters may fail, in the worst case, without losing the quorum; negative if the
+    /// quorum is already lost. This is a lower bound if the state of some voters is unknown.
     package var spareVoters: Int {
         let voters = configuration.voters
         if configuration.groups.isEmpty {
@@ -106,7 +107,7 @@ package struct EnsembleView: Sendable {
             $0.servers.contains { verifier.weight(of: $0) > 0 }
         }
         let costs = groups.map { failuresToLose($0, verifier) }.sorted()
-        // The quorum is lost with half of the groups.
+        // The quorum is lost once half of the groups are lost.
         return costs.prefix((costs.count + 1) / 2).reduce(0, +) - 1
     }
 
@@ -120,14 +121,14 @@ package struct EnsembleView: Sendable {
         return weights.indices.count { weights[...$0].reduce(0, +) > half }
     }
 
-    /// The voters in sync without each of which there is no quorum.
+    /// The in-sync voters whose individual failure would lose the quorum.
     var indispensableVoters: [ServerID] {
         let inSync = configuration.voters.filter { self[$0].state == .inSync }
         return inSync.filter { id in !configuration.verifier.isQuorum(inSync.filter { $0 != id }) }
     }
 
-    /// Ranks several leaders. The view uses the leader that has the view's member list and the most
-    /// followers.
+    /// Ranks a leader, in case there are several. The view uses the leader that has the view's
+    /// member list and the most followers.
     private func rank(of leader: MemberFacts) -> (Int, Int, Int, Zxid) {
         let list = leader.now.memberList
         let hasList =
@@ -139,8 +140,8 @@ package struct EnsembleView: Sendable {
         )
     }
 
-    /// The leader reports only a count of followers. That count determines the state of the unknown
-    /// voters if it includes either none or all of them.
+    /// Infers the state of unprobed voters from the leader's count of synced followers. This is
+    /// possible only if the count includes either none or all of those voters.
     private mutating func inferVoters(syncedFollowers: Int, unresponsive: [ServerID]) {
         let voters = configuration.voters
         let seen = voters.count { self[$0].mode == "follower" && self[$0].state != .otherLeader }
@@ -178,8 +179,9 @@ extension MemberFacts {
         return id == other.id
     }
 
-    /// Aviary's followers name their leader. Other learners show only the epoch of their last
-    /// transaction, which is an earlier one until the leader has committed something.
+    /// Whether this server is a different leader, or follows one. Aviary's followers report their
+    /// leader's id. Other learners report only the epoch of their last transaction, which stays
+    /// behind the leader's epoch until the leader has committed something.
     fileprivate func isUnderAnotherLeader(than leader: MemberFacts?, _ leaderID: ServerID?) -> Bool
     {
         guard reach == .answers else { return false }

@@ -1,4 +1,4 @@
-/// Something that is wrong with an ensemble, or soon will be, and what to do.
+/// A current or imminent problem of an ensemble, with advice for fixing it.
 package struct Finding: Sendable, Hashable {
     package enum Urgency: String, Sendable, Hashable, CaseIterable, Comparable {
         /// Data or service is at risk now.
@@ -27,7 +27,7 @@ package struct Finding: Sendable, Hashable {
 package struct DoctorCheck: Sendable {
     package enum Outcome: Sendable {
         case found([Finding])
-        /// The facts are missing; the text says how to get them.
+        /// The check was skipped because facts are missing; the text says how to get them.
         case notMade(String)
     }
 
@@ -71,23 +71,24 @@ package struct DoctorCheck: Sendable {
         case .words(let words):
             remedy = facts.remedy(forMissing: words.first { !facts.hasAnswer(to: $0) } ?? words[0])
         }
-        // Without a leader, servers open no session, and most report only that they are not serving.
+        // Without a leader, servers open no session, and most report only that they are not
+        // serving.
         return .notMade(facts.hasQuorum ? remedy : "restore quorum first")
     }
 
-    /// Other names of checks. Findings keep the original name, which scripts read.
+    /// Aliases of check names. Findings keep the original name, because scripts match on it.
     private static let aliases = [
         "unreachable": "gone", "split-brain": "two-trees", "no-redundancy": "no-spare",
     ]
 
     package func isNamed(_ name: String) -> Bool { self.name == Self.aliases[name] ?? name }
 
-    /// All checks, in the order in which their findings are best read.
+    /// All checks, in the order in which their findings are reported within each urgency.
     package static let all = membership + disks + load + safety
 }
 
 extension DoctorCheck {
-    /// A check of values of `mntr`, member by member.
+    /// Creates a check that examines each member's `mntr` values separately.
     ///
     /// - Parameter find: returns nil if nothing is wrong.
     static func ofValues(
@@ -106,6 +107,6 @@ extension DoctorCheck {
 }
 
 extension Double {
-    /// A whole number for a sentence.
+    /// The value rounded to an integer, for use in messages.
     var whole: String { "\(Int(rounded()))" }
 }

@@ -3,8 +3,9 @@ import AviaryWire
 import DequeModule
 import Zab
 
-/// Members, clients, links, disks and time, all drawn from one seed. It is the driver of each
-/// `ServerCore`: it executes each step's effects, and reports the results.
+/// Simulates members, clients, links, disks and time, deterministically from one seed. The
+/// simulator is the driver of each `ServerCore`: it executes each step's effects, and reports the
+/// results.
 package final class Simulator {
     package let seed: UInt64
     package let knobs: Knobs
@@ -23,7 +24,7 @@ package final class Simulator {
     var checker: ProtocolChecker
     var contract = ClientChecker()
     var availability = AvailabilityChecker()
-    /// When faults end, and no more begin.
+    /// The time at which all faults end.
     let faultsEnd: Int64
     var ending = Ending.faults
     var healedAt: Int64?
@@ -32,7 +33,8 @@ package final class Simulator {
     var isPowerFailing = false
     /// Whether a member was given a restored disk, or another ensemble's.
     var hadOtherHistory = false
-    /// The history ids that members have stored. An interrupted founding leaves an unused one.
+    /// The history ids that members have stored. An interrupted bootstrap leaves an unused id
+    /// behind.
     var historyIDs: Set<UInt64> = []
     var statistics = SimulationStatistics()
     private(set) var eventCount = 0

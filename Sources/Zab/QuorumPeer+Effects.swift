@@ -30,7 +30,7 @@ extension QuorumPeer {
         case observing(ServerID)
     }
 
-    /// A leader's learners. The synced ones are those to which proposals are forwarded.
+    /// Counts of a leader's learners. A learner is synced if proposals are forwarded to it.
     package struct LearnerCounts: Sendable {
         package var all = 0
         package var syncedFollowers = 0
@@ -48,11 +48,11 @@ extension QuorumPeer {
     }
 
     package enum Event: Sendable {
-        /// The log has been read, up to the zxid the peer was made with.
+        /// The log has been read, up to the zxid that the peer was initialized with.
         case started
         case deadlinePassed
         /// An operator has asked the leader of this epoch to let another voter lead. A follower
-        /// that learns of it yields to `successor` in the next election.
+        /// that receives this event yields to `successor` in the next election.
         case handOverRequested(epoch: Int64, successor: ServerID? = nil)
 
         // The election port.
@@ -62,7 +62,7 @@ extension QuorumPeer {
         case voterFound(ServerID)
 
         // The local disk.
-        /// All entries up to here are durable.
+        /// All entries up to this zxid are durable.
         case persisted(Zxid)
         case epochsSaved
         /// Nothing after this zxid is in the log, or in the tree.
@@ -81,8 +81,8 @@ extension QuorumPeer {
         case learnerDrained(LinkID)
         /// Part of a message has arrived from the learner.
         case learnerSending(LinkID)
-        /// In order, with all acknowledgements first: commits happen within the step, and requests
-        /// are processed after it.
+        /// Messages from a learner, in order, but with all acknowledgements first: commits happen
+        /// within the step, and requests are processed after the step.
         case receivedFromLearner([LearnerMessage], LinkID)
         /// The answer to `readLog`: one batch, from the last entry at or before `from` up to
         /// `through` at most. Nil if the log does not reach back that far, or if a snapshot would
@@ -96,8 +96,8 @@ extension QuorumPeer {
         case leaderProgressed(LinkID)
         /// Messages from the leader, in the order received.
         case receivedFromLeader([LeaderMessage], LinkID)
-        /// The whole stream after `snap` has arrived, including its signature. Its zxid is that of
-        /// `snap`.
+        /// The whole snapshot stream that follows `snap` has arrived, including its signature. The
+        /// zxid is taken from the `snap` message.
         case snapshotReceived(Zxid, LinkID)
 
         // From the core. `propose` occurs only on a leader.
@@ -106,14 +106,16 @@ extension QuorumPeer {
         case answerSync(LinkID)
         /// A client of this leader has asked for a sync, which waits for `nextSyncRound`.
         case confirmLeadership
-        /// The process runs again after a pause. If the whole ensemble was paused, the followers
-        /// spend their grace period waiting for the leader's ping, and the leader for their answers.
+        /// The process has resumed after a pause, so a leader pings at once. If the whole ensemble
+        /// was paused, the followers would otherwise use up their grace period waiting for the
+        /// leader's ping, and the leader its own waiting for their replies.
         case resumed
         /// The tree does not match the digest of a transaction.
         case digestMismatch
-        /// A message of the core to a learner, such as the answer to a `revalidate`.
+        /// A message from the core to a learner, such as the answer to a `revalidate`.
         case answer(LeaderMessage, LinkID)
-        /// A request, a `revalidate` or a `ping` for the leader. Lost unless this server follows.
+        /// A request, a `revalidate` or a `ping` for the leader. Dropped unless this server is a
+        /// serving learner.
         case forward(LearnerMessage)
     }
 
@@ -125,7 +127,8 @@ extension QuorumPeer {
         case quarantine
         /// Write both epoch files; answered by `epochsSaved`.
         case saveEpochs(accepted: Int64, current: Int64)
-        /// This member is complete again: remove what marks it as recovering. No event follows.
+        /// This member is complete again: remove the marker that identifies it as recovering. No
+        /// event follows.
         case finishRecovery
         /// This recovering member must not count as new after a restart. No event follows.
         case noteEnsembleExists
@@ -142,7 +145,7 @@ extension QuorumPeer {
         case installSnapshot(Zxid)
 
         // Tree.
-        /// Apply what was appended, up to here.
+        /// Apply the appended transactions up to this zxid.
         case commit(upTo: Zxid)
         /// Like `commit`, but the entries are not known to be committed, so no snapshot may be
         /// written until this server leads (the dirty snapshot of ZooKeeper's Leader.lead).
@@ -166,7 +169,7 @@ extension QuorumPeer {
         /// Send `snap` with this zxid and the tree as it is now.
         case sendSnapshot(Zxid, LinkID)
         case readLog(from: Zxid, through: Zxid, LinkID)
-        /// Answered by `learnerDrained` when the socket has taken everything that was sent before.
+        /// Answered by `learnerDrained` once all earlier messages have been written to the socket.
         case awaitDrain(LinkID)
         case disconnectLearner(LinkID)
         /// Disconnect all learners, and any that connect before the next `listen`.
@@ -184,8 +187,9 @@ extension QuorumPeer {
         case receivedFromLearner(LearnerMessage, ServerID, LinkID)
         /// A `revalidated`, a `sync` or an `extensions`.
         case receivedFromLeader(LeaderMessage)
-        /// The leader may have received nothing that this learner sent in the last milliseconds, so it may expire
-        /// sessions that are active here. Repeated at each heartbeat until an echo returns in time.
+        /// Messages that this learner sent in the last `milliseconds` may not have reached the
+        /// leader, so the leader may expire sessions that are active here. Repeated at each
+        /// heartbeat until an echo returns in time.
         case lagging(milliseconds: Int64)
 
         // The operator.

@@ -94,7 +94,8 @@ extension QuorumPeer {
         case excluded(Conflict)
         /// This server is bootstrapping an ensemble without these absent voters.
         case foundedWithout([ServerID])
-        /// These voters are a quorum and have lost their data, so this server leads with the best log that is left.
+        /// These voters form a quorum and have lost their data, so this server leads with the most
+        /// complete log that remains.
         case writesMayBeLost(after: Zxid, [ServerID])
         /// Two running servers have this id.
         case duplicateID(ServerID)

@@ -7,20 +7,20 @@ package import AviaryWire
 package struct QuorumPeer: ~Copyable, Sendable {
     /// The member's current role.
     fileprivate enum Part: Hashable, Sendable {
-        /// Until the peer starts.
+        /// The peer has not started yet.
         case idle
-        /// Until the election is decided. Why the last role ended is in `lastStepDownReason`.
+        /// An election is in progress. Why the last role ended is in `lastStepDownReason`.
         case looking
-        /// Until the leader steps down.
+        /// Leading, until the leader steps down.
         case leading
-        /// Until the leader is lost.
+        /// Following or observing, until the leader is lost.
         case learning
-        /// Until pending disk operations are complete; `looking` follows.
+        /// Waiting for pending disk operations to complete; `looking` follows.
         case leaving
     }
 
-    /// The current role and its state. Not an enum with payloads, because each event would move the
-    /// leader out of it and back.
+    /// The current role and its state. This is not an enum with payloads, because each event would
+    /// then move the `Leader` value out of the enum and back in.
     fileprivate struct Phase: ~Copyable, Sendable {
         private(set) var part: Part
         /// The leader's state; nil unless this server leads.
@@ -137,9 +137,10 @@ package struct QuorumPeer: ~Copyable, Sendable {
     /// Whether this server has left its role, and cannot take another before its disk catches up.
     package var isWaitingForDisk: Bool { phase.part == .leaving }
 
-    /// Whether the others have a leader whose history conflicts with this server's.
+    /// Whether the other members have a leader whose history conflicts with this server's.
     package var isExcluded: Bool {
-        // A damaged member shows no log in its votes, so it learns of a conflict only from the leader.
+        // A damaged member's votes contain no log position, so it detects a conflict only when it
+        // connects to the leader.
         guard case .committedMissing = lastStepDownReason, role == .looking, waiting == nil
         else { return election.isExcluded }
         return true
@@ -169,7 +170,7 @@ package struct QuorumPeer: ~Copyable, Sendable {
 
     package var confirmedRound: Int64 { phase.leader?.rounds.confirmed ?? 0 }
 
-    /// For how many milliseconds a deposed leader's side may still answer clients.
+    /// How long a deposed leader and its learners may still answer clients, in milliseconds.
     package var overlap: Int64 {
         if voterCount == 1 || !settings.applies(.expiryGrace) { return 0 }
         return settings.overlap(
@@ -212,7 +213,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
         elect(.deadlinePassed, at: now, into: &effects)
         guard !isAlone, role == .leading, nextContact <= now else { return }
         nextContact = now.adding(milliseconds: settings.silenceLimit)
-        // An absent voter may have an empty disk and an outdated member list, and so not know whom to ask.
+        // Send the vote unprompted: an absent voter may have an empty disk and an outdated member
+        // list, and so not know which servers to contact.
         election.own = durable.summary
         let present = phase.leader?.servers { _ in true } ?? []
         for voter in membership.verifier.voters where !present.contains(voter) {
@@ -268,13 +270,14 @@ package struct QuorumPeer: ~Copyable, Sendable {
         }
     }
 
-    /// Adopts a newer version of the ensemble's configuration, before this server would lead with
-    /// an older one. While it has a leader, it gets configurations from that leader.
+    /// Adopts a newer version of the ensemble's configuration from a vote, so that this server does
+    /// not lead with an older version. A server that has a leader gets its configurations from that
+    /// leader instead.
     ///
-    /// Rule 8 applies. A member without transactions conflicts with nobody, so it may have taken
-    /// its list from another history: members with data do not adopt it, and a serving ensemble's
-    /// list replaces it. Once such a member has a history id, it accepts a list from another
-    /// history only from a leader.
+    /// Rule 8 applies. A member without transactions conflicts with no history, so its member list
+    /// may come from a different history. Members with data therefore do not adopt that list, and
+    /// the list of a serving ensemble replaces it. Once a member without transactions has a history
+    /// id, it accepts a different history's list only from a leader.
     ///
     /// Source: FastLeaderElection's WorkerReceiver.run, ZooKeeper 3.9.5.
     private mutating func adoptMembers(
@@ -364,8 +367,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
     ) {
         lastStepDownReason = reason
         effects.append(.report(.steppedDown(reason)))
-        // No heartbeat will record the commit point now, and a restart must not forget why a leader
-        // was refused.
+        // Record the commit point now, since no further heartbeat will. After a restart, this
+        // server needs it to refuse the same leader again.
         durable.noteCommitted(into: &effects)
         switch reason {
         case .committedMissing, .epochPassed:
@@ -373,7 +376,8 @@ package struct QuorumPeer: ~Copyable, Sendable {
         case .reconfigured(let leader), .replaced(let leader): appointed = leader
         case .voterAhead(_, let epoch): epochToPass = max(epochToPass, epoch)
         case .leaderLost, .leaderSilent, .leaderStalled:
-            // A leader that gives up at once has merely lost a race.
+            // A leader that is lost right after the election has merely lost a race, so it is not
+            // recorded as failed.
             let hasWaited = electedAt.adding(milliseconds: settings.silenceLimit / 3) <= now
             if let leader = phase.learner?.leader, hasWaited {
                 election.failed.servers.removeAll { $0 == leader }

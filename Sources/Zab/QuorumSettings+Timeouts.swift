@@ -1,4 +1,5 @@
-/// All timeouts between members, in milliseconds. docs/guarantees.md has the inequalities that they satisfy.
+/// All timeouts between members, in milliseconds. docs/guarantees.md has the inequalities that they
+/// satisfy.
 extension QuorumSettings {
     var initTime: Int64 { initLimit * tickTime }
     /// How far a serving member may lag.
@@ -8,10 +9,11 @@ extension QuorumSettings {
     /// quorum is silent for as long.
     package var silenceLimit: Int64 { min(leaderTimeout, syncTime) }
 
-    /// Half a tick as in ZooKeeper, or less.
+    /// The interval between pings: half a tick as in ZooKeeper, or less.
     var pingInterval: Int64 { max(1, min(tickTime / 2, silenceLimit / 6, 250)) }
 
-    /// The longest interval between resends of a vote, each of which reconnects broken links.
+    /// The longest interval between resends of a vote. Each resend also reconnects broken election
+    /// connections.
     var voteInterval: Int64 {
         max(minimumNotificationInterval, min(maximumNotificationInterval, silenceLimit / 3))
     }
@@ -22,16 +24,18 @@ extension QuorumSettings {
         joinsOnly || foundsWithAllVoters ? nil : foundingWait ?? min(initTime, 10_000)
     }
 
-    /// How long voters avoid electing a leader that has just failed them.
+    /// How long voters avoid electing a leader that they have just failed to follow.
     var passOverTime: Int64 { silenceLimit * 2 / 3 }
 
-    /// The silence limit before a role serves. It doubles with every fourth failed attempt, so that slow networks and
-    /// machines elect a leader too.
+    /// The silence limit that applies until a leader or learner starts serving. It doubles with
+    /// every fourth failed attempt, so that an election also succeeds on slow networks and
+    /// machines.
     func startupLimit(afterFailures failures: Int) -> Int64 {
         min(silenceLimit << min(failures / 4, 16), initTime)
     }
 
-    /// The pause before a learner connects. Two failures in a row are common when leaders change.
+    /// The pause before a learner connects. The first two failures cause no pause, because they are
+    /// common when the leader changes.
     func retryDelay(afterFailures failures: Int) -> Int64 {
         failures < 3 ? 0 : min(leaderConnectDelay << min(failures - 3, 16), silenceLimit / 2)
     }

@@ -12,7 +12,7 @@ package struct QuorumSettings: Hashable, Sendable {
     package var mayReconfigure = false
 
     package var tickTime: Int64 = 3000
-    /// Ticks for discovery and for synchronization, each.
+    /// The ticks allowed for discovery, and again for synchronization.
     package var initLimit: Int64 = 10
     /// Ticks that a synchronized peer may be silent, or a proposal may go unacknowledged.
     package var syncLimit: Int64 = 5
@@ -22,7 +22,8 @@ package struct QuorumSettings: Hashable, Sendable {
     package var joinsOnly = false
     /// `foundWithAllVoters`: bootstrapping an ensemble needs all voters, not just a quorum.
     package var foundsWithAllVoters = false
-    /// `foundingWait`: how long a quorum of new voters waits for the others; nil: see `foundingDelay`.
+    /// `foundingWait`: how long a quorum of new voters waits for the remaining voters. If nil, see
+    /// `foundingDelay`.
     package var foundingWait: Int64?
     /// Safeguards that a simulation turns off, to show that its checkers notice.
     package var disabled: Set<Safeguard> = []
@@ -35,13 +36,14 @@ package struct QuorumSettings: Hashable, Sendable {
     /// `leaderConnectDelayDuringRetryMs`.
     package var leaderConnectDelay: Int64 = 100
     package var leaderConnectAttempts = 5
-    /// Ticks for all attempts to connect to the leader; 0: as many as `initLimit`.
+    /// The ticks allowed for all attempts to connect to the leader; 0 means `initLimit`.
     package var connectToLearnerMasterLimit: Int64 = 0
     /// Committed proposals kept for learners that lag. `commitLogCount`.
     package var historyLimit = 500
     /// The byte limit on those proposals. Whichever of the two limits is reached first applies.
     package var historyByteLimit = 32 << 20
-    /// How much history is sent to a learner, or applied by it, in one step. One proposal may exceed it.
+    /// How many bytes of history are sent to a learner, or applied by it, in one step. A single
+    /// proposal may exceed this limit.
     package var batchByteLimit = defaultBatchByteLimit
     package static let defaultBatchByteLimit = 2 << 20
     /// Whether a learner with a diverged history is sent a snapshot rather than a TRUNC,
@@ -57,7 +59,8 @@ package struct QuorumSettings: Hashable, Sendable {
     package var usesObserverMasters = false
     /// Whether the driver can read proposals back from the log. See `SyncPlan.readLog`.
     package var readsLog = false
-    /// The wall clock minus the monotonic one, when the server started; nil: epochs never come from the clock.
+    /// The wall clock minus the monotonic clock at startup. If nil, epochs are never derived from
+    /// the clock.
     package var wallClockOffset: Int64?
     /// Chosen at random when the server starts. It identifies the process, and seeds the nonces of
     /// its epochs.

@@ -17,7 +17,7 @@ struct History {
         self.model = model
     }
 
-    /// The place of the last transaction.
+    /// The ledger place of the last committed transaction.
     var end: Ledger.Place { entries.last?.place ?? .start }
     var last: Zxid { entries.last?.zxid ?? .zero }
 

@@ -4,7 +4,8 @@ import NIOCore
 /// Every transaction that was ever logged, each linked to its predecessor.
 ///
 /// A history is identified by its last transaction, a `Place`. Logs, trees, disks and the committed
-/// history are all represented that way. One place holds another if the other is a prefix of it.
+/// history are all represented that way. A place *holds* another place if the other's history is a
+/// prefix of its own.
 struct Ledger {
     struct Place: Hashable, Sendable {
         fileprivate let index: Int
@@ -20,7 +21,7 @@ struct Ledger {
         /// The transaction's bytes; nil if no leader has proposed it at this place.
         let proposal: ByteBuffer?
         let previous: Place
-        /// How many transactions there are up to this one.
+        /// The number of transactions in the history that ends with this entry.
         let count: Int
     }
 

@@ -4,7 +4,7 @@ import Zab
 
 /// Tracks the contents of the members' logs and disks.
 extension ProtocolChecker {
-    /// A member appends to its log.
+    /// Records that a member has appended a proposal to its log.
     mutating func logged(_ proposal: Proposal, by member: Int) {
         let place = ledger.place(of: proposal.bytes, after: replicas[member].log)
         replicas[member].log = place
@@ -34,12 +34,12 @@ extension ProtocolChecker {
         checkSurvival(of: before, in: replicas[member].durable, of: member)
     }
 
-    /// The truncation has reached the disk.
+    /// Records that the truncation has reached the disk.
     mutating func hasTruncated(_ member: Int) {
         replicas[member].log = replicas[member].durable
     }
 
-    /// A learner has received its leader's complete snapshot.
+    /// Records that a learner has received its leader's complete snapshot.
     mutating func received(_ place: Ledger.Place, as zxid: Zxid, by member: Int) {
         replicas[member].received = (zxid, place)
     }
@@ -50,14 +50,14 @@ extension ProtocolChecker {
             of: replicas[member].durable, in: replicas[member].received.place, of: member)
     }
 
-    /// The leader's snapshot has replaced everything on the disk.
+    /// Records that the leader's snapshot has replaced everything on the disk.
     mutating func hasReplaced(_ member: Int) {
         replicas[member].isReplacing = false
         replicas[member].log = replicas[member].received.place
         replicas[member].durable = replicas[member].received.place
     }
 
-    /// The tree has been reloaded.
+    /// Records that the member has reloaded its tree.
     mutating func hasReplacedTree(_ member: Int) {
         replicas[member].tree = replicas[member].log
         replicas[member].pending.removeAll()

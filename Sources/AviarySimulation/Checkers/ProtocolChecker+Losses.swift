@@ -2,19 +2,20 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// Replaced disks and their permitted consequences. A leader may lack a committed transaction only
-/// for one of the reasons in `Loss`. The history has then forked, and no server may switch forks
-/// without an operator.
+/// Models replaced disks, and the data loss that they are allowed to cause. A leader may lack a
+/// committed transaction only for one of the reasons in `Loss`. The history has then forked, and no
+/// server may switch forks without an operator.
 extension ProtocolChecker {
     /// Why a committed transaction may be missing; see "Assumptions" in docs/protocol.md.
     enum Loss {
-        /// No voter's disk holds it any more.
+        /// No voter's disk holds the transaction any more.
         case everyCopy
         /// A quorum of voters was given the disks of another history.
         case otherHistory
-        /// A quorum of voters without any trace of data has waited for `foundingWait`.
+        /// A quorum of empty voters has waited for `foundingWait`, and so may bootstrap a new
+        /// ensemble.
         case founding
-        /// A member's files were rolled back without a trace.
+        /// A member's files were rolled back in a way that it cannot detect.
         case rollback
     }
 
@@ -29,7 +30,8 @@ extension ProtocolChecker {
         mayLoseData(member)
     }
 
-    /// Records that a member's files were changed. It counts as recovering until it serves again.
+    /// Records that a member's files were changed. The member counts as recovering until it serves
+    /// again.
     mutating func mayLoseData(_ member: Int) {
         replicas[member].isRecovering = true
         if isQuorum(voters.filter { replicas[$0].isRecovering }) { hadLostQuorum = true }
@@ -43,7 +45,7 @@ extension ProtocolChecker {
         resume(from: end)
     }
 
-    /// Whether a member has synced a transaction, even to a disk that is gone.
+    /// Whether a member has fsynced a transaction, even to a disk that has since been replaced.
     func hasSynced(_ member: Int, _ place: Ledger.Place) -> Bool {
         ledger.holds(replicas[member].durable, place) || ledger.holds(grown, place)
             || lostDisks.contains { $0.member == member && ledger.holds($0.durable, place) }
@@ -51,8 +53,8 @@ extension ProtocolChecker {
 
     // MARK: Two histories
 
-    /// Whether two members' logs have the same origin. A restore begins another history, even with
-    /// the same transactions.
+    /// Whether two members' logs have the same origin. A restore begins a new history, even if it
+    /// contains the same transactions.
     func shareOrigin(_ one: Int, _ other: Int) -> Bool {
         replicas[one].restoredAt == replicas[other].restoredAt
             && ledger.first(of: replicas[one].log) == ledger.first(of: replicas[other].log)
@@ -82,7 +84,7 @@ extension ProtocolChecker {
     /// Abandons the history, because a quorum follows a leader whose log lacks committed
     /// transactions.
     ///
-    /// - Returns: false if no permitted loss explains that.
+    /// - Returns: false if no permitted `Loss` explains the missing transactions.
     mutating func givesUpHistory(for leader: Int) -> Bool {
         guard mayHaveForked, let loss = loss(under: leader) else { return false }
         losses.append(loss)

@@ -2,7 +2,7 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// Watches what the members propose, apply and keep.
+/// Checks the transactions that members propose, apply and store against ZAB's invariants.
 ///
 /// Source of the names: `Zab.tla`, ZooKeeper's specifications.
 struct ProtocolChecker {
@@ -33,12 +33,12 @@ struct ProtocolChecker {
     var forkCount: Int { losses.count + reusedEpochs }
     /// `Replica.restoredAt` of the surviving history.
     private(set) var restoredAt: Int64 = 0
-    /// Whether a quorum of voters has been without its data at one time.
+    /// Whether a quorum of voters has ever been without data at the same time.
     var hadLostQuorum = false
-    /// Whether a member's files have been rolled back without a trace.
+    /// Whether a member's files have been rolled back in a way that it cannot detect.
     var hadRollback = false
     let knowsLocalSessions: Bool
-    /// For how long a quorum of new voters waits for the others; nil: forever.
+    /// How long a quorum of new voters waits for the remaining voters; nil means forever.
     let foundingWait: Int64?
     /// The leader of each epoch.
     private var leaders: [UInt32: Int] = [:]
@@ -71,8 +71,8 @@ struct ProtocolChecker {
     mutating func leads(_ epoch: UInt32, by member: Int) {
         if replicas[member].epoch == epoch { return }
         let id = Knobs.id(of: member)
-        // After a loss an epoch number may be reused; the leaders' nonces tell the two apart. A
-        // standalone server has no epochs.
+        // After data loss an epoch number may be reused; the leaders' nonces distinguish the two
+        // epochs. A standalone server has no epochs.
         if let other = leaders[epoch], !mayHaveForked, replicas.count > 1 {
             let otherID = Knobs.id(of: other)
             if replicas[other].epoch == epoch {
@@ -123,7 +123,7 @@ struct ProtocolChecker {
 
     // MARK: Deliveries
 
-    /// A member has applied what its log has up to a zxid.
+    /// Records that a member has applied its log up to a zxid.
     mutating func applied(upTo zxid: Zxid, by member: Int) {
         while let first = replicas[member].pending.first, first.zxid <= zxid {
             replicas[member].pending.removeFirst()
@@ -132,7 +132,8 @@ struct ProtocolChecker {
         }
     }
 
-    /// A serving member treats everything in its tree as committed.
+    /// Records whether a member serves. A serving member treats everything in its tree as
+    /// committed.
     mutating func serves(_ member: Int, _ isServing: Bool) {
         replicas[member].isServing = isServing
         guard isServing else { return }
@@ -236,7 +237,7 @@ struct ProtocolChecker {
         let rival = history.entries[entry.count - 1].zxid
         let reason = "where \(rival) was delivered"
         guard let other = history.place(of: entry.zxid), ledger[other].hash == entry.hash else {
-            // Neither server has delivered what the other has.
+            // Each of the two servers has delivered a transaction that the other has not.
             return (.agreement, reason)
         }
         let isRepeated = ledger[other].count < entry.count

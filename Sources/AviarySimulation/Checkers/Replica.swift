@@ -9,12 +9,13 @@ struct Replica {
     var durable = Ledger.Place.start
     /// The end of the tree.
     var tree = Ledger.Place.start
-    /// Transactions that are logged but not yet applied, with the zxids under which the server has
-    /// them.
+    /// Logged but unapplied transactions, each with its zxid on this server.
     var pending: Deque<(zxid: Zxid, place: Ledger.Place)> = []
-    /// The end of the snapshot that its leader has sent, and the zxid that it was sent with.
+    /// The announced zxid and the actual end of the snapshot that this member received from its
+    /// leader.
     var received = (zxid: Zxid.zero, place: Ledger.Place.start)
-    /// That snapshot is being installed, and may or may not have replaced the disk's contents.
+    /// Whether the received snapshot is being installed. It may or may not have replaced the disk's
+    /// contents yet.
     var isReplacing = false
     /// The end of the history that the server knows to be committed.
     var known = Ledger.Place.start
@@ -28,8 +29,8 @@ struct Replica {
     var emptySince: Int64?
     /// How often the history had forked when the member last began to serve.
     var forksSeen = 0
-    /// The epoch of the restore that its history begins with; 0 if there was none. A restore begins another
-    /// history, even with the same transactions.
+    /// The epoch of the restore with which this member's history begins; 0 if there was none. A
+    /// restore begins a new history, even if it contains the same transactions.
     var restoredAt: Int64 = 0
     /// Whether the member treats its tree as committed.
     var isServing = false

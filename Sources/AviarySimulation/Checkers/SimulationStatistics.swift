@@ -36,13 +36,14 @@ package struct SimulationStatistics: Hashable, Sendable {
         case foreignDisks
         case filesDamaged
         case repairs
-        /// Times that a healthy majority was required to serve while a minority had a fault.
+        /// How often the ensemble's progress was checked while a minority had a fault.
         case progressChecks
         /// Members whose data an operator sets aside, so that they can follow.
         case dataSetAside
         /// How often an operator had to set data aside.
         case interventions
-        /// Disks that were rolled back without a trace. The checkers excuse a loss after one.
+        /// Disks that were rolled back undetectably. After such a rollback, the checkers permit the
+        /// loss of committed transactions.
         case rollbacks
         /// Leaders that lacked a committed transaction, in total and for each
         /// `ProtocolChecker.Loss`.

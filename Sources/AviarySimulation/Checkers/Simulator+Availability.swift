@@ -13,11 +13,11 @@ struct AvailabilityChecker {
     var version: Zxid?
     /// How many cuts have begun. A link may also heal and be cut again between two probes.
     var cuts = 0
-    /// Whether there was no fault before that change.
+    /// Whether no fault was active just before `changedAt`.
     var hadOneFault = false
     /// The last transaction that a healthy majority was asked to commit, and when.
     var awaited: (zxid: Zxid, since: Int64)?
-    /// How many transactions were committed at recent probes.
+    /// The number of committed transactions at each recent probe.
     var commits: Deque<(count: Int, time: Int64)> = []
 }
 
@@ -43,7 +43,8 @@ extension Simulator {
         availability.version = version
         availability.cuts = statistics[.cuts]
         checkLag()
-        // Under load alone, a commit may take as long as the links and steps do.
+        // In a load-only run, progress is not checked: slow links and long steps may delay a commit
+        // by any amount.
         guard now - availability.changedAt > Self.progressLimit, !knobs.hasOnlyLoad else {
             availability.awaited = nil
             return
@@ -58,7 +59,7 @@ extension Simulator {
             member.diskFullUntil,
             member.linkSlowUntil, member.portBlockedUntil,
         ]
-        // A recovering voter does not count.
+        // A voter that is still recovering counts as faulty.
         return ends.map { $0 > now }
             + [member.server == nil, member.pausedUntil != nil, !isCompleteVoter(member.index)]
     }
@@ -104,10 +105,11 @@ extension Simulator {
         if let awaited = availability.awaited,
             end.map({ checker.history.last < min($0, awaited.zxid) }) ?? true
         {
-            // An outage that began with the fault has used its three seconds already.
+            // If the outage began with the fault, its three-second allowance has already elapsed.
             let isFromFault =
                 awaited.since - availability.changedAt <= Self.progressLimit + Self.probeInterval
-            // Each additional running voter with a fault may win one useless election.
+            // Each running voter with a fault may win one election and then fail to lead, which
+            // extends the limit.
             let running = checker.voters.filter {
                 members[$0].server != nil && members[$0].pausedUntil == nil
             }
@@ -133,7 +135,7 @@ extension Simulator {
         }
     }
 
-    /// Whether these voters are a quorum in every configuration that one of them uses.
+    /// Whether these voters are a quorum in every configuration that any of them uses.
     func isQuorumOfEachList(_ group: [Int]) -> Bool {
         let ids = group.map { Knobs.id(of: $0) }
         return checker.isQuorum(group)
@@ -142,14 +144,16 @@ extension Simulator {
             }
     }
 
-    /// No member serves a tree that lacks what was committed `syncLimit` and two leader timeouts ago.
+    /// Checks that every serving member has applied the transactions that were committed more than
+    /// `syncLimit` plus two leader timeouts ago.
     private func checkLag() {
         let hops: Int64 = knobs.hasObserverMasters ? 2 : 1
         let limit = hops * knobs.syncLimit * knobs.tick + Self.progressLimit
         availability.commits.append((checker.history.entries.count, now))
         guard let old = availability.commits.first, now - old.time >= limit else { return }
         availability.commits.removeFirst()
-        // A process that was just resumed has not seen its clock yet.
+        // Allow time after a change, because a process that has just resumed has not yet noticed
+        // its expired timeouts.
         guard checker.losses.isEmpty, now - availability.changedAt > Self.progressLimit
         else { return }
         for member in members

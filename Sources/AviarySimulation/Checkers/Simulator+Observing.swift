@@ -3,9 +3,9 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// Feeds the checkers.
+/// Reports the servers' actions to the checkers.
 extension Simulator {
-    /// A transaction goes to a member's log.
+    /// Records that a member appends a transaction to its log.
     func observe(_ proposal: Proposal, of server: LiveServer, isOwn: Bool) {
         guard isOwn else { return checker.logged(proposal, by: server.member) }
         checker.proposed(proposal, by: server.member)

@@ -4,7 +4,7 @@ import NIOCore
 /// A model of each node's state at every zxid, built from the committed transactions. It is
 /// independent of `DataTree`.
 struct TreeModel {
-    /// A node's state from one transaction on.
+    /// A node's state, valid from `zxid` until the next version.
     struct Version {
         let zxid: Zxid
         /// The node's state; nil if the node does not exist.
@@ -31,7 +31,7 @@ struct TreeModel {
     /// The last cxid of each live session.
     private var sessions: [SessionID: Int32] = [:]
     private var sequential: Set<Path> = []
-    /// Whether there are local sessions, which no transaction creates.
+    /// Whether local sessions are enabled. No transaction creates such a session.
     private let knowsLocalSessions: Bool
     /// The last cxid of each local session that has written.
     private var locals: [SessionID: Int32] = [:]
@@ -39,7 +39,7 @@ struct TreeModel {
     private(set) var upgraded = 0
     /// All global sessions that were ever created.
     private var made: Set<SessionID> = []
-    /// How many nodes there are, with the root and those below /zookeeper.
+    /// The number of nodes that committed transactions have created and not deleted.
     private(set) var count = 0
 
     init(knowsLocalSessions: Bool) {

@@ -1,6 +1,7 @@
 /// A rule that was broken, and how.
 package struct Violation: Hashable, Sendable {
-    /// The invariants of ZooKeeper's `Zab.tla` by their names, and what clients are promised.
+    /// The invariants of ZooKeeper's `Zab.tla`, under their original names, and the guarantees to
+    /// clients.
     package enum Invariant: String, Hashable, Sendable {
         // Source: Zab.tla of ZooKeeper's zookeeper-specifications.
         /// No two servers lead one epoch at a time, from SYNCHRONIZATION on.
@@ -13,7 +14,8 @@ package struct Violation: Hashable, Sendable {
         case integrity = "Integrity"
         /// Of any two servers, one has delivered everything that the other has delivered.
         case agreement = "Agreement"
-        /// A server that delivers a transaction has delivered all that others delivered before it.
+        /// A server that delivers a transaction has also delivered every transaction that other
+        /// servers delivered before that transaction.
         case totalOrder = "TotalOrder"
         /// One leader's proposals are delivered in the order in which it made them.
         case localPrimaryOrder = "LocalPrimaryOrder"

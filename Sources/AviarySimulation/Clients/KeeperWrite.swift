@@ -26,7 +26,7 @@ enum KeeperWrite {
             VersionRequest(path: path, version: -1).write(to: &frame)
         case .checkStat(let path):
             VersionRequest(path: path, version: -1).write(to: &frame)
-            // Every field but `numChildren`, which precedes the last one, is -1.
+            // All fields of the stat are -1, except for `numChildren`, the second to last.
             frame.writeRepeatingByte(0xff, count: Stat.byteCount - 12)
             frame.writeMultipleIntegers(Int32(0), Int64(-1))
         case .createIfNotExists(let path, let data, let mode):
@@ -39,7 +39,8 @@ enum KeeperWrite {
         }
     }
 
-    /// Applies the write to the paths that exist, independently of the server's code.
+    /// Applies the write to a list of existing paths. This model is independent of the server's
+    /// code.
     func apply(to paths: inout [Path]) throws(ZooKeeperError) {
         switch self {
         case .checkNotExists(let path): if paths.contains(path) { throw .nodeExists }

@@ -32,15 +32,16 @@ extension Simulator {
         }
     }
 
-    /// Between bursts of load the ensemble is idle, so that nothing but heartbeats keeps it together.
+    /// Whether a client sends only pings. In a load-only run, all clients are idle between bursts,
+    /// so that the ensemble stays connected by heartbeats alone.
     private func isIdle(_ client: SimulatedClient) -> Bool {
         knobs.hasOnlyLoad
             ? ending == .faults && now >= bulkLoadUntil
             : knobs.hasIdleClient && client === clients.last
     }
 
-    /// After the faults end, a client stops once it has written; otherwise short epochs would keep
-    /// rolling over.
+    /// Whether a client has stopped sending requests. After the faults end, each client stops after
+    /// one successful write; otherwise short epochs would keep running out of zxids.
     private func isQuiet(for client: SimulatedClient) -> Bool {
         switch ending {
         case .quiet: true
@@ -173,7 +174,8 @@ extension SimulatedClient: WireClient {
         guard response.session != .none else {
             simulator.note("\(name) learns that its session \(session) is no more")
             simulator.statistics[.sessionsRefused] += 1
-            // A read-only server cannot ask a leader, and takes an unknown session for a local one.
+            // A read-only server cannot ask a leader about an unknown session, so it treats the
+            // session as local and may refuse it.
             if !asksForLocal, response.readOnly != true {
                 simulator.contract.refused(
                     session, of: name, isLive: simulator.checker.history.model.isLive(session),

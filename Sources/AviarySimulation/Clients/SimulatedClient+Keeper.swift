@@ -26,7 +26,7 @@ extension SimulatedClient {
 
     // MARK: Writes
 
-    /// - Parameter error: of the request, or of the operation that failed a multi.
+    /// - Parameter error: the request's error code, or for a multi, that of the failed operation.
     func judge(
         _ writes: [KeeperWrite], _ zxid: Zxid, error: Int32, _ simulator: Simulator
     ) {
@@ -51,7 +51,7 @@ extension SimulatedClient {
         }
     }
 
-    /// Reads the results of a multi, which must be one for each operation.
+    /// Reads the results of a multi. There must be one result for each operation.
     ///
     /// - Returns: the error that failed the multi, or 0.
     func readResults(

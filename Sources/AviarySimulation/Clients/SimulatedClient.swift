@@ -25,8 +25,8 @@ final class SimulatedClient {
     /// now.
     let takesReadOnly: Bool
     var isReadOnly = false
-    /// The session was local when the client tried to resume it, so it may be refused even if it is
-    /// upgraded meanwhile.
+    /// Whether the session was local when the client tried to resume it. If so, a server may refuse
+    /// it even if it has been upgraded meanwhile.
     var asksForLocal = false
     /// Whether the server has offered Keeper's extensions on this connection.
     var hasExtensions = false

@@ -3,9 +3,9 @@ package import AviaryWire
 package import NIOCore
 import Zab
 
-/// The simulator's ensemble, with default timeouts, for real clients that share its timeline. The caller injects
-/// the faults; the protocol checkers run as usual. Servers and client hosts are numbered from 0, and times are in
-/// microseconds.
+/// A simulated ensemble with default timeouts, for testing real clients on the same `Timeline`. The
+/// caller injects the faults; the protocol checkers run as usual. Servers and client hosts are
+/// numbered from 0, and times are in microseconds.
 package final class SimulatedEnsemble {
     package static let size = 3
 
@@ -28,7 +28,8 @@ package final class SimulatedEnsemble {
     package init(_ timeline: Timeline, clientHosts: Int) {
         self.timeline = timeline
         simulator = Simulator(seed: timeline.random.next(), externalClients: clientHosts)
-        // Wall clocks differ by seconds, not by the machines' uptimes.
+        // Remove each machine's uptime from its wall clock, so that the wall clocks differ only by
+        // seconds.
         for member in simulator.members { member.clock.wallOffset -= member.clock.offset }
         enter { for index in 0..<Self.size { simulator.start(index) } }
     }

@@ -46,7 +46,7 @@ package final class StandaloneServer {
     // MARK: Clients
 
     /// - Parameters:
-    ///   - answer: gets the connection, or nil if it is refused. Sometimes it is never called.
+    ///   - answer: receives the connection, or nil if it is refused. It may never be called.
     package func connect(to address: Int, _ answer: @escaping (ClientLink?) -> Void) {
         timeline.schedule(in: timeline.below(delay)) { [self] in
             if downUntil[address] > timeline.now {
@@ -201,7 +201,7 @@ package final class ClientLink {
     }
 
     package let address: Int
-    /// Called with what arrives, in order.
+    /// Called with the bytes that arrive from the server, in order.
     package var received: (ByteBuffer) -> Void = { _ in }
     /// Called when the client learns that the connection is broken.
     package var lost: () -> Void = {}

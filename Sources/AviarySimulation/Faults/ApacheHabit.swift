@@ -1,10 +1,10 @@
 /// Behaviours of Apache servers that Aviary servers do not share. Ensembles may be mixed, so some
 /// seeds make all members imitate these behaviours; see `Simulator+Apache.swift`.
 enum ApacheHabit: String, CaseIterable {
-    /// A leader's port is closed until the election has ended, and a while longer.
+    /// A leader opens its quorum port only some time after the election has ended.
     case listensLate
-    /// A follower acknowledges each transaction of its leader's history: before its ACK of
-    /// NEWLEADER, after it, or once it serves.
+    /// A follower acknowledges each transaction of its leader's history. The three cases send those
+    /// ACKs before the ACK of NEWLEADER, right after it, or once the follower serves.
     case acknowledgesHistoryFirst
     case acknowledgesHistoryNext
     case acknowledgesHistoryLast
@@ -14,6 +14,6 @@ enum ApacheHabit: String, CaseIterable {
     /// A leader disconnects a follower that skips an ACK.
     case countsAcknowledgements
 
-    /// The habits that Aviary tolerates, from which seeds choose.
+    /// The behaviours from which each seed chooses. Aviary tolerates all of them.
     static let drawn = allCases
 }

@@ -9,7 +9,7 @@ package enum Sabotage: String, Hashable, Sendable, CaseIterable {
     /// ZOOKEEPER-4882.
     case ignoresWriteErrors = "ignores-write-errors"
     case commitsOutOfOrder = "commits-out-of-order"
-    /// H.1 in docs/conformance/pitfalls.md, of the family of ZOOKEEPER-1549.
+    /// H.1 in docs/conformance/pitfalls.md; related to ZOOKEEPER-1549.
     case keepsSnapshots = "keeps-snapshots"
     /// ZOOKEEPER-3642 and 2872.
     case installsInMemory = "installs-in-memory"

@@ -30,7 +30,8 @@ extension Simulator {
     ) -> [LeaderMessage] {
         guard has(.sendsLateSnapshots), server.core.role == .leading else { return [] }
         var place = checker.ledger.last(of: checker.replicas[server.member].log, upTo: zxid)
-        // Whatever the learner knows to be committed was in the tree when it connected.
+        // Every transaction that the learner knows to be committed was already in the leader's tree
+        // when the learner connected, so the announced zxid cannot be lower.
         let least = checker.ledger[checker.replicas[learner].known].zxid
         var messages: [LeaderMessage] = []
         while messages.count < 12, !oneIn(4) {

@@ -15,7 +15,7 @@ extension Simulator {
         else { return }
         stop(index, losesPower: false)
         let epochs = Self.epochFiles(of: member.disk.cachedImage)
-        // The process was killed, and the machine has written everything out since.
+        // The process was killed, and the kernel has since flushed the page cache to disk.
         var image = SimulatedDisk.Image(files: member.disks.flatMap(\.cachedImage.files))
         let inUse = image.files.indices.filter {
             !image.files[$0].bytes.isEmpty && !image.files[$0].name.hasPrefix("replaced.")
@@ -37,7 +37,8 @@ extension Simulator {
         statistics[.filesDamaged] += 1
     }
 
-    /// The files in which a change may leave no trace.
+    /// The contents of the epoch files and the `recovering` marker, whose damage a server may be
+    /// unable to detect.
     private static func epochFiles(of image: SimulatedDisk.Image) -> [[UInt8]?] {
         (EpochFiles.names + [RecoveringFile.name]).map { name in
             image.files.first { $0.name == name }?.bytes
@@ -110,8 +111,8 @@ extension Simulator {
                 checker.replacesDisk(of: server.member, by: Replica(at: end))
                 checker.replicas[server.member].restoredAt = replica.restoredAt
             }
-            // Data lost after the last recorded commit point leaves no trace, so it counts as a
-            // rollback.
+            // A server cannot detect the loss of data after its last recorded commit point, so that
+            // loss counts as a rollback.
             if !condition.isRecovering, hasLostTail || member.hasOtherEpochs { rollBack() }
         }
     }

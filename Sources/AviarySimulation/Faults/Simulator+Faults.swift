@@ -54,7 +54,8 @@ extension Simulator {
         let successor = oneIn(2) ? nil : members[random.below(members.count)].id
         let event = QuorumPeer.Event.handOverRequested(
             epoch: Int64(server.last.epoch), successor: successor)
-        // Followers find the request in their trees, unless they lag.
+        // Followers see the hand-over request in their trees, unless they lag, so most of them get
+        // the event too.
         let informed = members.filter { $0.index == index || $0.pausedUntil == nil && !oneIn(8) }
         for member in informed.compactMap(\.server) {
             step(member) { core, now, effects in core.step(.quorum(event), at: now, into: &effects)
@@ -93,7 +94,7 @@ extension Simulator {
         cut(one, other, until: faultEnd, isOneWay: isOneWay, breaks: oneIn(3))
     }
 
-    /// A member is cut off from all others, and some of the clients.
+    /// Cuts a member off from all other members, and from some of the clients.
     private func isolate(_ index: Int) {
         let end = faultEnd
         let isOneWay = oneIn(4)
@@ -196,7 +197,8 @@ extension Simulator {
         }
     }
 
-    /// A member stays up, and a part of it works badly or not at all.
+    /// Starts a gray failure: the member stays up, but its disk, link or quorum port is slow or
+    /// broken.
     private func beginGrayFailure() {
         let faults: [(String, ReferenceWritableKeyPath<SimulatedMember, Int64>)] = [
             ("a hanging disk", \.diskStalledUntil), ("a slow disk", \.diskSlowUntil),

@@ -4,9 +4,9 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// Runs without faults, in which only capacity is short; see `Knobs.hasOnlyLoad`.
+/// Load-only runs, which limit capacity instead of injecting faults; see `Knobs.hasOnlyLoad`.
 extension Simulator {
-    /// Starts a bulk load, and one event that a healthy ensemble must ride out.
+    /// Usually starts a bulk load, and may add a disturbance that a healthy ensemble must tolerate.
     func addLoad() {
         if !oneIn(3) { bulkLoadUntil = min(faultsEnd, now + upTo(Int64(2 * knobs.faultGap))) }
         guard isServing, let leader, members.allSatisfy({ $0.pausedUntil == nil }) else { return }
@@ -19,19 +19,21 @@ extension Simulator {
         }
     }
 
-    /// With the backlog of a narrow link, this stays below `syncLimit`.
+    /// The longest pause of all members. Even with the backlog of a slow link added, it stays below
+    /// `syncLimit`.
     private static let maximumJointPause: Int64 = 4_000_000
 
     private func pauseAll(for length: Int64) {
-        // A server grants itself one grace period at a time, or a starved one would never act.
+        // Do not pause during a grace period. A server does not extend one, because a CPU-starved
+        // server would then never act on its timeouts.
         if members.contains(where: { $0.server?.timer.isInGrace == true }) { return }
         // A step that is still running would make its member resume later than the others.
         let start = members.map(\.busyUntil).reduce(now, max)
         for member in members { pause(member.index, until: start + length + upTo(50_000)) }
     }
 
-    /// Keeps a member busy for as long as the transactions of its last step take. Preparing one
-    /// costs half as much as applying it.
+    /// Keeps a member busy for the simulated processing time of its last step's transactions.
+    /// Preparing a transaction costs half as much as applying it.
     func charge(_ server: LiveServer, appended: [Proposal]) {
         let isLeading = server.core.role == .leading
         let cost = isLeading ? knobs.leaderMicrosecondsPerByte : knobs.learnerMicrosecondsPerByte
@@ -46,7 +48,8 @@ extension Simulator {
         schedule(.resume(member.index), at: member.busyUntil)
     }
 
-    /// Once the first leader serves, no member may give up a role or an attempt to join.
+    /// Checks that, in a load-only run, no member steps down or abandons an attempt to join once
+    /// the first leader serves.
     func checkUndisturbed(_ report: QuorumPeer.Report, of server: LiveServer) {
         guard knobs.hasOnlyLoad, case .steppedDown(let reason) = report, now > 4 * knobs.tick
         else { return }

@@ -17,7 +17,7 @@ extension Simulator {
         case restoration
     }
 
-    /// Copies a disk, or replaces one.
+    /// Backs up a random member's disk, or replaces it.
     func changeDisks() {
         let index = random.below(members.count)
         guard mayLoseData(of: index) else { return }
@@ -77,8 +77,8 @@ extension Simulator {
                 !knobs.reconfigures || !couldServe(image, at: index)
             else { return }
             statistics[.foreignDisks] += 1
-            // If that history has since become the surviving history, this disk is an old copy of
-            // it.
+            // If the other ensemble's history has since become the surviving history, this disk is
+            // an old copy of that history, and so a rollback.
             if checker.ledger.common(checker.history.end, end) != .start { rollBack() }
             exchangeDisk(of: index, for: image, Replica(at: end))
             (member.hasOtherHistory, hadOtherHistory) = (true, true)
@@ -126,7 +126,8 @@ extension Simulator {
         }
     }
 
-    /// The disk of a member of another ensemble, whose history becomes known to the checker.
+    /// Simulates another ensemble, and returns the disk of one of its members. That ensemble's
+    /// history is added to the checker's ledger.
     private func diskOfAnother(voters: Int) -> (SimulatedDisk.Image, Ledger.Place)? {
         let settings = [
             ("voters", voters), ("observers", 0), ("faultTicks", 12), ("leaderServes", 1),
@@ -167,7 +168,8 @@ extension Simulator {
         return !areRecoveringAQuorum(with: index)
     }
 
-    /// Whether the recovering members, and one more, are a quorum of any configuration in use.
+    /// Whether the recovering members, together with `other`, are a quorum of any configuration in
+    /// use.
     func areRecoveringAQuorum(with other: Int? = nil) -> Bool {
         let lost = members.filter { $0.index == other || checker.replicas[$0.index].isRecovering }
             .map(\.id)

@@ -3,7 +3,7 @@ import AviaryStorage
 import AviaryWire
 import Zab
 
-/// Checks the servers' reports, and simulates an operator who attends to waiting members.
+/// Checks the servers' reports, and simulates an operator who repairs members that cannot rejoin.
 extension Simulator {
     func judge(_ report: QuorumPeer.Report, of server: LiveServer) {
         let id = members[server.member].id
@@ -39,9 +39,10 @@ extension Simulator {
     /// protocol requires them to wait, the operator keeps one history, and sets the other members'
     /// data aside.
     ///
-    /// - Returns: whether there was something to do.
+    /// - Returns: whether the operator set any data aside.
     func keepsOneHistory() -> Bool {
-        // A configuration that is proposed just after a loss can make that loss a quorum's.
+        // The members that lost data may have become a quorum of a configuration that was proposed
+        // just after the loss.
         if members.contains(where: { $0.server?.state.repair != nil }), areRecoveringAQuorum() {
             checker.hadLostQuorum = true
         }
@@ -69,7 +70,8 @@ extension Simulator {
         }
         guard !(others + unusable).isEmpty else { return false }
         statistics[.interventions] += 1
-        // Servers rightly refuse a client that has seen a later epoch than an old copy knows.
+        // Restart clients that have seen a later epoch than the kept history has, because servers
+        // correctly refuse them.
         if checker.mayHaveForked, let last = members[kept].server?.last {
             for client in clients where client.lastZxidSeen.epoch > last.epoch {
                 client.beginAnew(self)
@@ -96,7 +98,7 @@ extension Simulator {
             || server.core.logSummary.conflicts(with: other.core.logSummary)
     }
 
-    /// The undamaged voter that has most of the surviving history.
+    /// The undamaged voter with the longest prefix of the surviving history.
     private var fullest: Int {
         let ledger = checker.ledger
         let rank = { [self] (index: Int) in
@@ -112,7 +114,7 @@ extension Simulator {
 
     /// A quorum of voters that have served in the surviving history, and have lost nothing since.
     private var completeQuorum: [ServerID]? {
-        // Rule 8: beside another history, a voter without transactions counts as recovering.
+        // Rule 8: if another history is present, a voter without transactions counts as recovering.
         let group = checker.voters.filter {
             isCompleteVoter($0) && (!hadOtherHistory || checker.replicas[$0].log != .start)
         }

@@ -22,7 +22,8 @@ extension Simulator {
         }
     }
 
-    /// Holds a proposal back until the next one, and swaps their contents.
+    /// Injects `commitsOutOfOrder`: holds a proposal back until the next proposal arrives, and
+    /// swaps their contents.
     func sabotaged(_ message: LeaderMessage, on wire: Wire) -> [LeaderMessage] {
         guard sabotage == .commitsOutOfOrder else { return [message] }
         let held = wire.held
@@ -53,7 +54,7 @@ extension Simulator {
 
 /// Injected bugs in a leader's proposals and messages.
 extension Simulator {
-    /// The cxid of a forwarded `check`, which no client reaches.
+    /// The cxid that marks an injected `check` request. No client's cxid gets this high.
     static let foreignCheckXid = Int32.max
 
     /// The recovered state, with any injected bug applied.
@@ -62,7 +63,7 @@ extension Simulator {
         if recovered.condition == .suspect, sabotage == .ignoresGaps {
             recovered.condition = .complete
         }
-        // Without its id and nonce, a restored history looks as if it had nothing to lose.
+        // Without its history id and nonce, a restored history looks like an empty one.
         if sabotage == .backsAnyCandidate, recovered.history?.epoch == 0,
             recovered.lastZxid.beginsEpoch
         {

@@ -2,9 +2,9 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// The ensemble's size, delays and fault rates. They are randomized for each seed, so that what is
-/// rare with the defaults is common in some runs. Times are in microseconds, unless a name says
-/// ticks.
+/// The ensemble's size, delays and fault rates. They are randomized for each seed, so that
+/// situations that are rare with the default settings are common in some runs. Times are in
+/// microseconds, unless a name says ticks.
 package struct Knobs: Sendable {
     var voters: Int
     var observers: Int
@@ -13,21 +13,21 @@ package struct Knobs: Sendable {
     var initLimit: Int64
     var syncLimit: Int64
     var historyLimit: Int
-    /// The size of a batch of history. The history in memory holds four times as much.
+    /// The size of a batch of history. The in-memory history is limited to four times this size.
     var batchBytes = 2 << 20
     var writeWindowBytes = 2 << 20
     var learnerWindowBytes = 4 << 20
-    /// Whether capacity is short, and nothing fails but single learners. Clients then send large
-    /// values in bursts, and nothing may cause an election.
+    /// Whether the run tests overload: capacity is limited, and only individual learners fail.
+    /// Clients send large values in bursts, and any election is a violation.
     var hasOnlyLoad = false
     /// The bandwidth between two members, in each direction; 0 for no limit.
     var linkBytesPerSecond = 0
     /// With limited bandwidth: the size of a send queue, beyond which its link is closed.
     var linkQueueBytes = 60_000
-    /// The time to apply a transaction.
+    /// The time to apply a transaction, per byte.
     var leaderMicrosecondsPerByte = 0
     var learnerMicrosecondsPerByte = 0
-    /// The time that a snapshot takes besides its disk operations.
+    /// The time that a snapshot takes in addition to its disk operations.
     var snapshotMicroseconds = 0
     /// Whether the last client only pings, as the holder of a lock does.
     var hasIdleClient = false
@@ -75,20 +75,21 @@ package struct Knobs: Sendable {
     var killsProcesses = false
     /// Whether disks may be emptied, rolled back, or swapped for another ensemble's.
     var losesDisks = false
-    /// Whether only the first member has data in the beginning, as when one server becomes several.
+    /// Whether only the first member starts with data, as when a standalone server is expanded into
+    /// an ensemble.
     var grows = false
     /// Whether clients reconfigure the ensemble.
     var reconfigures = false
     /// Whether observers connect to followers instead of the leader.
     var observerMasters = false
-    /// Whether timeouts are those of real ensembles, with links and disks as fast as real ones. Then the
-    /// guarantees about time are checked during faults.
+    /// Whether timeouts, links and disks have realistic timings. If so, the timing guarantees are
+    /// checked during faults.
     var realTimeouts = false
     var separateLogDisk = false
-    /// Whether files get flipped bits, lose their ends, or vanish.
+    /// Whether files may have bits flipped, be truncated, or be deleted.
     var damagesFiles = false
-    /// Whether every second client mostly syncs: a sync queued behind a write would never reach a
-    /// deposed leader.
+    /// Whether every second client sends mostly syncs. This tests syncs at a deposed leader, which
+    /// a sync queued behind a write would never reach.
     var syncsOften = false
     var foundsWithAllVoters = false
     /// Whether `joinOnly` is set on those members that are not needed to bootstrap the ensemble.
@@ -100,7 +101,7 @@ package struct Knobs: Sendable {
     var hasExternalClients = false
     /// Observer masters need fixed roles, so they are off with reconfiguration.
     var hasObserverMasters: Bool { observerMasters && !reconfigures }
-    /// The longest transaction that a server reads. Only a scenario makes it short.
+    /// The longest transaction that a server reads. Only scenarios lower this limit.
     var maximumTransactionBytes = QuorumPacketDecoder.defaultMaximumLength
     /// How many ephemerals a client makes before it closes its session; 0 for no particular number.
     /// Only a scenario sets it.
@@ -109,7 +110,7 @@ package struct Knobs: Sendable {
     /// How votes are counted.
     enum Grouping: String {
         case majority
-        /// One group, whose voters weigh differently.
+        /// One group, whose voters have different weights.
         case weights
         /// Several groups.
         case groups
@@ -175,7 +176,7 @@ package struct Knobs: Sendable {
     mutating func drawDeployment(_ random: inout SeededRandom) {
         separateLogDisk = random.below(2) == 0
         damagesFiles = random.below(3) == 0 && !grows && habits.isEmpty
-        // A snapshot hides damage to the logs before it.
+        // Avoid snapshots, because a snapshot hides damage to the logs that precede it.
         if damagesFiles, random.below(2) == 0 { (snapCount, logSizeLimitBytes) = (100_000, 0) }
         syncsOften = random.below(3) == 0
         foundsWithAllVoters = random.below(2) == 0
@@ -187,37 +188,39 @@ package struct Knobs: Sendable {
         syncLimit = tick > 500_000 && random.below(3) == 0 ? 2 : 5
     }
 
-    /// Lower seeds never have Keeper's extensions, so that the regression seeds keep their schedules.
+    /// Seeds below this one never enable Keeper's extensions, so that existing regression seeds
+    /// still produce the same runs.
     static let firstSeedWithExtensions: UInt64 = 100_000_000
 
-    /// Byte limits small enough for a simulation's few writes to reach.
+    /// Draws byte limits, some of them small enough for a simulation's few writes to reach.
     mutating func drawLimits(_ random: inout SeededRandom) {
         batchBytes = [1000, 3000, 2 << 20][random.below(3)]
         writeWindowBytes = [50, 2 << 20][random.below(2)]
         learnerWindowBytes = [50, 4 << 20][random.below(2)]
         hasIdleClient = realTimeouts && clients > 2 && random.below(2) == 0
-        // A session that can expire before `syncLimit` ends a link.
+        // Use a session timeout short enough to expire before `syncLimit` closes a learner's link.
         if hasIdleClient, tick > 500_000 { sessionTicks = 3 }
         snapshotMicroseconds = realTimeouts && random.below(3) > 0 ? 20_000_000 : 0
         guard random.below(10) == 0 else { return }
         useOnlyLoad()
         switch random.below(4) {
-        // One large value takes longer than `leaderTimeout`.
+        // Sending one large value takes longer than `leaderTimeout`.
         case 0: linkBytesPerSecond = Self.largeValueBytes / 2
-        // A learner misses more than a send queue holds.
+        // A restarted learner has missed more data than fits into a send queue.
         case 1: linkBytesPerSecond = 5 * Self.largeValueBytes
-        // The followers have no write window, like Apache's.
+        // The leader is slow, and the followers have no write window, like Apache's.
         case 2:
             (leaderMicrosecondsPerByte, pipelineDepth) = (20, 40)
             (writeWindowBytes, learnerWindowBytes, leaderServes) = (2 << 20, 10_000, false)
-        // Nor has the leader.
+        // The learners are slow, and neither they nor the leader have a write window.
         default:
             (learnerMicrosecondsPerByte, pipelineDepth) = (20, 12)
             (writeWindowBytes, learnerWindowBytes) = (2 << 20, 4 << 20)
         }
     }
 
-    /// Above the size of a request that a connection may always send.
+    /// The size of a large value. It exceeds the size of the small requests that `RequestThrottle`
+    /// always admits from an idle connection.
     static let largeValueBytes = 5000
 
     /// Three voters with real timeouts, limits that a few large values reach, and no faults.

@@ -1,7 +1,7 @@
 import AviaryWire
 
-/// A scripted run: fixed settings, faults at given times, and the expected outcome. Whatever it
-/// leaves out is drawn from the seed.
+/// A scripted run: fixed settings, faults at given times, and the expected outcome. Anything that
+/// the scenario does not specify is drawn from the seed.
 ///
 /// ```
 /// # ZOOKEEPER-1: what it guards.
@@ -13,8 +13,8 @@ import AviaryWire
 /// breaks keeps-snapshots
 /// ```
 ///
-/// Times are milliseconds. With an `at`, no other faults happen. `breaks` names an injected bug
-/// that must make the scenario fail for at least one of the seeds.
+/// Times are milliseconds. If there is an `at` line, no random faults are injected. `breaks` names
+/// an injected bug that must make the scenario fail for at least one of the seeds.
 package struct Scenario: Sendable {
     package private(set) var seeds: Range<UInt64> = 0..<1
     package private(set) var expected: [SimulationStatistics.Count] = []

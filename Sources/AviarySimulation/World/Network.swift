@@ -4,7 +4,7 @@ import NIOCore
 
 /// The links between the nodes, which are numbered members first, then clients.
 struct Network {
-    /// Until when nothing passes from one node to another.
+    /// For each ordered pair of nodes, the time until which packets are blocked.
     private var cuts: [[Int64]]
     /// The paths between the members' election ports.
     private var elections: [[ElectionPath]]
@@ -33,8 +33,8 @@ struct Network {
 
     func cutEnd(from: Int, to: Int) -> Int64 { cuts[from][to] }
 
-    /// When TCP gets a segment through a cut: it retransmits after 200 ms, and then with
-    /// exponential backoff.
+    /// The time at which a TCP segment is delivered after a partition. TCP retransmits after 200
+    /// ms, and then with exponential backoff.
     static func retransmission(ofSegmentSentAt sent: Int64, after cutEnd: Int64) -> Int64 {
         var (time, pause) = (sent, 200_000 as Int64)
         while time < cutEnd { (time, pause) = (time + pause, pause * 2) }

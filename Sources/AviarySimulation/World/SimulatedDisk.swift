@@ -18,7 +18,7 @@ final class SimulatedDisk {
         var hasLost = false
     }
 
-    /// A file's name, and which file it is.
+    /// A directory entry: a file name and its inode.
     private struct Name {
         let text: String
         let inode: Int
@@ -69,8 +69,9 @@ final class SimulatedDisk {
         nameChanges = []
     }
 
-    /// The process dies, but its machine stays up. Data lost by a failed sync would stay readable
-    /// and never be written, so in that case the machine crashes too.
+    /// Kills the process, while its machine stays up. If an fsync has failed, the machine crashes
+    /// too, because the lost data would otherwise stay readable in the page cache without ever
+    /// being written.
     func losesProcess() {
         operationsLeft = nil
         operationsPerFault = nil
@@ -120,7 +121,7 @@ final class SimulatedDisk {
         operationsLeft = left - 1
     }
 
-    /// Whether this operation goes wrong.
+    /// Randomly decides whether the current operation fails.
     private func hasFault() -> Bool {
         guard let operationsPerFault else { return false }
         return random.below(operationsPerFault) == 0

@@ -22,7 +22,7 @@ final class SimulatedMember {
     var clock: SimulatedClock
     /// When the member's pause ends; nil if it is not paused.
     var pausedUntil: Int64?
-    /// When its last step ends.
+    /// When the member's last step finishes, if steps take simulated time.
     var busyUntil: Int64 = 0
     /// The events that are queued while the member is paused or busy, in order.
     var backlog: Deque<SimulationEvent> = []
@@ -30,7 +30,8 @@ final class SimulatedMember {
     var diskFaultsUntil: Int64 = 0
     var diskSlowUntil: Int64 = 0
     var diskFullUntil: Int64 = 0
-    /// Until when its link from the leader builds up a backlog.
+    /// The time until which the link from the leader to this member is slow, and builds up a
+    /// backlog.
     var linkSlowUntil: Int64 = 0
     var leaderContactAt: Int64 = 0
     var portBlockedUntil: Int64 = 0
@@ -43,7 +44,7 @@ final class SimulatedMember {
     /// Whether the member has a restored disk or another ensemble's disk, and has not served since
     /// getting it.
     var hasOtherHistory = false
-    /// A copy of the disk, and what was on it.
+    /// A backup of the disk, and the checker's view of its contents.
     var backup: (image: SimulatedDisk.Image, replica: Replica)?
 
     init(_ index: Int, _ knobs: Knobs, clock: SimulatedClock, diskSeed: UInt64) {
@@ -129,7 +130,7 @@ final class LiveServer {
     /// For sabotage: the last zxid that was acknowledged.
     var acknowledged = Zxid.zero
     var isStalled = false
-    /// When the last disk report so far will have reached the core.
+    /// The delivery time of the most recently scheduled disk report.
     var lastReportAt: Int64 = 0
     /// A failure has left the in-memory state untrustworthy.
     var mustStop = false
@@ -143,14 +144,15 @@ final class LiveServer {
     var snapshotEndsAt: Int64 = 0
 
     var timer: CoreTimer
-    /// The transactions whose cost is still to be paid, if steps take time.
+    /// The appended transactions whose processing time has not been charged yet, if steps take
+    /// simulated time.
     var unapplied: Deque<Proposal> = []
 
     // Links.
     var welcome = Welcome.parking
     /// When the quorum port opens, if its opening is delayed.
     var listensAt: Int64?
-    /// Learners that wait for this server to lead.
+    /// Connections from learners, held open until this server leads.
     var parked: [Wire] = []
     /// The learner links that the core knows about.
     var learners: [Wire] = []

@@ -7,7 +7,7 @@ import Zab
 enum SimulationEvent {
     case start(Int)
     case resume(Int)
-    /// With the time for which it was set, by the member's clock.
+    /// `due` is the time for which the timer was set, by the member's clock.
     case timer(Int, life: Int, due: Int64)
     // The disk.
     case disk(Int, life: Int)
@@ -77,7 +77,7 @@ enum SimulationEvent {
     }
 }
 
-/// A disk completion, on its way to the core.
+/// A disk completion to be delivered to the core.
 enum DiskReport {
     case persisted(Zxid)
     case epochsSaved

@@ -81,8 +81,8 @@ extension Simulator {
         now - time <= Int64(knobs.sessionTimeoutMilliseconds) * 1000 / 6
     }
 
-    /// No learner still serves a session whose client has been continuously active for a whole
-    /// timeout.
+    /// Checks that no learner still serves an expiring session whose client has been continuously
+    /// active for a whole timeout.
     private func checkDisconnected(_ session: SessionID, timeout: Int64) {
         // Guarantee 2 assumes a timeout of 2.6 s or more.
         guard knobs.realTimeouts, timeout >= 3_000_000, !mayHaveTwoHistories,
@@ -138,7 +138,7 @@ extension Simulator {
                     + " has \(timeout / 1000) ms")
         }
         // The previous leader, and then its learners, may keep serving for a while, and their
-        // clients notice later still.
+        // clients take even longer to notice the disconnection.
         let grace = 2 * member.quorum.silenceLimit * 1000 + timeout * 2 / 3
         let led = member.clock.monotonic(at: now) - member.clock.monotonic(at: server.leadsSince)
         if server.inherited.contains(session), led + 2000 < grace {

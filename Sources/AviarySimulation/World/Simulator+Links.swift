@@ -5,7 +5,7 @@ import DequeModule
 import NIOCore
 import Zab
 
-/// The quorum port: what leader and learners send each other, as bytes.
+/// The quorum port: the encoded messages between the leader and its learners.
 extension Simulator {
     func carryOut(_ order: StepEffects.Peer, of server: LiveServer) {
         switch order {
@@ -198,7 +198,8 @@ extension Simulator {
         addForeign(message, to: &bytes)
         enqueue(bytes, from: .initiator, on: wire)
         if case .ping(let zxid, _) = message, zxid.round == nil {
-            // A local session is not reported, so its touch must not count once the session has been upgraded.
+            // Learners do not report local sessions in pings, so activity from before a session's
+            // upgrade must not be counted.
             let sessions = server.touched.filter {
                 !knobs.localSessions || server.core.tree.sessions[$0] != nil
             }
@@ -243,7 +244,7 @@ extension Simulator {
         }
     }
 
-    /// A read may end in the middle of a message or a snapshot.
+    /// Reports to the core that part of a message or snapshot has arrived.
     private func receivePart(_ link: LinkID, _ server: LiveServer) {
         if sabotage == .ignoresPartialMessages { return }
         members[server.member].leaderContactAt = now

@@ -13,7 +13,7 @@ extension Simulator {
         guard member.server == nil else { return }
         if let until = member.pausedUntil { return schedule(.start(index), at: until) }
         member.life += 1
-        // The power may fail again while it starts.
+        // The power may fail again during startup.
         if now < faultsEnd, oneIn(10) { member.failPower(after: random.below(12)) }
         do throws(StorageError) {
             let server = try recovered(member)
@@ -35,7 +35,7 @@ extension Simulator {
         }
     }
 
-    /// Whether there is one server, which never elects.
+    /// Whether the run has a single standalone server, which holds no elections.
     private var isAlone: Bool { members.count == 1 }
 
     private func startupSettings(of member: SimulatedMember) throws(StorageError)
@@ -161,7 +161,7 @@ extension Simulator {
         let member = members[server.member]
         let (before, wasRecovering) = (server.core.role, server.core.dataCondition.isRecovering)
         body(&server.core, member.now(at: now), &server.effects)
-        // A running member begins to recover only when it changes histories.
+        // A running member may start recovering only when it switches to a different history.
         if !wasRecovering, server.core.dataCondition.isRecovering {
             if !mayHaveTwoHistories, historyIDs.count < 2 {
                 fail(.recovery, "\(member.id) distrusts the only history")

@@ -100,7 +100,8 @@ extension Simulator {
         put(segment, toward: side.other, of: wire, at: arrival)
     }
 
-    /// The socket has no buffer here, so a link is drained when its last byte arrives.
+    /// Schedules the `drained` event. Simulated sockets have no buffer, so a link is drained when
+    /// its last byte arrives.
     func awaitDrain(of wire: Wire) {
         put(.drained, toward: .initiator, of: wire, at: now)
     }
@@ -221,7 +222,7 @@ extension Simulator {
 
     // MARK: Ending
 
-    /// One side closes. The other receives the remaining data and then the close; the closing side
+    /// Closes one side. The other side receives the remaining data and then EOF; the closing side
     /// gets no more events.
     func close(_ wire: Wire, by side: Wire.Side) {
         if wire[side].isGone { return }
@@ -231,7 +232,8 @@ extension Simulator {
         put(.end, from: side, wire)
     }
 
-    /// The backlog of a slow link is in the sender's socket, and a reset or a crash discards it.
+    /// Discards the backlog of a slow link. The backlog is in the sender's socket buffer, so a
+    /// reset or a crash loses it.
     private func dropBacklog(of wire: Wire, from side: Wire.Side) {
         guard side == .acceptor, case .quorum = wire.purpose,
             members[wire[.initiator].node].linkSlowUntil > now

@@ -36,7 +36,7 @@ package final class Timeline {
         body()
     }
 
-    /// Drops all scheduled events, and whatever they keep alive.
+    /// Drops all scheduled events, which releases the objects that they capture.
     package func clear() { agenda = Agenda() }
 
     /// Advances the time without running events.

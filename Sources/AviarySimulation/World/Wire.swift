@@ -9,7 +9,7 @@ import Zab
 /// delay data, stall, or break in the middle of a message.
 final class Wire {
     enum Purpose {
-        /// With the link id that the learner assigned.
+        /// A learner's connection, with the link id that the learner assigned.
         case quorum(LinkID)
         case client
     }
@@ -30,7 +30,7 @@ final class Wire {
 
     enum Segment {
         case bytes(ByteBuffer)
-        /// The sender wants to know when everything before this has been delivered.
+        /// A marker that notifies the sender once all earlier segments have been delivered.
         case drained
         /// The other side has closed, or has crashed.
         case end
@@ -45,7 +45,8 @@ final class Wire {
         var isScheduled = false
         /// The reader is busy, and its next read will include whatever arrives meanwhile.
         var isReaderBusy = false
-        /// The messages in the sender's queue, and when each has left it.
+        /// The size of each message in the sender's queue, and the time at which it leaves the
+        /// queue.
         private var queued: Deque<(byteCount: Int, until: Int64)> = []
 
         /// Records the message that was just sent.
@@ -58,7 +59,7 @@ final class Wire {
         }
     }
 
-    /// One side's view.
+    /// The state of one end of the connection.
     struct End {
         let node: Int
         var life: Int
@@ -86,7 +87,7 @@ final class Wire {
     var takenByAcceptor = 0
     /// For the checker: the history of the tree that was sent.
     var sentTree = Ledger.Place.start
-    /// For Apache's habits: the proposals since the ACK of NEWLEADER that are not yet acknowledged.
+    /// For `ApacheHabit`: the proposals since the ACK of NEWLEADER that are not yet acknowledged.
     var owed: Deque<Zxid> = []
     var isSynchronized = false
     /// Whether a part of the history has been sent, and where the last read of the log ended.
@@ -97,7 +98,7 @@ final class Wire {
     var lastOfHistory: [LeaderMessage]?
 
     // At a learner's end.
-    /// For Apache's habits: the transactions received during synchronization.
+    /// For `ApacheHabit`: the transactions received during synchronization.
     var history: [Zxid] = []
     var hasHistory = false
     var hasAcknowledgedHistory = false
@@ -110,7 +111,7 @@ final class Wire {
 
     // At a server's end of a client's connection.
     var connection: ConnectionID?
-    /// The latest period in which the server received from the client without a long gap.
+    /// The latest period in which the server received requests from the client without a long gap.
     var contactPeriod: ClosedRange<Int64>?
 
     init(id: Int, purpose: Purpose, from initiator: End, to acceptor: End, at time: Int64) {

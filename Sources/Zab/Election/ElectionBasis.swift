@@ -13,9 +13,9 @@ struct Attendance {
 
     var absent: [ServerID] { verifier.voters.filter { id in !present.contains { $0.id == id } } }
 
-    /// The voters with one of the given standings. A voter with no transactions and another
-    /// history's id counts as recovering: its log cannot reveal a conflict, and it cannot vouch for
-    /// this history.
+    /// The voters with one of the given standings. A voter that has no transactions but has the id
+    /// of a different history counts as recovering: its log cannot reveal a conflict, and it cannot
+    /// vouch for this history.
     func voters(_ standings: LogSummary.Standing...) -> [ServerID] {
         present.filter { voter in
             guard let summary = voter.summary else { return standings.contains(.complete) }

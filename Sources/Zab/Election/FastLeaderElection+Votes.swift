@@ -122,8 +122,8 @@ extension FastLeaderElection {
     ///
     /// Source: FastLeaderElection.checkLeader, ZooKeeper 3.9.5.
     private func isSettled(_ cast: CastVote, by tally: VoteTally) -> Bool {
-        // Only current voters count: proposed ones may need this server, which has no leader yet,
-        // to reach a quorum.
+        // Only current voters count: the proposed configuration may be unable to reach a quorum
+        // without this server, which has no leader yet.
         guard membership.verifier.current.isQuorum(tally.servers(agreeingWith: cast))
         else { return false }
         if cast.vote.leader == settings.server { return cast.electionEpoch == round }

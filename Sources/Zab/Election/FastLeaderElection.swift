@@ -50,7 +50,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// Until when this server refrains from voting for itself.
     private(set) var yieldsUntil: Instant?
     var failed = FailedLeaders()
-    /// Whether the last role ended before this server began serving. If so, `peers` is recent.
+    /// Whether the last role ended before this server began serving. If so, `peers` is up to date.
     var hasFailedToFollow = false
     /// Leaders that this server refused to follow, and their epochs.
     var refused: [ServerID: Int64] = [:]
@@ -60,7 +60,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     private var conflicting: Set<ServerID> = []
     /// Whether a conflicting voter has a leader, while this server has none.
     private(set) var isExcluded = false
-    /// Non-voters that were answered while looking, and when.
+    /// The non-voters that this server answered while LOOKING, with the time of each answer.
     private var answered: [ServerID: Instant] = [:]
     private static let maximumAnswers = 256
 
@@ -75,7 +75,7 @@ package struct FastLeaderElection: Hashable, Sendable {
     /// Begins a new round.
     ///
     /// - Parameters:
-    ///   - lastZxid: the end of the log, as far as it is durable.
+    ///   - lastZxid: the last durable zxid in the log.
     ///   - summary: nil if only the log's end is known.
     ///   - yields: whether to prefer other candidates for a while.
     package mutating func start(
@@ -126,7 +126,8 @@ package struct FastLeaderElection: Hashable, Sendable {
                 receive(incoming, from: sender, at: now, into: &effects)
             }
         case .found(let server):
-            // The server has restarted, or the network is back. A first connection implies neither.
+            // A reconnection means that the server has restarted or the network has recovered, so
+            // the server may be elected again. A first connection implies neither.
             if peers.unreachable.remove(server) != nil { failed.servers.removeAll { $0 == server } }
         case .lost(let server):
             peers.unreachable.insert(server)

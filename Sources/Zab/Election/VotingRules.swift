@@ -38,7 +38,8 @@ extension FastLeaderElection {
         if vote.leader == settings.server {
             return vote.zxid > initialVote.zxid ? .obsolete : .counts
         }
-        // A vote that is worse than this server's own is never adopted, so it is answered and counted as usual.
+        // A vote that is worse than this server's own is never adopted, so it is answered and
+        // counted as usual.
         guard incoming.state == .looking, !isForNobody,
             vote.isBetter(than: initialVote, in: verifier)
         else { return .counts }
@@ -60,8 +61,8 @@ extension FastLeaderElection {
         let attendance = attendance
         if attendance.voters(.complete).contains(settings.server) { return false }
         let basis = attendance.basis(mayFound: peers.mayFound(at: now))
-        // The other voters may not form a quorum under a configuration that they have seen
-        // proposed.
+        // Even if the complete voters look like a quorum, stop abstaining once all voters are
+        // LOOKING: they may have seen a proposed configuration under which they are not a quorum.
         let areAllLooking =
             attendance.absent.isEmpty && peers.votes.values.allSatisfy { $0.state == .looking }
         return basis == nil || basis == .quorum && !areAllLooking || hasConflict
@@ -92,7 +93,8 @@ extension FastLeaderElection {
         peers.summaries[server]?.conflicts(with: own) == true && settings.applies(.candidateCheck)
     }
 
-    /// A failed leader is skipped only if the others form a quorum without it.
+    /// Whether to skip a candidate that this server recently failed to follow. The candidate is
+    /// skipped only if the other voters form a quorum without it.
     func passesOver(_ server: ServerID, at now: Instant) -> Bool {
         guard let index = failed.servers.lastIndex(of: server), failed.passedOverUntil > now
         else { return false }
@@ -103,9 +105,10 @@ extension FastLeaderElection {
             .basis(mayFound: false) == .quorum
     }
 
-    /// Whether this voter must run for leader although it is only in the proposed configuration. It
-    /// may be ahead of all current voters, and so unable to follow any. It runs if a quorum of both
-    /// configurations may have logged the proposal; rule 6 lets no other candidate ignore it then.
+    /// Whether this voter must run for leader although it is only in the proposed configuration.
+    /// Its log may be ahead of those of all current voters, so that it cannot follow any of them.
+    /// It runs if a quorum of both configurations may have logged the proposal, because rule 6 then
+    /// forbids other candidates to ignore its log.
     private var mustLeadAsProposedVoter: Bool {
         guard let version = membership.proposed?.version, hasFailedToFollow else { return false }
         let verifier = membership.verifier
@@ -118,8 +121,8 @@ extension FastLeaderElection {
             }
     }
 
-    /// Whether the preferred candidate cannot lead any more: it abstains, has come back with another disk, or has decided
-    /// for another leader in this round.
+    /// Whether the preferred candidate can no longer lead: it abstains, has restarted with
+    /// different data, or has decided to follow another leader in this round.
     func hasLostCandidate(_ incoming: Notification, from sender: ServerID) -> Bool {
         guard sender == vote.leader, sender != settings.server else { return false }
         if incoming.state == .following { return incoming.electionEpoch == round }

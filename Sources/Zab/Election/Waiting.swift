@@ -3,7 +3,8 @@ package import AviaryWire
 extension QuorumPeer {
     /// Why the reachable voters cannot elect a leader, for reasons other than being too few.
     package enum Waiting: Hashable, Sendable {
-        /// Recovering voters do not count, so absent ones are needed.
+        /// Recovering voters do not count towards a quorum, so some of the absent voters are
+        /// needed.
         case voters(absent: [ServerID], recovering: [ServerID])
         /// No voter has data. At `until`, a quorum bootstraps the ensemble without the absent
         /// voters; nil means never.

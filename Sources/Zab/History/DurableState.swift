@@ -19,7 +19,7 @@ struct DurableState: Sendable {
     /// The zxid of the snapshot that the log begins with: the log cannot be truncated to an earlier
     /// one.
     private(set) var floor: Zxid
-    /// The epochs that the log's entries come from, and the one that is about to be entered.
+    /// The epochs of the log's entries, plus the epoch that this member is about to enter.
     private(set) var lineage: Lineage
     /// The history's id, which is stored with the lineage.
     private(set) var historyID: HistoryID?
@@ -33,14 +33,14 @@ struct DurableState: Sendable {
     var condition: DataCondition
     /// The last epoch in which this process has served.
     private(set) var servedEpoch: Int64?
-    /// The disk is more than a heartbeat behind, so commits do not wait for it.
+    /// Whether the disk is more than a heartbeat behind. If so, commits do not wait for the disk.
     private var isDiskLagging = false
     private let leaderTimeout: Int64
     private let incarnation: UInt64
     /// False in a standalone server, which has no learners.
     var keepsHistory = true
     private var saving: Epochs?
-    /// The log is being truncated, or replaced by a snapshot.
+    /// Whether the log is being truncated, or replaced by a snapshot.
     private var isReplacing = false
 
     private struct Epochs: Sendable {
@@ -87,7 +87,7 @@ struct DurableState: Sendable {
     /// Whether this member has a transaction, or has served.
     private var hasData: Bool { max(appended, committed) > .zero }
 
-    /// Whether this member has no trace of any data.
+    /// Whether this member has no data, and no sign that it ever had any.
     private var isNew: Bool {
         !hasData && (condition == .complete || condition == .recovering(hadData: false))
     }
@@ -108,7 +108,8 @@ struct DurableState: Sendable {
             // The log can hold part of an epoch whose leader was lost before this member entered
             // that epoch.
             summary.lineage.removeAll(from: max(currentEpoch, Self.epoch(of: appended)) + 1)
-            // An entry proves that its epoch was established, even if the synchronization that brought it failed.
+            // A logged entry proves that its epoch was established, even if the synchronization
+            // that delivered the entry later failed.
             if appended.counter > 0 {
                 summary.committed = max(committed, Zxid(epoch: Self.epoch(of: appended)))
             }
@@ -118,8 +119,8 @@ struct DurableState: Sendable {
         return summary
     }
 
-    /// The highest zxid that may be applied once committed. Normally clients see only what is
-    /// durable in this member's log; if its disk lags, durability on a quorum is enough.
+    /// The highest zxid that may be applied once committed. Normally clients see only transactions
+    /// that are durable in this member's log; if its disk lags, durability on a quorum is enough.
     var applicable: Zxid { isDiskLagging ? appended : persisted }
 
     /// To be called at each heartbeat of a serving member.
@@ -137,8 +138,9 @@ struct DurableState: Sendable {
 
     private static func epoch(of zxid: Zxid) -> Int64 { zxid == .none ? 0 : Int64(zxid.epoch) }
 
-    /// Returns the entries read for a learner, or nil if they lack the end of an epoch. Startup
-    /// does not check logs older than the snapshot that it loads.
+    /// Returns the log entries read for a learner, or nil if the end of an epoch is missing from
+    /// them. This check is needed because startup does not verify logs older than the snapshot that
+    /// it loads.
     func verified(_ log: [Proposal]?, _ settings: QuorumSettings) -> [Proposal]? {
         guard settings.applies(.gapCheck) else { return log }
         return log.flatMap { log in
@@ -189,15 +191,17 @@ struct DurableState: Sendable {
         if condition.isRecovering { effects.append(.finishRecovery) }
     }
 
-    /// Records that the ensemble exists: this empty member has heard from a server that is not new.
+    /// Records that the ensemble exists: this empty member has received a vote from a server that
+    /// is not new.
     mutating func noteEnsembleExists(into effects: inout [QuorumPeer.Effect]) {
         guard condition == .recovering(hadData: false), saving?.isEntry != true else { return }
         condition = .recovering(hadData: true)
         effects.append(.noteEnsembleExists)
     }
 
-    /// Makes this member recovering if it has no transactions, and the id of another history than
-    /// a leader with data (rule 8). It has forgotten whatever it acknowledged in that history.
+    /// Marks this member as recovering if it has no transactions and its history id differs from
+    /// that of a leader with data (rule 8). The member has lost whatever it may have acknowledged
+    /// in the leader's history.
     ///
     /// - Returns: whether the condition changed.
     mutating func beginRecovery(joining leader: LogSummary, into effects: inout [QuorumPeer.Effect])
@@ -254,8 +258,9 @@ struct DurableState: Sendable {
         effects.append(.noteCommitted(logged))
     }
 
-    /// The commit point to store on disk, capped at the durable end of the log: a later one would
-    /// look like a lost tail. Nil while the stored commit point belongs to damaged files.
+    /// The commit point to store on disk. It is capped at the durable end of the log, because after
+    /// a restart a higher commit point would suggest that the log's tail was lost. Nil while the
+    /// stored commit point belongs to damaged files.
     var commitPoint: Zxid? {
         if condition.standing == .damaged { return nil }
         return committed.beginsEpoch ? committed : min(committed, persisted)

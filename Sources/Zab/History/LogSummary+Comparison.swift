@@ -16,8 +16,8 @@ extension Lineage {
         }
     }
 
-    /// The last transaction before an epoch, as far as Aviary's leaders have recorded it. The logs alone do not
-    /// show whether the end of an epoch is missing.
+    /// The zxid of the last transaction before an epoch, according to the lineage that Aviary
+    /// leaders have recorded. The logs alone do not show whether the end of an epoch is missing.
     package func end(before epoch: UInt32) -> Zxid {
         guard contains(epoch) else { return .zero }
         return epochs.last { $0.number <= Int64(epoch) && $0.nonce != 0 && $0.base.counter > 0 }?
@@ -31,9 +31,10 @@ extension Lineage {
 }
 
 extension LogSummary {
-    /// The most conservative summary if only the end of its log and its epoch are known: nothing is
-    /// proposed in an epoch before a quorum has entered it. A standalone server, whose epoch is 0,
-    /// commits all that it logs.
+    /// The most conservative summary for a server of which only the last zxid and the epoch are
+    /// known. The last zxid's epoch counts as established, since nothing is proposed in an epoch
+    /// before a quorum has entered it. A standalone server, whose epoch is 0, commits everything
+    /// that it logs.
     package init(logEndingWith last: Zxid, in currentEpoch: Int64) {
         let logged = Zxid(epoch: Int64(last.epoch))
         self.init(last: last, committed: last <= .zero ? .zero : last.epoch == 0 ? last : logged)
@@ -44,8 +45,8 @@ extension LogSummary {
         }
     }
 
-    /// The summary of a vote's sender: the one that it sent, or one inferred from its vote for
-    /// itself.
+    /// The summary of a vote's sender: either included in the vote, or inferred from the sender's
+    /// vote for itself.
     init?(of server: ServerID, in vote: Notification) {
         if let summary = vote.summary {
             self = summary
@@ -66,7 +67,7 @@ extension LogSummary {
     /// Whether the server has a transaction, or has served.
     var hasData: Bool { max(last, committed) > .zero }
 
-    /// Whether the log reaches `zxid`, or may have before the server lost data.
+    /// Whether the log reaches `zxid`, or may have reached it before the server lost data.
     func mayHaveLogged(_ zxid: Zxid) -> Bool { standing != .complete || last >= zxid }
 
     var isNew: Bool { status?.isNew ?? !hasData }
@@ -80,8 +81,9 @@ extension LogSummary {
         history.flatMap { last > .zero && last >= Zxid(epoch: $0.epoch) ? $0 : nil }
     }
 
-    /// Whether this log belongs to another history than the other's id names. An id is the nonce of the
-    /// epoch that drew it, so it can stand in for that epoch if the other's lineage has lost it.
+    /// Whether this log cannot belong to the history that `other`'s history id identifies. An id is
+    /// the nonce of the epoch that generated it, so the id can be compared in place of that nonce
+    /// if the epoch is no longer in `other`'s lineage.
     private func rulesOutID(of other: LogSummary) -> Bool {
         guard let id = other.establishedHistory else { return false }
         if let own = establishedHistory { return own.value != id.value }
@@ -104,7 +106,8 @@ extension LogSummary {
     /// Aviary releases count their epoch even without data.
     private var rank: (Int64, Zxid) { (hasData || status == nil ? epoch : 0, last) }
 
-    /// The last transaction that is surely committed; nil if it came before an epoch whose base is not known.
+    /// The last transaction that is known to be committed; nil if it precedes an epoch whose base
+    /// is unknown.
     var lastCommitted: Zxid? {
         if committed.counter > 0 { return committed }
         let epoch = lineage.epochs.first { $0.number == Int64(committed.epoch) }
@@ -127,8 +130,9 @@ extension LogSummary {
         }
         let epoch = epochs[index]
         guard epoch.number == Int64(zxid.epoch) else {
-            // An Apache leader's epoch may have been skipped. But a quorum has entered an epoch with
-            // transactions, so the next leader knows it, and one of Aviary's records it.
+            // An Apache leader's epoch may be missing from the lineage. An epoch with transactions,
+            // however, was entered by a quorum, so the next leader knows of it, and records it if
+            // that leader runs Aviary.
             let maySkip = !hasTransactions || epoch.nonce == 0
             if zxid.beginsEpoch, nonce == 0, index > 0, maySkip { return true }
             let isForgotten =
@@ -145,7 +149,7 @@ extension LogSummary {
     /// history, and this log has everything that the other server knows to be committed.
     package func covers(_ other: LogSummary) -> Bool {
         if rulesOutID(of: other) || other.rulesOutID(of: self) { return false }
-        // A server without transactions loses none, whatever epochs it has been in.
+        // A server without transactions has nothing to lose, whichever epochs it has entered.
         if other.last <= .zero { return true }
         let committed = other.lastCommitted ?? other.committed
         return holds(

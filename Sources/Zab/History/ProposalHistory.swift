@@ -25,7 +25,7 @@ package struct ProposalHistory: Sendable {
     package var count: Int { proposals.count }
     package var last: Zxid { proposals.last?.zxid ?? base }
 
-    /// - Precondition: proposals come in the order of their zxids.
+    /// - Precondition: proposals are appended in zxid order.
     package mutating func append(_ proposal: Proposal) {
         precondition(proposal.zxid > last, "a history only grows at its end")
         if proposal.zxid.epoch == last.epoch && proposal.zxid != last.next {
@@ -76,8 +76,8 @@ package struct ProposalHistory: Sendable {
         Array(proposals[firstIndex(after: start)...].prefix { $0.zxid <= end })
     }
 
-    /// The zxid at which the proposals after `start` add up to `byteCount` bytes; nil if those up
-    /// to `end` total less.
+    /// The zxid at which the proposals after `start` add up to `byteCount` bytes; nil if the
+    /// proposals up to `end` total less.
     func endOfBatch(after start: Zxid, upTo end: Zxid, byteCount: Int) -> Zxid? {
         proposals[firstIndex(after: start)...].lazy.prefix { $0.zxid <= end }
             .endOfBatch(byteCount: byteCount)

@@ -16,8 +16,9 @@ package enum SyncPlan: Hashable, Sendable {
 
     /// The leader's state.
     package struct Leader: Sendable {
-        /// The zxid that a snapshot would have now: the last committed one. Between establishing an
-        /// epoch and its first transaction, that is the new epoch with a counter of zero.
+        /// The zxid that a snapshot would have now: the last committed zxid. Between the
+        /// establishment of an epoch and its first transaction, this is the new epoch with a
+        /// counter of zero.
         package var last: Zxid
         package var history: ProposalHistory
         /// The first batch of the log, in answer to `readLog`. Empty if it could not be read.
@@ -60,7 +61,7 @@ package enum SyncPlan: Hashable, Sendable {
         return walk(rest, from: first, learner, leader)
     }
 
-    /// Looks for the learner's last zxid among ours.
+    /// Searches the leader's proposals for the learner's last zxid, and chooses a plan.
     ///
     /// - Parameter base: the zxid that immediately precedes the list.
     private static func walk(
@@ -71,8 +72,8 @@ package enum SyncPlan: Hashable, Sendable {
         let rest = Array(list[start...])
         let newest = list.last?.zxid ?? base
         if previous == learner || learner.beginsEpoch { return .diff(newest, rest) }
-        // Never truncate across epochs: the learner's history in an old one may diverge earlier
-        // than it seems (ZOOKEEPER-1154).
+        // Never truncate across epochs: the learner's history in an old epoch may diverge earlier
+        // than its last zxid suggests (ZOOKEEPER-1154).
         guard let first = rest.first, first.zxid.epoch == learner.epoch else { return .snapshot }
         return truncation(of: learner, after: previous, then: rest, leader)
     }

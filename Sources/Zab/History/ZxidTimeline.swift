@@ -6,7 +6,7 @@ import DequeModule
 struct ZxidTimeline: Sendable {
     private var samples: Deque<(zxid: Zxid, time: Instant)> = []
 
-    /// - Parameter horizon: the greatest age that will be asked for, in milliseconds.
+    /// - Parameter horizon: how long samples are kept for `position`, in milliseconds.
     mutating func record(_ zxid: Zxid, at now: Instant, horizon: Int64) {
         if zxid != samples.last?.zxid { samples.append((zxid, now)) }
         while samples.count > 1, samples[1].time.adding(milliseconds: horizon) <= now {
@@ -16,7 +16,7 @@ struct ZxidTimeline: Sendable {
 
     var latest: Zxid { samples.last?.zxid ?? .none }
 
-    /// The log's position that many milliseconds ago; `none` if the timeline began later.
+    /// The log's position `milliseconds` before `now`; `none` if the timeline began later.
     func position(_ milliseconds: Int64, before now: Instant) -> Zxid {
         samples.last { $0.time.adding(milliseconds: milliseconds) <= now }?.zxid ?? .none
     }

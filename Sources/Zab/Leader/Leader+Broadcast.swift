@@ -72,7 +72,8 @@ extension Leader {
                     now.milliseconds - timed.since.milliseconds, of: handlers[index].server)
                 handlers[index].timed = nil
             }
-            // ACKs beyond the quorum arrive after the commit.
+            // ACKs that arrive after a quorum was reached refer to proposals that are already
+            // committed.
             if zxid > lastCommitted { commit(&durable, into: &effects) }
         case .echo(let time): send(.echo(time), to: index, into: &effects)
         case .digestMismatch: handlers[index].mismatchSince = now

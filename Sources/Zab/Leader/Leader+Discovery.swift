@@ -19,9 +19,9 @@ extension Leader {
         if stage == .gathering {
             epoch = max(epoch, accepted + 1)
         } else if accepted > epoch, !(isBroadcasting && handlers[index].mayIgnoreEpoch) {
-            // This learner can never follow in this epoch, and a new election picks a higher one.
-            // ZooKeeper's leader stays, and runs without that server until something else ends its
-            // epoch.
+            // This learner can never follow in this epoch, so step down: a new election picks a
+            // higher epoch. ZooKeeper's leader stays, and runs without that server until something
+            // else ends its epoch.
             let isVoter = durable.membership.verifier.voters.contains(info.server)
             // A follower that is about to be added must be able to join too.
             guard isVoter || handlers[index].hasHeartbeats, !handlers[index].isObserver else {
@@ -44,7 +44,7 @@ extension Leader {
         disconnect(index, reason, into: &effects)
     }
 
-    /// Why a learner cannot follow this leader, if there is a reason.
+    /// Why a learner cannot follow this leader; nil if it can.
     private func objection(
         to info: LearnerInfo, _ durable: borrowing DurableState
     ) -> QuorumPeer.DisconnectReason? {
@@ -168,7 +168,7 @@ extension Leader {
         let isLossy = basis == .bestSurvivor && (initialEpoch > 0 || initialZxid <= .zero)
         if isLossy || basis == .founding { epoch = max(epoch, epochByClock) }
         if basis == .founding { effects.append(.report(.foundedWithout(present.absent))) }
-        // A tree that was just restored has nothing to lose.
+        // A freshly restored tree has no later writes that could have been lost.
         if isLossy,
             !initialZxid.beginsEpoch || initialZxid == .zero || durable.lineage.epochs.count > 1
         {
@@ -176,7 +176,8 @@ extension Leader {
                 .report(.writesMayBeLost(after: initialZxid, present.voters(.recovering))))
         }
         let nonce = settings.nonce(of: epoch)
-        // A learner with the same log may have entered an epoch that this server missed, and a third may have served in it.
+        // Use the latest lineage: a learner with the same log may have entered an epoch that this
+        // server missed, and a third server may have served clients in that epoch.
         let summaries = present.present.compactMap(\.summary)
         let latest = summaries.filter { $0.last == durable.summary.last }.max {
             $0.epoch < $1.epoch
@@ -197,7 +198,7 @@ extension Leader {
             epochZxid, protocolVersion: LearnerInfo.currentProtocol, summary: summary)
     }
 
-    /// Sends LEADERINFO to the learners that have introduced themselves, as far as rule 3 allows.
+    /// Sends LEADERINFO to the learners that have introduced themselves, if rule 3 allows it.
     mutating func invite(_ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect])
     {
         let countsRecovering = stage == .inviting && establishment?.basis != .quorum

@@ -87,7 +87,8 @@ extension Leader {
         return stage != .inviting || handler.phase < .accepted || handler.hasPromised
     }
 
-    /// Steps down as for a stalled disk, provided that the followers can elect a leader among themselves.
+    /// Steps down in the same way as for a stalled disk, provided that the followers can elect a
+    /// leader among themselves.
     mutating func handOver(requestedIn requested: Int64, _ durable: borrowing DurableState) {
         guard isBroadcasting, epoch == requested, durable.membership.proposed == nil,
             othersAreQuorum(servers { $0.phase == .active && !$0.isObserver }, durable)
@@ -98,7 +99,8 @@ extension Leader {
     // MARK: The disk
 
     /// Whether the other voters could start an epoch, and are waiting only for this server's disk.
-    /// The test is relative to them, so that a leader stays if all disks are slow.
+    /// The disk is judged against the other voters' progress, so that the leader does not step down
+    /// if all disks are slow.
     private mutating func isHoldingUpQuorum(
         _ durable: borrowing DurableState, at now: Instant
     ) -> Bool {

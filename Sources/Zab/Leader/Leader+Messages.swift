@@ -2,8 +2,8 @@ import AviaryWire
 
 /// Dispatches each learner message by the learner's phase.
 extension Leader {
-    /// Handles the messages of one socket read. Any that follow a message that closes the link are
-    /// ignored.
+    /// Handles the messages of one socket read. If a message closes the link, the remaining
+    /// messages are ignored.
     mutating func receive(
         _ messages: [LearnerMessage], from link: LinkID, at now: Instant,
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
@@ -64,7 +64,8 @@ extension Leader {
             advance(&durable, at: now, into: &effects)
         case (.streaming, _), (.synchronizing, _), (.synchronized, _):
             synchronized(index, message, at: now, &durable, into: &effects)
-        // Nothing else may be sent until the leader has answered (ZooKeeper closes as well).
+        // The learner may send nothing else until the leader has answered. ZooKeeper also closes
+        // the connection.
         default: refuse(message, from: index, into: &effects)
         }
     }

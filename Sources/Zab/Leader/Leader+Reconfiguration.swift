@@ -46,7 +46,7 @@ extension Leader {
         answerSyncs(upTo: zxid, into: &effects)
     }
 
-    /// Makes a configuration the one whose quorums count.
+    /// Makes `next` the committed configuration, which quorums are counted against from now on.
     mutating func activate(
         _ next: EnsembleConfiguration, at zxid: Zxid, _ durable: inout DurableState,
         into effects: inout [QuorumPeer.Effect]

@@ -1,8 +1,8 @@
 import AviaryWire
 import DequeModule
 
-/// Rounds in which a quorum confirms that it still follows. One is in flight at a time, and all syncs that
-/// arrive meanwhile share the next.
+/// Rounds in which a quorum confirms that it still follows this leader. One round is in flight at a
+/// time, and all syncs that arrive meanwhile share the next round.
 struct ConfirmationRounds: Sendable {
     var confirmed: Int64 = 0
     var started: Int64 = 0
@@ -11,8 +11,9 @@ struct ConfirmationRounds: Sendable {
     var isInFlight: Bool { started > confirmed }
 }
 
-/// A sync is answered when everything proposed before it is committed, and a quorum has shown since its
-/// arrival that no other leader exists. Committing a later proposal shows that too, so no commit waits for a sync.
+/// A sync is answered once everything proposed before it is committed, and a quorum has confirmed,
+/// after the sync arrived, that no other leader exists. A quorum's ACK of a later proposal is also
+/// such a confirmation, so a sync never delays a commit.
 ///
 /// Deviation: ZooKeeper's leader does not confirm its leadership, and so answers syncs even after
 /// it has been replaced. The idea is Raft's ReadIndex.
@@ -29,7 +30,7 @@ extension Leader {
         into effects: inout [QuorumPeer.Effect]
     ) {
         guard let index = index(of: link) else { return }
-        // By forwarding the sync, the learner has confirmed already.
+        // By forwarding the sync, the learner has already confirmed that it follows this leader.
         let round = round(following: [settings.server, handlers[index].server], durable.membership)
         pendingSyncs.append((lastProposed, round, link))
         if round > 0 { requestConfirmation(into: &effects) }

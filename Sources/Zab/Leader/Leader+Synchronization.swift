@@ -21,8 +21,8 @@ extension Leader {
         invite(durable, into: &effects)
     }
 
-    /// A learner that the quorum may need is making progress, so the leader and the synchronized
-    /// learners wait for it.
+    /// Extends the synchronization timeouts of the leader and the waiting learners, because a
+    /// learner that may be needed for the quorum is making progress.
     mutating func prolongSynchronization(at now: Instant) {
         establishment?.deadline = now.adding(milliseconds: settings.initTime)
         for index in handlers.indices
@@ -85,7 +85,8 @@ extension Leader {
         advance(&durable, at: now, into: &effects)
     }
 
-    /// A quorum has our history, so all of it is committed.
+    /// Establishes the epoch: a quorum has this leader's history, so all of that history is
+    /// committed.
     mutating func establish(
         _ durable: inout DurableState, at now: Instant, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -115,8 +116,9 @@ extension Leader {
         }
     }
 
-    /// A follower that is still installing its snapshot learns of commits as they happen. It then
-    /// applies them in batches before it acknowledges NEWLEADER, and not in one step after it.
+    /// Sends new commits to followers that are still installing a snapshot. Such a follower can
+    /// then apply them in batches before it acknowledges NEWLEADER, instead of in one long step
+    /// afterwards.
     mutating func sendCommitsToJoiners(into effects: inout [QuorumPeer.Effect]) {
         for (index, handler) in handlers.enumerated()
         where handler.phase == .synchronizing && !handler.isObserver && takesEarlyCommits(handler) {

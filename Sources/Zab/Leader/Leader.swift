@@ -5,15 +5,17 @@ import DequeModule
 ///
 /// Source: ZAB paper, phases 1 to 3; Leader and LearnerHandler, ZooKeeper 3.9.5.
 struct Leader: LearnerMaster, Sendable {
-    /// The stages that the leader passes before it can propose.
+    /// The stages that the leader goes through before it can propose.
     enum Stage: Comparable, Sendable {
-        /// A quorum's accepted epochs.
+        /// Waiting for a quorum to report their accepted epochs.
         case gathering
-        /// A quorum that has accepted the new epoch, this server included. All sync their disks in parallel.
+        /// Waiting for a quorum, including this server, to accept the new epoch. The servers fsync
+        /// the epoch in parallel.
         case inviting
-        /// A quorum that has the leader's history and has entered the epoch, this server included.
+        /// Waiting for a quorum, including this server, to have the leader's history and enter the
+        /// epoch.
         case synchronizing
-        /// The leader waits for nothing more: this is the final stage.
+        /// The epoch is established. This is the final stage.
         case broadcasting
     }
 
@@ -21,16 +23,16 @@ struct Leader: LearnerMaster, Sendable {
     struct Establishment: Sendable {
         /// The election round in which this server was elected.
         let round: Int64
-        /// Whether a reconfiguration designated this leader. If so, others briefly still report the
-        /// previous one.
+        /// Whether a reconfiguration designated this leader. If so, other servers may still report
+        /// the previous leader for a short time.
         let isAppointed: Bool
         /// See `QuorumSettings.startupLimit`.
         let silenceLimit: Int64
-        /// When the stage must be over.
+        /// The deadline of the current stage.
         var deadline: Instant
         /// The basis on which the epoch begins; nil while gathering.
         var basis: ElectionBasis?
-        /// How often invited learners were pinged.
+        /// The number of rounds of pings sent to invited learners.
         var pings: Int64 = 0
         /// When a quorum of other voters began to wait for this server's disk to finish a
         /// stage.
@@ -52,7 +54,7 @@ struct Leader: LearnerMaster, Sendable {
     var epoch: Int64
     /// The last zxid when this server was elected.
     let initialZxid: Zxid
-    /// How much of that log was known to be committed.
+    /// The commit point when this server was elected.
     private let initialCommitted: Zxid
     let initialEpoch: Int64
     /// The last zxid proposed. A new epoch's zxid, with a counter of zero, counts as proposed and
@@ -72,9 +74,9 @@ struct Leader: LearnerMaster, Sendable {
     var pendingSyncs: Deque<(zxid: Zxid, round: Int64, link: LinkID)> = []
     var rounds = ConfirmationRounds()
     var timeline = ZxidTimeline()
-    /// When this server steps down, unless it has heard from a quorum since.
+    /// When this server steps down, unless messages from a quorum arrive first.
     var quorumDeadline = Instant(milliseconds: .max)
-    /// This server's own tree does not match the digests that it has predicted.
+    /// Whether this server's own tree does not match the digests that it has predicted.
     var hasMismatch = false
     var nextPing: Instant?
     /// The lineage of this server's history, including the new epoch once it is chosen.
@@ -86,7 +88,7 @@ struct Leader: LearnerMaster, Sendable {
     /// For each server id, the incarnation of the last process whose link was taken over by another
     /// process.
     var displaced: [ServerID: UInt64] = [:]
-    /// Ids that were reported to be used twice.
+    /// Server ids that have already been reported as duplicates.
     var duplicates: Set<ServerID> = []
     var acknowledgementTimes = AcknowledgementTimes()
     /// Why this leader has stepped down.
@@ -131,8 +133,8 @@ struct Leader: LearnerMaster, Sendable {
 
     var isBroadcasting: Bool { stage == .broadcasting }
 
-    /// The commit point that learners are sent. The leader's own history does not count until a
-    /// quorum has it.
+    /// The commit point that is sent to learners. The leader's own history does not count as
+    /// committed until a quorum has it.
     var knownCommitted: Zxid { isBroadcasting ? lastCommitted : initialCommitted }
 
     /// The zxid of this epoch with a counter of zero.
@@ -190,8 +192,9 @@ struct Leader: LearnerMaster, Sendable {
 
     // MARK: Quorums
 
-    /// Handles a vote that arrives after the election. This leader's supporters may since have seen
-    /// a better vote that did not reach it; if no quorum is left, there is no point in waiting.
+    /// Handles a vote that arrives after the election. This leader's supporters may since have
+    /// switched to a better vote that never reached this server. If too few supporters are left for
+    /// a quorum, the leader steps down at once.
     ///
     /// Source: Leader's `quit_leading_due_to_disloyal_voter`, ZooKeeper 3.9.5, which waits for
     /// `leader.maxTimeToWaitForEpoch` first, and by default for `initLimit`.

@@ -56,10 +56,10 @@ struct LearnerHandler: Sendable {
     var acknowledged = Zxid.zero
     /// The zxid up to which the learner has been sent the committed history.
     var synchronizedTo = Zxid.zero
-    /// The oldest proposal known to await the learner's ACK, and since when.
+    /// The oldest proposal known to await the learner's ACK, and when the wait began.
     var owed: (zxid: Zxid, since: Instant)?
-    /// A proposal that the learner has not acknowledged, and when it was made; see
-    /// `AcknowledgementTimes`.
+    /// The unacknowledged proposal whose ACK latency is being measured, and when it was proposed;
+    /// see `AcknowledgementTimes`.
     var timed: (zxid: Zxid, since: Instant)?
     /// When the learner times out.
     var deadline: Instant

@@ -5,8 +5,8 @@ import AviaryWire
 /// Nothing is queued for the learner meanwhile, so memory use is one batch, whatever the gap or the
 /// write rate.
 extension LearnerMaster {
-    /// Sends a learner the next part of what it lacks up to a zxid. To be called when it has
-    /// accepted the epoch, and again at each `logRead` and `learnerDrained`.
+    /// Sends a learner the next part of the history that it lacks, up to `last`. To be called when
+    /// the learner has accepted the epoch, and again at each `logRead` and `learnerDrained`.
     ///
     /// - Parameter log: the entries read from the log for this learner, if any.
     /// - Returns: whether the learner has been sent everything, so that new transactions are
@@ -22,7 +22,7 @@ extension LearnerMaster {
             ? begin(index, to: last, history, log, into: &effects)
             : nextBatch(for: index, to: last, history, log, into: &effects)
         guard let batch else { return false }
-        // Observers too get their history as proposals with commits.
+        // Observers also receive their history as PROPOSAL and COMMIT packets.
         for proposal in batch {
             send(.proposal(proposal.zxid, proposal.bytes), to: index, into: &effects)
             send(.commit(proposal.zxid), to: index, into: &effects)

@@ -21,7 +21,7 @@ extension LearnerMaster {
     }
 
     /// Extends the deadline of a learner that is reading its history. An Apache learner sends
-    /// nothing until it has all of it.
+    /// nothing until it has received the whole history.
     mutating func progressed(_ link: LinkID, at now: Instant) {
         guard let index = index(of: link), handlers[index].isCatchingUp else { return }
         handlers[index].deadline = now.adding(milliseconds: settings.initTime)
@@ -97,8 +97,8 @@ extension LearnerMaster {
         send(message, to: index, into: &effects)
     }
 
-    /// Sends UPTODATE. The learner's lag is measured from now, so that it is dropped before a long
-    /// backlog would deliver the packet.
+    /// Sends UPTODATE. The learner's lag is measured from now, so that a learner with a long
+    /// backlog is disconnected before it receives UPTODATE and starts serving stale data.
     mutating func activate(_ index: Int, into effects: inout [QuorumPeer.Effect]) {
         handlers[index].phase = .active
         if handlers[index].hasHeartbeats { handlers[index].received = timeline.latest }

@@ -50,8 +50,8 @@ extension Learner {
         }
     }
 
-    /// Steps down if the disk has stalled. Called at each heartbeat once the history is acknowledged,
-    /// so that serving never begins with a stale tree.
+    /// Steps down if the disk has stalled. Called at each heartbeat once the history is
+    /// acknowledged, so that serving never begins with a stale tree.
     mutating func checkDisk(at now: Instant, _ durable: inout DurableState) {
         timeline.record(durable.appended, at: now, horizon: settings.syncTime)
         if !durable.checkDisk(against: timeline, settings, at: now) { stepDown(.diskStalled) }
@@ -79,8 +79,8 @@ extension Learner {
         }
     }
 
-    /// Applies a long history in batches as it arrives, so that it neither piles up in memory nor blocks the step in
-    /// which this learner begins to serve.
+    /// Applies a long history in batches as it arrives, so that the history neither piles up in
+    /// memory nor blocks the step in which this learner begins to serve.
     ///
     /// - Returns: false if less than a batch is known to be committed.
     @discardableResult
@@ -135,15 +135,16 @@ extension Learner {
         {
             (end, nextBatch) = (batchEnd, now)
         }
-        // A sync is answered when everything that was committed before it can be read, and before what
-        // was committed after it is applied: a client is answered in the order of its requests.
+        // A sync is answered after the transactions committed before it are applied, and before
+        // later transactions are, so that a client gets its responses in request order.
         while let first = late.first, first.after <= max(end, durable.applied) {
             apply(upTo: first.after, &durable, into: &effects)
             late.removeFirst()
             effects.append(.receivedFromLeader(first.message))
         }
         apply(upTo: end, &durable, into: &effects)
-        // Leave only after the client that requested the reconfiguration has been answered.
+        // Leave the leader only after the client that requested the reconfiguration has been
+        // answered.
         if let leaves, leaves.after <= durable.applied {
             stepDown(.reconfigured(leader: leaves.for))
         }

@@ -4,8 +4,8 @@ import DequeModule
 /// Source: Learner.registerWithLeader and syncWithLeader, ZooKeeper 3.9.5. Deviation: proposals are
 /// logged at once, and applied only when they are known to be committed.
 extension Learner {
-    /// Handles the messages of one socket read. Those after a message that closes the link are
-    /// ignored.
+    /// Handles the messages of one socket read. If a message closes the link, the remaining
+    /// messages are ignored.
     mutating func receive(
         _ messages: [LeaderMessage], over link: LinkID, at now: Instant,
         _ durable: inout DurableState, into effects: inout [QuorumPeer.Effect]
@@ -39,7 +39,8 @@ extension Learner {
         case .synchronizing, .persisting, .savingCurrent, .synchronized:
             receiveHistory(message, at: now, &durable, into: &effects)
         case .active where nextBatch != nil:
-            // As if the link were slow: the leader is held back, or drops this learner at `syncLimit`.
+            // Queue the message while the backlog is applied. To the leader this looks like a slow
+            // link: it waits for this learner, or disconnects it after `syncLimit`.
             held.append(message)
             receivedBytes(at: now, durable, into: &effects)
         case .active: receiveBroadcast(message, at: now, &durable, into: &effects)
@@ -63,7 +64,8 @@ extension Learner {
             return stepDown(.committedMissing(conflict(durable, theirs: summary.last)))
         }
         if let summary, durable.beginRecovery(joining: summary, into: &effects) {
-            // The leader took this member for complete, and must now apply rule 3.
+            // The leader treated this member as complete. Reconnect as a recovering member, so that
+            // the leader applies rule 3.
             return reconnect(into: &effects)
         }
         leaderSummary = summary
@@ -78,7 +80,7 @@ extension Learner {
         } else if epoch >= oldest {
             acknowledgeEpoch(-1, at: now, durable, into: &effects)
         } else {
-            // Only the learner guards against a stale leader.
+            // The leader's epoch is stale. Only the learner checks for this case.
             stepDown(.epochPassed(durable.acceptedEpoch))
         }
     }
@@ -94,7 +96,8 @@ extension Learner {
         }
         // A snapshot from an epoch that the leader does not know could contain anything.
         let isUnknown = last > .zero && last.beginsEpoch && !summary.lineage.contains(last.epoch)
-        // A leader's log need not cover its whole tree.
+        // A recovering member needs a snapshot, because the leader's log may not contain every
+        // transaction in its tree.
         let lacksAll = durable.condition.isRecovering && (last != .zero || summary.last > .zero)
         return isUnknown || lacksAll || durable.condition == .suspect ? .snapshot : .incremental
     }
@@ -182,8 +185,9 @@ extension Learner {
     private mutating func keeps(_ end: Zxid, _ durable: borrowing DurableState) -> Bool {
         let known = durable.condition.lostHistory ?? durable.summary
         if leaderSummary != nil || end >= known.lastCommitted ?? .zero { return true }
-        // An Apache leader sends a commit before it applies it, and synchronizes from its tree, so
-        // it can seem to be behind a learner that reconnects at once.
+        // An Apache leader sends a COMMIT before it applies the transaction, and synchronizes
+        // learners from its tree. It can therefore seem to be behind a learner that reconnects at
+        // once.
         let mayLag =
             durable.servedEpoch == epoch && Int64(end.epoch) == epoch
             && failures < Self.attemptsAtLaggingLeader
@@ -337,7 +341,7 @@ extension Learner {
             observerMaster = ObserverMaster(settings, epoch: epoch, last: last)
             effects.append(.listen)
         }
-        // UPTODATE answers the ACK of NEWLEADER, like an echo.
+        // UPTODATE is the reply to the ACK of NEWLEADER, so it counts as an echo of that ACK.
         echoed(acknowledgedAt, at: now)
     }
 }

@@ -5,41 +5,44 @@ import DequeModule
 ///
 /// Source: ZAB paper, phases 1 to 3; Learner, Follower and Observer, ZooKeeper 3.9.5.
 struct Learner: Sendable {
-    /// The learner's stage, by the event that it waits for.
+    /// The learner's stages, in order.
     enum Stage: Hashable, Sendable {
-        /// The connection, or the next attempt.
+        /// Waiting for the connection, or for the next attempt to connect.
         case connecting
-        /// LEADERINFO, with the new epoch.
+        /// Waiting for LEADERINFO, with the new epoch.
         case introduced
-        /// The write of `acceptedEpoch`.
+        /// Waiting for `acceptedEpoch` to be written.
         case savingAccepted
-        /// DIFF, TRUNC or SNAP.
+        /// Waiting for DIFF, TRUNC or SNAP.
         case accepted
-        /// The truncation of the log.
+        /// Waiting for the log to be truncated.
         case truncating
-        /// The leader's snapshot.
+        /// Waiting for the leader's snapshot.
         case receivingSnapshot
-        /// The installation of that snapshot, which replaces all local data.
+        /// Waiting for the snapshot to be installed, which replaces all local data.
         case installingSnapshot
-        /// NEWLEADER, which ends the history.
+        /// Waiting for NEWLEADER, which ends the history.
         case synchronizing
-        /// The fsync of the whole history.
+        /// Waiting for the whole history to be fsynced.
         case persisting(Zxid)
-        /// The write of `currentEpoch`: after the history, never before it (ZOOKEEPER-4643, 4646).
+        /// Waiting for `currentEpoch` to be written, which must happen after the history is durable
+        /// (ZOOKEEPER-4643, 4646).
         case savingCurrent
-        /// UPTODATE, which follows once a quorum is synchronized.
+        /// Waiting for UPTODATE, which the leader sends once a quorum is synchronized.
         case synchronized
-        /// The learner waits for nothing more: this is the final stage.
+        /// Serving. This is the final stage.
         case active
     }
 
-    /// How this learner asks to be brought up to date. It only escalates.
+    /// How this learner asks to be brought up to date. A learner's request only ever moves to a
+    /// later case.
     enum SyncRequest: Comparable, Sendable {
         /// By whichever method the leader chooses.
         case incremental
         /// By a snapshot, although the log's position is valid.
         case snapshot
-        /// By a snapshot, and without a promise that counts: the leader cannot compare this log with its own.
+        /// By a snapshot, with an ACKEPOCH that does not count towards the quorum, because the
+        /// leader cannot compare this log with its own.
         case snapshotWithoutPromise
     }
 
@@ -48,8 +51,8 @@ struct Learner: Sendable {
     /// Constant, because a change of role needs a new connection.
     let isObserver: Bool
     /// The servers to connect to, in rotation. Each observer starts with a different observer
-    /// master. An observer cannot know in advance which voter is the leader, which does not listen
-    /// on that port.
+    /// master. The list includes the leader, which does not listen on the observer master port,
+    /// because an observer cannot know in advance which voter leads.
     private let masters: [ServerID]
     var stage = Stage.connecting
     private(set) var link: LinkID
@@ -65,7 +68,8 @@ struct Learner: Sendable {
     /// The leader's epoch, when it is known.
     var epoch: Int64 = 0
     var request = SyncRequest.incremental
-    /// Messages that arrived while the log is being replaced, or a backlog of commits is applied.
+    /// Messages that are queued while the log is being replaced, or while a backlog of commits is
+    /// being applied.
     var held: Deque<LeaderMessage> = []
     /// Proposals not yet known to be committed.
     var pending: Deque<Zxid> = []
@@ -78,7 +82,7 @@ struct Learner: Sendable {
     var covered = Zxid.zero
     /// The summary in LEADERINFO; nil for an Apache leader.
     var leaderSummary: LogSummary?
-    /// The ensemble's configuration as the leader has it.
+    /// The ensemble's configuration, as sent by the leader.
     var configuration: EnsembleConfiguration?
     /// A committed reconfiguration that changes this server's role or leader. The learner leaves
     /// once it is applied.
@@ -102,7 +106,8 @@ struct Learner: Sendable {
     var timeline = ZxidTimeline()
     /// The leader's last ping, and when it was last answered.
     var lastPing = (zxid: Zxid.zero, answeredAt: Instant(milliseconds: .min))
-    /// When this learner sent the last echo that came back. The leader has received all that was sent before.
+    /// The send time of the last echo that the leader returned. The leader has received everything
+    /// that this learner sent before that time.
     var echoedAt: Instant?
     /// When this learner acknowledged the leader's epoch, and later its history.
     var acknowledgedAt = Instant(milliseconds: .min)
@@ -237,7 +242,8 @@ struct Learner: Sendable {
             return acknowledgedAt.adding(milliseconds: startupLimit) <= now
         }
         guard isActive, let oldest = pending.first else { return false }
-        // An echo follows the commit through any backlog, so a slow link does not look like a stalled leader.
+        // The leader's echo is queued behind any COMMIT sent before it. Counting only proposals
+        // older than the last echo keeps a slow link from looking like a stalled leader.
         let echoed = timeline.position(settings.pingInterval, before: echoedAt ?? now)
         return oldest
             <= min(durable.persisted, echoed, timeline.position(leaderTimeout, before: now))
@@ -301,8 +307,8 @@ struct Learner: Sendable {
         catchUp.advance(to: catchUp.progress + 1, of: nil, at: now, into: &effects)
     }
 
-    /// A leader whose message is still arriving counts as alive. While pings wait behind a long
-    /// message, the last one is answered again.
+    /// Counts the leader as alive while one of its messages is still arriving. New pings may be
+    /// queued behind that long message, so the last ping is answered again.
     mutating func receivedBytes(
         at now: Instant, _ durable: borrowing DurableState, into effects: inout [QuorumPeer.Effect]
     ) {
@@ -320,8 +326,9 @@ struct Learner: Sendable {
         if echoedAt != nil { send(.echo(now.milliseconds), into: &effects) }
     }
 
-    /// Only an echo proves that the link works now: a backlog keeps delivering pings long after the
-    /// leader has stopped, and so does a link that has failed in the other direction.
+    /// Records an echo from the leader. Only an echo proves that the link works now: pings keep
+    /// arriving from a backlog long after the leader has stopped, and also over a link that has
+    /// failed in the other direction.
     mutating func echoed(_ time: Instant, at now: Instant) {
         guard let leaderTimeout, settings.applies(.lagLimit) else { return }
         let sent = max(min(time, now), echoedAt ?? acknowledgedAt)

@@ -10,7 +10,8 @@ struct ObserverMaster: LearnerMaster, Sendable {
     var handlers: [LearnerHandler] = []
     private var observers = LearnerAudience(where: \.isForwarded)
     private(set) var timeline = ZxidTimeline()
-    /// This follower's tree does not match the digests either, so it is no better than an observer's.
+    /// Whether this follower's own tree has a digest mismatch. If so, a snapshot from this follower
+    /// cannot repair an observer's tree.
     var hasMismatch = false
     /// See `Learner.echoedAt`.
     var echoedAt: Instant?

@@ -1,7 +1,7 @@
 package import AviaryWire
 
-/// The text of a configuration as members send it and clients ask for it: `server.N=…`, `group.N=…` and
-/// `weight.N=…`, a line each, and `version=` with a hexadecimal number.
+/// The text format of a configuration, as members exchange it and clients read it: `server.N=…`,
+/// `group.N=…` and `weight.N=…`, one per line, and `version=` with a hexadecimal number.
 extension EnsembleConfiguration {
     /// Source: QuorumMaj.toString and QuorumHierarchical.toString, ZooKeeper 3.9.5.
     static func text(
@@ -17,8 +17,8 @@ extension EnsembleConfiguration {
         return ByteString(lines.joined(separator: "\n"))
     }
 
-    /// Parses a configuration from another server. An ensemble has already accepted it, so only
-    /// what voting needs is validated.
+    /// Parses a configuration from another server. An ensemble has already accepted it, so only the
+    /// properties that voting depends on are validated.
     package init(received text: ByteString) throws(MemberLine.ParseError) {
         try self.init(lines: text.description.split(whereSeparator: \.isNewline), text: text)
     }
@@ -81,7 +81,8 @@ extension EnsembleConfiguration {
                 + "group.N=… or weight.N=…")
     }
 
-    /// Checks that there is a voter and that, with groups, every voter is in exactly one.
+    /// Checks that there is a voter and that, if there are groups, every voter is in exactly one
+    /// group.
     private func checkVotes() throws(MemberLine.ParseError) {
         if voters.isEmpty { throw MemberLine.ParseError(reason: "has no voter") }
         if groups.isEmpty { return }

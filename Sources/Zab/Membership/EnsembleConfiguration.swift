@@ -8,10 +8,11 @@ package struct EnsembleConfiguration: Sendable, Hashable {
         package let addresses: [QuorumAddress]
         /// An observer receives commits but does not vote.
         package let isObserver: Bool
-        /// Where clients connect, if the member's line says so.
+        /// The address for clients, if the member's `server.N` line specifies it.
         package let clientAddress: ClientAddress?
-        /// Where clients connect with TLS. Only an operator's line sets it, never `secureClientPort`:
-        /// ZooKeeper 3.9 and earlier releases of Aviary cannot read such a line.
+        /// The address for TLS clients. It is set only if an operator wrote it in the `server.N`
+        /// line, and never from `secureClientPort`, because ZooKeeper 3.9 and earlier releases of
+        /// Aviary cannot parse such a line.
         package let secureClientAddress: ClientAddress?
 
         /// - Precondition: there is an address.
@@ -31,7 +32,7 @@ package struct EnsembleConfiguration: Sendable, Hashable {
         }
     }
 
-    /// Where other members connect.
+    /// The host and ports to which other members connect.
     package struct QuorumAddress: Sendable, Hashable {
         /// A name or an address, without brackets; IPv6 in Java's form.
         package let host: String
@@ -85,8 +86,9 @@ package struct EnsembleConfiguration: Sendable, Hashable {
     /// The configuration's text, as members exchange it and as `/zookeeper/config` holds it.
     package let text: ByteString
 
-    /// - Parameters: - weights: the weights that differ from 1. Ignored without groups. - text: the
-    ///   text as received; nil generates it in ZooKeeper's format.
+    /// - Parameters:
+    ///   - weights: the weights that differ from 1. Ignored without groups.
+    ///   - text: the text as received; nil generates it in ZooKeeper's format.
     package init(
         members: [Member], groups: [Group] = [], weights: [ServerID: Int64] = [:],
         version: Zxid = .zero, text: ByteString? = nil

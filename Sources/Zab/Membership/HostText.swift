@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Host names and addresses as a configuration writes them, without brackets.
+/// Host names and addresses as they appear in a configuration, without brackets.
 package enum HostText {
     /// Formats an IPv6 address as Java does (`0:0:0:0:0:0:0:1`). Other hosts are unchanged.
     package static func canonical(_ host: String) -> String {
@@ -37,7 +37,7 @@ package enum HostText {
         isWildcard(canonical: canonical) || isLoopback(canonical: canonical)
     }
 
-    /// `host:port`, with brackets where the host has colons itself.
+    /// Formats `host:port`, with the host in brackets if it contains colons.
     package static func text(_ host: String, ports: Int...) -> String {
         let host = host.contains(":") ? "[\(host)]" : host
         return ports.reduce(host) { "\($0):\($1)" }
@@ -56,7 +56,8 @@ package enum HostText {
             + (sides.dropFirst().last ?? [])
     }
 
-    /// One group, or the two that an IPv4 address at the end stands for.
+    /// Converts one colon-separated part into IPv6 groups: a trailing IPv4 address becomes two
+    /// groups.
     private static func groups(of part: Substring) -> [Substring] {
         let octets = part.split(separator: ".").compactMap { UInt16($0) }
         guard part.contains("."), octets.count == 4 else { return [part] }

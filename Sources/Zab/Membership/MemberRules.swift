@@ -24,7 +24,7 @@ package struct MemberRules: Sendable {
         self.extendedTypes = extendedTypes
     }
 
-    /// Adds a member, and checks it against those before it.
+    /// Adds a member, and checks it against the members added earlier.
     package mutating func add(_ member: EnsembleConfiguration.Member) -> Violation? {
         let id = member.id
         var clash = lowBytes.updateValue(id, forKey: id.rawValue & 0xff).map(Violation.sameLowByte)

@@ -6,9 +6,10 @@ package import AviaryWire
 package struct Membership: Hashable, Sendable {
     /// This member's id.
     package let server: ServerID
-    /// `reconfigEnabled`. Without it, only a later version with the same members is adopted: an
-    /// Apache leader with reconfig enabled assigns the configuration its first version, and its
-    /// members do not follow a server with an older one.
+    /// `reconfigEnabled`. If false, a new configuration is adopted only if it is a later version
+    /// with the same members. That case is needed because an Apache leader with reconfig enabled
+    /// assigns the configuration its first version, and its members do not follow a server with an
+    /// older version.
     package let mayChange: Bool
     package private(set) var committed: EnsembleConfiguration
     /// A configuration newer than the committed one. It may never be committed.
@@ -41,8 +42,9 @@ package struct Membership: Hashable, Sendable {
 
     package var isVoter: Bool { !isObserver && verifier.voters.contains(server) }
 
-    /// Whether a server is a voter in the committed configuration. A voter that is only proposed is
-    /// unknown to members that lack the proposal, so they could not elect it.
+    /// Whether a server is a voter in the committed configuration. A voter that is only in the
+    /// proposed configuration is unknown to members that lack the proposal, so they could not elect
+    /// it.
     func mayLead(_ server: ServerID) -> Bool { verifier.current.voters.contains(server) }
 
     /// The newest configuration that this member knows.
@@ -75,7 +77,8 @@ package struct Membership: Hashable, Sendable {
         return true
     }
 
-    /// Adopts the leader's proposed configuration, dropping one that was truncated from the log.
+    /// Adopts the leader's proposed configuration. A local proposal that was truncated from the log
+    /// is dropped.
     ///
     /// - Parameter latest: the newest configuration that the leader knows; nil means the committed
     ///   one.

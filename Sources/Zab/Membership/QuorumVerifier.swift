@@ -105,7 +105,7 @@ package struct QuorumVerifier: Hashable, Sendable {
         }
     }
 
-    /// The highest zxid that a quorum has reached, given how far each server is.
+    /// The highest zxid that a quorum has acknowledged, given each server's progress.
     package func reached(by progress: [LearnerProgress]) -> Zxid {
         var reached = Zxid.zero
         for one in progress where one.acknowledged > reached && voters.contains(one.server) {

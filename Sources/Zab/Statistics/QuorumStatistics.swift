@@ -2,7 +2,7 @@ package import AviaryWire
 
 /// A member's election statistics since startup or the last reset. Times are in milliseconds.
 package struct QuorumStatistics: Sendable {
-    /// How often this server went looking for a leader.
+    /// How many times this server entered LOOKING.
     package internal(set) var lookingCount = 0
     /// How often this server stopped serving, other than for a hand-over or a reconfiguration.
     package internal(set) var leaderLosses = 0
