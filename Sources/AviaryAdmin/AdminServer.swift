@@ -16,7 +16,8 @@ package struct AdminServer: AdminService {
     private let worker: NIOThreadPool
     private let channels: [any Channel]
     private let pendingAnswers: ConnectionCount?
-    /// Log messages that say where the server listens, or why it is not listening.
+    /// Log messages with the addresses that the server listens on, or the reason why it is not
+    /// listening.
     private let notes: [Logger.Message]
     private let logger: Logger
 
@@ -79,7 +80,8 @@ package struct AdminServer: AdminService {
 
     package func stop() async {
         for channel in channels { channel.close(promise: nil) }
-        // Pending responses complete on this event loop, which must outlive them.
+        // Wait for pending responses: they complete on this event loop, so the loop must not be
+        // shut down before them.
         let deadline = ContinuousClock.now + Self.drainTimeout
         do {
             while pendingAnswers?.isEmpty == false, ContinuousClock.now < deadline {

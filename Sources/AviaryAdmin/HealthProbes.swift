@@ -24,7 +24,8 @@ struct HealthProbes: Sendable {
             )
     }
 
-    /// - Parameter forPod: whether to answer as a pod of the Helm chart, if this server is one.
+    /// - Parameter forPod: whether to include the pod agent's state, if this server runs in a pod
+    ///   of the Helm chart.
     func ready(forPod: Bool) -> AdminResponse {
         guard heartbeat.isAlive else { return live }
         let (mode, servesClients, zxid, reason, isEmpty) = monitor.read { core in
@@ -64,8 +65,8 @@ struct HealthProbes: Sendable {
 }
 
 extension ServerCore {
-    /// Whether this member is looking for a leader and is empty because it never had data, not
-    /// because it lost data.
+    /// Whether this member is looking for a leader and has never had any data. False for a member
+    /// that is empty because it lost its data.
     fileprivate var isEmptyMember: Bool {
         role == .looking && dataCondition.standing != .damaged && tree.lastProcessedZxid <= .zero
     }

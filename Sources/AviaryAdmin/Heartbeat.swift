@@ -7,10 +7,10 @@ import Synchronization
 /// Checks that the server's event loops are running and can acquire its lock.
 final class Heartbeat: Sendable {
     private static let interval = TimeAmount.seconds(2)
-    /// A server that has been stalled this long should be restarted.
+    /// A server that has been stalled this long fails the liveness check, and should be restarted.
     private static let limitMilliseconds: Int64 = 10_000
 
-    /// When each loop was last alive, in monotonic milliseconds.
+    /// When each event loop last ran the heartbeat task, in monotonic milliseconds.
     private let beats: Mutex<[Int64]>
 
     init(_ monitor: Monitor) {

@@ -10,7 +10,7 @@ enum JSON: Sendable {
     /// Text that is JSON already.
     case encoded(String)
     case array([JSON])
-    /// Members keep their order.
+    /// A JSON object, whose keys are written in the given order.
     case object([(key: String, value: JSON)])
 
     static func number(_ value: some BinaryInteger) -> JSON { .integer(Int64(clamping: value)) }

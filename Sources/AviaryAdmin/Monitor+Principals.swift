@@ -3,7 +3,8 @@ import AviaryCore
 import AviaryServer
 import AviaryWire
 
-/// Copies of the server's lists, without the paths that the visitor could not discover as a client.
+/// The server's lists of ephemeral nodes and watches, without the paths that the visitor could not
+/// discover as a ZooKeeper client.
 extension Monitor {
     func ephemerals(for principal: AdminPrincipal) -> [(session: SessionID, paths: [Path])] {
         read { $0.sessionsSnapshot }.ephemerals

@@ -5,7 +5,8 @@ package struct PodReadiness: Sendable {
     /// Whether the pod counts as ready although it does not serve.
     let unblocksRollout: Bool
 
-    /// Bound while a pod's server starts.
+    /// Supplies the agent's state. The launcher binds this task-local value while it starts a
+    /// server in a pod.
     package static let source = TaskLocal<(@Sendable () -> PodReadiness)?>(wrappedValue: nil)
 
     package init(agent: String, unblocksRollout: Bool) {

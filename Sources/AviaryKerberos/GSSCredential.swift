@@ -1,4 +1,4 @@
-/// Owns a credential of the library.
+/// Owns a GSS-API credential handle.
 final class GSSCredential: Sendable {
     let library: GSSLibrary
     let handle: GSSLibrary.Handle

@@ -7,7 +7,7 @@ extension GSSLibrary {
 
     /// - Parameters:
     ///   - principal: nil selects the default principal of the store.
-    ///   - store: where keys and tickets are, by the names of MIT's credential store extension.
+    ///   - store: the locations of keys and tickets, keyed as in MIT's credential store extension.
     func acquire(
         _ usage: Usage, as principal: String?, from store: [String: String]
     ) throws(KerberosError) -> Handle {
@@ -170,7 +170,7 @@ extension GSSLibrary {
     private func exchange(
         _ token: [UInt8], _ call: (_ minor: Out, _ input: In, _ output: Out) -> UInt32
     ) throws(KerberosError) -> (token: [UInt8], isComplete: Bool) {
-        // `gss_unwrap` writes into its input.
+        // Copy the token, because `gss_unwrap` modifies its input buffer.
         var copy = token
         var minor: UInt32 = 0
         var output: Buffer = (0, nil)

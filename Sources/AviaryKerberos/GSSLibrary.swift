@@ -114,7 +114,7 @@ struct GSSLibrary: Sendable {
     }
 }
 
-/// Settings of the library that hold for the whole process.
+/// Process-wide settings of the Kerberos library.
 package enum KerberosLibrary {
     /// Loads the library, so that its absence is reported early.
     package static func load() throws(KerberosError) { _ = try GSSLibrary.shared }

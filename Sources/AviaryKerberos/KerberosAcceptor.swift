@@ -1,7 +1,8 @@
-/// The server's side of SASL GSSAPI (RFC 4752), for one service principal. It never needs the KDC, and
-/// sees new keys in the keytab without a restart.
+/// The server's side of SASL GSSAPI (RFC 4752), for one service principal. The acceptor never
+/// contacts the KDC, and picks up new keys in the keytab without a restart.
 package struct KerberosAcceptor: Sendable {
-    /// Tickets from Active Directory carry the user's groups, and can come close to this size.
+    /// The maximum size of a token. Tickets from Active Directory include the user's groups, and
+    /// can approach this size.
     package static let maximumTokenBytes = 64 << 10
 
     private let principal: String
@@ -20,8 +21,9 @@ package struct KerberosAcceptor: Sendable {
         anyKey = try GSSCredential(.accept, as: nil, from: store)
     }
 
-    /// For a named principal, MIT's library insists on the ticket's key version. Java falls back to
-    /// another version, which keytabs from `ktutil addent -k 1` rely on.
+    /// Accepts a ticket, falling back to any key version of this principal. For a named principal,
+    /// MIT's library requires the exact key version of the ticket. Java falls back to another
+    /// version, and keytabs made with `ktutil addent -k 1` rely on that fallback.
     private func accept(
         _ token: [UInt8], context: inout GSSLibrary.Handle
     ) throws(KerberosError) -> (principal: String, reply: [UInt8]) {
@@ -31,7 +33,7 @@ package struct KerberosAcceptor: Sendable {
         } catch {
             library.release(context: context)
             context = 0
-            // The first error is the more specific one.
+            // If the fallback fails too, throw the first error, which is more specific.
             guard let accepted = try? library.accept(token, as: anyKey.handle, context: &context),
                 try library.isAccepted(context, as: principal)
             else { throw error }

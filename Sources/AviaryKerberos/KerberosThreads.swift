@@ -39,8 +39,8 @@ package final class KerberosThreads: Sendable {
         return true
     }
 
-    /// Submits work regardless of the queue limit. Use this for work that frees what earlier work
-    /// allocated, and so must not be dropped.
+    /// Submits work regardless of the queue limit. Use this for work that frees resources, and so
+    /// must not be dropped.
     func release(_ work: @escaping @Sendable () -> Void) {
         pool.submit { _ in
             let mayRun = Self.running.withLock { running in
@@ -65,6 +65,6 @@ package final class KerberosThreads: Sendable {
 }
 
 extension KerberosError {
-    /// A queue is full. Unlike other errors, this says nothing about the peer.
+    /// A queue is full. Unlike other errors, this error does not indicate a problem with the peer.
     package static let busy = KerberosError("too many Kerberos logins are waiting")
 }

@@ -2,15 +2,15 @@ import Synchronization
 
 /// The service tickets of one initiator.
 ///
-/// Each ticket has a credential of its own, and is replaced only once its successor has arrived. A
-/// login with a valid ticket therefore never waits for the KDC, nor for a thread that is waiting
+/// Each ticket has its own credential, and is replaced only after the new ticket has been fetched.
+/// A login with a valid ticket therefore never waits for the KDC, nor for a thread that is waiting
 /// for the KDC.
 package final class KerberosTickets: Sendable {
     /// Where the initiator's keys or tickets are. A nil principal selects the source's first or
     /// default principal.
     package enum Source: Hashable, Sendable {
         case keytab(String, principal: String?)
-        /// A nil name selects the cache of `kinit`.
+        /// A nil name selects the default ticket cache, which `kinit` writes to.
         case ticketCache(String?, principal: String?)
     }
 
@@ -36,9 +36,10 @@ package final class KerberosTickets: Sendable {
         weak let tickets: KerberosTickets?
     }
 
-    /// The KDC is asked at most this often for one service.
+    /// The minimum interval between requests to the KDC for one service.
     private static let retryInterval = Duration.seconds(2)
-    /// A ticket is not used in its last seconds, when the library might ask the KDC instead.
+    /// A ticket is considered expired this long before its real expiry, because the library might
+    /// otherwise contact the KDC for a new ticket during a login.
     private static let expiryMargin = Duration.seconds(2)
     private static let maximumServices = 1024
     private static let maximumWaiters = 4096
@@ -52,7 +53,8 @@ package final class KerberosTickets: Sendable {
         self.source = source
     }
 
-    /// Sessions of one process that have the same source share their tickets.
+    /// Returns the shared instance for a source, so that all sessions in a process with the same
+    /// source share their tickets.
     package static func shared(_ source: Source) -> KerberosTickets {
         instances.withLock { instances in
             if let existing = instances[source]?.tickets { return existing }
@@ -63,7 +65,8 @@ package final class KerberosTickets: Sendable {
         }
     }
 
-    /// Starts to fetch a ticket if there is none, or half of its lifetime has passed.
+    /// Starts fetching a ticket if there is none, or if half of the current ticket's lifetime has
+    /// passed.
     ///
     /// - Returns: why the last fetch failed, if it failed.
     package func prefetch(_ service: String) -> KerberosError? {
@@ -82,7 +85,8 @@ package final class KerberosTickets: Sendable {
         }
     }
 
-    /// - Returns: nil if the waiter is kept until the fetch ends.
+    /// - Returns: the ticket or an error; nil if a fetch is in progress, in which case `waiter` is
+    ///   called when the fetch ends.
     private func lookUp(_ service: String, waiter: Waiter?) -> Result<Ticket, KerberosError>? {
         let now = ContinuousClock.now
         var startsFetch = false
@@ -129,7 +133,7 @@ package final class KerberosTickets: Sendable {
         for waiter in waiters { waiter(result) }
     }
 
-    /// Waits for the KDC.
+    /// Fetches a service ticket, blocking until the KDC responds.
     private func fetch(_ written: String) throws(KerberosError) -> Ticket {
         let credential = try acquire()
         let library = credential.library
@@ -139,8 +143,8 @@ package final class KerberosTickets: Sendable {
         {
             service += "@\(realm)"
         }
-        // The library fetches a service ticket only to begin a context, and keeps the ticket in the
-        // cache.
+        // The library fetches a service ticket only when a context is initiated, so initiate a
+        // throwaway context. The ticket stays in the cache.
         var context: GSSLibrary.Handle = 0
         defer { library.release(context: context) }
         let lifetime = try library.initiate(
@@ -159,7 +163,8 @@ package final class KerberosTickets: Sendable {
                     .initiate, as: principal, from: ["client_keytab": "FILE:\(path)"],
                     memoryCache: "MEMORY:aviary-\(number)")
             } catch {
-                // Without a key, the library reports only that the new cache is empty.
+                // If the keytab has no usable key, the library reports only that the new cache is
+                // empty, so replace that message.
                 guard error.description.contains("No credentials cache found") else { throw error }
                 throw KerberosError(
                     "no usable key for \(principal ?? "any principal") in \(path); "

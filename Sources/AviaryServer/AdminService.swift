@@ -2,11 +2,13 @@ package import AviaryConfiguration
 package import AviaryTLS
 package import Logging
 
-/// The admin port, which starts and stops with a server. HTTP is implemented in a target above this one.
+/// The admin server, which starts and stops with a `Server`. The HTTP implementation is in
+/// `AviaryAdmin`, which depends on this target.
 package protocol AdminService: Sendable {
     /// Opens the ports that the configuration asks for. Returns nil if no admin port is configured.
     ///
-    /// - Parameter clients: the client port's TLS context, whose superuser is accepted here too.
+    /// - Parameter clients: the client port's TLS context, so that the admin port can accept the
+    ///   superuser's client certificate too.
     static func start(_ monitor: Monitor, clients: TLSContext?, _ logger: Logger)
         async throws(LaunchError) -> Self?
 

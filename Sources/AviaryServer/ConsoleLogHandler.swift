@@ -14,7 +14,7 @@ package struct ConsoleLogHandler: LogHandler {
     package var metadataProvider: Logger.MetadataProvider?
     private let isColored: Bool
 
-    /// The colour is decided here, once.
+    /// Decides once, at creation, whether to use colour.
     package init() {
         isColored = Descriptor.standardError.isColored
     }

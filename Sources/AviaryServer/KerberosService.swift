@@ -39,7 +39,7 @@ struct KerberosService {
         }
     }
 
-    /// The keys with which this server accepts logins.
+    /// The acceptor, which verifies logins with the keys in the keytab, and its principal.
     func acceptor() throws(ConfigurationError) -> (acceptor: KerberosAcceptor, principal: String) {
         guard login.usesKeytab else {
             throw login.error("needs a keytab to accept logins; add useKeyTab=true keyTab=\"PATH\"")
@@ -52,7 +52,7 @@ struct KerberosService {
         return try findInKeytab(written)
     }
 
-    /// Where this server gets its tickets when it connects to another member.
+    /// The source of this server's tickets for connections to other members.
     func ticketSource() throws(ConfigurationError) -> KerberosTickets.Source {
         guard login.prefersKeytab else {
             let principal = login.principal.flatMap { candidates(for: $0).first }

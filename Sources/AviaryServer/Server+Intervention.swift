@@ -19,7 +19,7 @@ extension Server {
         driver.enter { core, effects, now in core.expire(session, at: now, into: &effects) }
     }
 
-    /// Closes the connection that a session has here; the session lives on.
+    /// Closes the session's connection to this server, without ending the session.
     ///
     /// - Returns: whether the session had a connection here.
     package func cutOff(_ session: SessionID) -> Bool {
@@ -31,7 +31,7 @@ extension Server {
         driver.enter { core, _, _ in core.barred = sessions }
     }
 
-    /// Whether the server knows of the session. A learner knows only its own clients' sessions.
+    /// Whether the session is known to this server. A learner knows only its own clients' sessions.
     package func hasSession(_ session: SessionID) -> Bool {
         driver.enter { core, _, _ in core.hasSession(session) }
     }
@@ -39,7 +39,7 @@ extension Server {
     /// Whether the server is the leader; a standalone server always is.
     package var isLeading: Bool { driver.enter { core, _, _ in core.role == .leading } }
 
-    /// Whether clients that write are served.
+    /// Whether the server is serving clients, and is not in read-only mode.
     package var isServing: Bool {
         driver.enter { core, _, _ in core.servesClients && !core.isReadOnly }
     }

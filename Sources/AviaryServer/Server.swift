@@ -9,7 +9,7 @@ package import Logging
 import NIOCore
 import NIOPosix
 
-/// A server that is running: its data recovered, its port open.
+/// A running server, which has recovered its data and opened its ports.
 package struct Server: Sendable {
     private let clients: ClientPorts
     private let socket: ClientSocket?
@@ -26,7 +26,7 @@ package struct Server: Sendable {
     ///
     /// - Parameters:
     ///   - adminService: serves the admin port; if nil, the port stays closed.
-    ///   - failed: called when nothing more can be written, which makes the server unusable.
+    ///   - failed: called after a fatal error, such as a permanent storage failure.
     package static func start(
         _ configuration: ServerConfiguration, admin adminService: (any AdminService.Type)? = nil,
         logger: Logger,
@@ -170,8 +170,9 @@ package struct Server: Sendable {
     /// Call after the client port has been announced.
     package func announceAdminServer() { admin?.announce() }
 
-    /// Admits this server's Kerberos service at these hosts, before they are members. An ensemble of
-    /// one voter can grow in no other way: its second voter must be connected before it is added.
+    /// Accepts Kerberos logins of this server's service from these hosts before they are members.
+    /// An ensemble with one voter needs this to grow, because the second voter must be connected
+    /// before it can be added.
     package func expectMembers(at hosts: [String]) { memberSASL?.expect(hosts: hosts) }
 
     /// Replaces the passwords between members. Links that are open stay open.
@@ -187,7 +188,8 @@ package struct Server: Sendable {
     /// The output of `mntr` and `cons`: one line per value and per connection.
     package var report: String { words.report() }
 
-    /// Closes the port and every connection; the sessions live on in the data.
+    /// Closes the ports and every connection. Sessions are not closed; they remain in the stored
+    /// data.
     package func stop() async {
         auditLog?.write(server: "serverStop", result: "invoked")
         driver.stop()
@@ -217,8 +219,8 @@ package struct Server: Sendable {
         }
     }
 
-    /// One core is left to the log thread: with as many loops as cores the threads contend for the
-    /// lock.
+    /// The number of event loops. One CPU core is left for the log thread, because with one loop
+    /// per CPU core the threads contend for the server's lock.
     private static var loopCount: Int { max(1, System.coreCount - 1) }
 }
 
@@ -228,7 +230,8 @@ extension ServerConfiguration {
             secureClientPort: encryption.secureClientPort < 0 ? nil : encryption.secureClientPort)
     }
 
-    /// The command that shows what is wrong with the data; nil if the data is not to blame.
+    /// A command for inspecting the data after this error; nil unless the error is caused by
+    /// corrupt or missing data.
     fileprivate func inspection(after error: StorageError) -> String? {
         guard error.code == .corrupt || error.code == .missing else { return nil }
         if let file = error.file, file.hasPrefix("log.") {

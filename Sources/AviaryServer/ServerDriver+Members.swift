@@ -92,7 +92,8 @@ extension ServerDriver {
     }
 
     private static let gracePeriodMilliseconds: Int64 = 5000
-    /// A member that joins a running ensemble finds its leader within this time.
+    /// How long to wait before logging why there is no leader. A member that joins a running
+    /// ensemble finds its leader within this time.
     private static let waitingMilliseconds: Int64 = 900
 
     func announce(_ role: QuorumPeer.Role) {

@@ -13,7 +13,7 @@ extension ServerDriver {
         return bytes
     }
 
-    /// - Parameter wanted: what the refused write would have added.
+    /// - Parameter wanted: the number of bytes that the refused write would have added.
     func logFullTree(bytes: Int, wanted: Int, _ limit: TreeLimit) {
         let isOwn = state.withLock { $0.core.settings.server } == limit.server
         let owner = isOwn ? "this server" : "server \(limit.server)"

@@ -8,19 +8,19 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// Drives one `ServerCore` with real sockets, disks and timers. `enter` and `receive` are the only
-/// entry points, from any thread.
+/// Drives one `ServerCore` with real sockets, disks and timers. Any thread may call into the core
+/// under the lock, usually through `enter` or `receive`.
 ///
-/// Two things here preserve the order that clients see. Effects go into their queues before the
-/// lock is released, or two threads could carry them out in the wrong order. And each connection
-/// has one outbox for replies and events alike, emptied only by its own loop: a client never sees
-/// new data before the event that announces it.
+/// Two rules preserve the order that clients see. First, effects are queued before the lock is
+/// released; otherwise two threads could execute them in the wrong order. Second, each connection
+/// has one outbox for both replies and watch events, drained only by the connection's own event
+/// loop, so a client never sees new data before the watch event for that change.
 final class ServerDriver: Sendable {
     struct State: ~Copyable {
         var core: ServerCore
         var effects = StepEffects()
-        /// Whether loop 0 is already scheduled to collect the disk effects, and the peer effects.
-        /// The effects accumulate in `effects` until then.
+        /// Whether loop 0 is already scheduled to collect the disk effects (`isDiskDue`) or the
+        /// peer effects (`arePeersDue`). The effects accumulate in `effects` until then.
         var isDiskDue = false
         var arePeersDue = false
         /// For each loop, the connections whose outboxes that loop must drain.
@@ -40,7 +40,8 @@ final class ServerDriver: Sendable {
         var orders: [[StepEffects.Disk]] = []
         /// When the first batch was queued, in monotonic milliseconds.
         var since: Int64 = 0
-        /// The size of the transactions in `orders`, and of those that the thread is writing.
+        /// The size in bytes of the transactions in `orders` (`queued`), and of the transactions
+        /// that the log thread is writing (`taken`).
         var byteCounts = (queued: 0, taken: 0)
         var isThreadBusy = false
         var isStopped = false
@@ -56,7 +57,7 @@ final class ServerDriver: Sendable {
     /// The links to the other servers, on loop 0; nil in a standalone server.
     let links: NIOLoopBoundBox<PeerLinks?>
     let logger: Logger
-    /// Locked only when there is something to log.
+    /// This mutex is taken only when there is something to log.
     private let clientReports: Mutex<ClientReports>
     let auditLog: AuditLog?
     /// See `Monitor.observeChanges`.
@@ -139,7 +140,8 @@ final class ServerDriver: Sendable {
         enter { core, effects, now in core.report(report, of: id, at: now, into: &effects) }
     }
 
-    /// Runs `body` on a loop, from a thread that may outlive it.
+    /// Runs `body` on an event loop, unless the server has stopped. For use by threads that may
+    /// outlive the loop.
     func execute(on loop: any EventLoop, _ body: @escaping @Sendable () -> Void) {
         state.withLock { if !$0.isStopped { loop.execute(body) } }
     }
@@ -195,7 +197,7 @@ final class ServerDriver: Sendable {
         clientReports.withLock { $0.log(kind, message, of: remote, to: logger, at: now) }
     }
 
-    /// - Parameter byClient: the client closed the connection, not the server.
+    /// - Parameter byClient: true if the client closed the connection, false if the server did.
     func disconnect(_ id: ConnectionID, byClient: Bool, on loop: any EventLoop) {
         if let number = loops.firstIndex(where: { $0 === loop }) {
             clients[number].value.remove(id)
@@ -224,7 +226,8 @@ final class ServerDriver: Sendable {
 
     func countRefusedCredential() { enter { core, _, _ in core.countRefusedCredential() } }
 
-    /// A new reason is logged at once, and an unchanged one once a minute.
+    /// Whether to log the reason for having no leader. A new reason is logged immediately, and an
+    /// unchanged reason once a minute.
     func admitsNotice(of waiting: QuorumPeer.Waiting) -> Bool {
         let isNew = lastWaiting.withLock { exchange(&$0, with: waiting) } != waiting
         return admitsNoticeOfVoters() || isNew
@@ -258,9 +261,9 @@ final class ServerDriver: Sendable {
 
     var unsyncedBytes: Int { diskQueue.withLock { $0.byteCounts.queued + $0.byteCounts.taken } }
 
-    /// The log thread has synced everything up to this zxid. An event loop informs the core: it
-    /// must wake for the replies anyway, and a second thread in the core would only contend for the
-    /// lock.
+    /// Called when the log thread has synced everything up to this zxid. The event is passed to the
+    /// core on an event loop, which must wake up to send the replies anyway. Entering the core from
+    /// the log thread would only add contention for the lock.
     func persisted(_ zxid: Zxid) {
         loops[0].execute {
             self.enter { core, effects, now in
@@ -280,7 +283,8 @@ final class ServerDriver: Sendable {
 
     var pauses: Distribution { state.withLock { $0.pauses } }
 
-    /// The end of this server's log when it last won an election that may have lost writes.
+    /// This server's last logged zxid at the time of the latest election that it won and that may
+    /// have lost writes; nil if there was no such election.
     var possibleLoss: Zxid? { lastLoss.withLock { $0 } }
 
     var diskStatistics: DiskStatistics { disk.statistics }
@@ -322,7 +326,7 @@ final class ServerDriver: Sendable {
         var notices: [StepEffects.Notice] = []
     }
 
-    /// Under the lock: puts the effects into their queues.
+    /// Puts the effects into their queues. Call with the lock held.
     private func file(_ state: inout State, _ wakeUps: inout WakeUps) {
         if !state.effects.disk.isEmpty, !state.isDiskDue {
             state.isDiskDue = true
@@ -412,8 +416,8 @@ final class ServerDriver: Sendable {
 
     /// Passes the accumulated disk effects to the log thread, and wakes it if it is idle.
     ///
-    /// This runs when the loop has read every socket that was ready: all their writes share one
-    /// fsync.
+    /// This runs after the loop has read every ready socket, so the write requests from all those
+    /// sockets share one fsync.
     private func showDiskOrders() {
         var orders: [StepEffects.Disk] = []
         state.withLock { state in
@@ -422,7 +426,7 @@ final class ServerDriver: Sendable {
         }
         let now = Clock.now.monotonicMilliseconds
         var byteCount = 0
-        // Only the link to a leader needs the count.
+        // Only an ensemble member needs the byte count, to throttle reads from its leader.
         if links.value != nil {
             for case .append(let proposal) in orders { byteCount += proposal.bytes.readableBytes }
         }
@@ -437,8 +441,9 @@ final class ServerDriver: Sendable {
         if wasIdle { disk.wake(self) }
     }
 
-    /// Sends the listed outboxes, all taken under one lock acquisition. An unwritable client's
-    /// bytes stay in the core, which gets a report instead. Call on the loop.
+    /// Sends the listed outboxes, all taken under one lock acquisition. If a client is unwritable,
+    /// its outbox stays in the core, and its backlog is reported to the core instead. Call on the
+    /// loop.
     private func emptyOutboxes(ofLoop loop: Int) {
         let clients = clients[loop].value
         let outboxes = state.withLock { state in
@@ -459,7 +464,8 @@ final class ServerDriver: Sendable {
     // MARK: The timer
 
     private func scheduleTimer(_ due: Int64) {
-        // NIO runs all tasks that are due before it polls, so overdue slices of work would starve the sockets.
+        // Wait at least 1 ms. NIO runs all due tasks before it polls, so a series of overdue timers
+        // would starve the sockets.
         let delay = max(1, due - Clock.now.monotonicMilliseconds)
         loops[0].scheduleTask(in: .milliseconds(delay)) { self.timerFired(due) }
     }

@@ -108,7 +108,7 @@ struct AdminCommands: Sendable {
     private static let byName = Dictionary(
         uniqueKeysWithValues: all.flatMap { command in command.names.map { ($0, command) } })
 
-    /// The names that a list of commands shows.
+    /// The commands' names without aliases, as shown in the list of commands.
     static let primaryNames = all.map { $0.names[0] }.sorted()
 
     func response(to request: AdminRequest) -> AdminResponse {
@@ -167,7 +167,7 @@ extension AdminCommands {
             monitor.configuration.environmentValues(version: version).map { ($0, .string($1)) })
     }
 
-    /// The values of `mntr`, under its keys without their prefix.
+    /// The values of `mntr`, with the `zk_` prefix removed from the keys.
     private func values(for principal: AdminPrincipal) -> Answer {
         let members = MonitorText(monitor.metrics.filter(monitor.metricFilter(for: principal)))
             .values

@@ -54,7 +54,7 @@ extension SnapshotCommands {
         }
     }
 
-    /// Loads the snapshot, and tells the server to switch to it.
+    /// Loads the snapshot, and starts replacing the server's tree with it.
     ///
     /// - Returns: the zxid that the restored tree starts at.
     private func begin(

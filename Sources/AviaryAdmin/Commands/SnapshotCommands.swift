@@ -13,7 +13,8 @@ import Synchronization
 /// Source: SnapshotCommand and RestoreCommand, ZooKeeper 3.9.5. Deviation: in Apache, anyone who
 /// can reach the port is an administrator, unless the ACL of `/` was changed.
 final class SnapshotCommands: Sendable {
-    /// Each download pins a snapshot of the tree in memory while it is sent.
+    /// The limit on concurrent downloads. Each download pins a snapshot of the tree in memory while
+    /// it is sent.
     static let maximumDownloads = 2
     /// How long to wait for a snapshot to reach the disk, in milliseconds. Bounded by how long
     /// browsers and curl tolerate an idle connection.
@@ -91,8 +92,8 @@ final class SnapshotCommands: Sendable {
                 return Self.answer(
                     "snapshot", .ok, nil, headers: Self.headers(newest.zxid, size: newest.size))
             }
-            // Ask on every poll: the request is dropped while another snapshot is being written, or
-            // after a failure.
+            // Request the snapshot on every poll: a request is dropped while another snapshot is
+            // being written, or after a failure.
             self.monitor.orderSnapshot()
             return nil
         } late: {

@@ -23,12 +23,13 @@ final class Comparisons: Sendable {
 
     private struct State {
         var isBusy = false
-        /// Each result is returned once. `at` is in monotonic milliseconds.
+        /// Completed results, each removed once it has been returned. `at` is in monotonic
+        /// milliseconds.
         var answers: [(query: Query, answer: AdminResponse, at: Int64)] = []
     }
 
-    /// How long a result is kept. A page polls again immediately, and later the same query may have
-    /// a different result.
+    /// How long a result is kept, in milliseconds. This is short because a waiting page polls again
+    /// immediately, and the same query may have a different result later.
     private static let maximumWait: Int64 = 10_000
     /// The size limit of a compared tree. Up to two trees are loaded at once, so larger trees would
     /// take memory that clients need.

@@ -11,8 +11,8 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// The console's JSON API, with ids as strings. Anyone who can reach the port sees what an
-/// unauthenticated ZooKeeper client at the same address could read.
+/// The console's JSON API, with ids as strings. A visitor who is not logged in has the same read
+/// access as an unauthenticated ZooKeeper client at the same address.
 struct ConsoleAPI: Sendable {
     /// Longer data is truncated; use a client to read all of it.
     private static let maximumDataBytes = 64 << 10
@@ -193,7 +193,8 @@ struct ConsoleAPI: Sendable {
 
     func export(_ request: AdminRequest) -> AdminResponse { walk(request, TreeExport.response) }
 
-    /// The server's lock is held only to take a snapshot, in O(1).
+    /// Runs `body` on a snapshot of the requested subtree. The server's lock is held only to take
+    /// the snapshot, which is O(1).
     private func walk(
         _ request: AdminRequest, _ body: @escaping @Sendable (TreeBranch) -> AdminResponse
     ) -> AdminResponse {
@@ -207,7 +208,7 @@ struct ConsoleAPI: Sendable {
         }
     }
 
-    /// A node's history, even if it has been deleted.
+    /// Returns a node's history, even if the node has been deleted.
     func history(_ request: AdminRequest) -> AdminResponse {
         longRequest { readHistory(of: Path(request.value("path") ?? "/")) }
     }

@@ -53,7 +53,8 @@ struct ConsoleAccounts: Sendable {
         return .object([
             ("user", principal.login.map { .string($0.user) } ?? .null),
             ("certificate", request.certificate.map { .string($0) } ?? .null),
-            // The digest scheme accepts any password, so it verifies nothing.
+            // The digest scheme accepts any password, so a digest identity does not count as
+            // verified.
             ("verified", .bool(names.contains { $0.scheme != "digest" })),
             ("superuser", .bool(principal.identities.contains { $0.isSuperUser })),
             ("administrator", .bool(isAdministrator)), ("nodes", .number(nodeCount)),

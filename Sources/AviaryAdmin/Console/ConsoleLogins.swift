@@ -34,9 +34,9 @@ final class ConsoleLogins: Sendable {
         }
     }
 
-    /// The login limit, which exceeds any server's number of operators. At the limit, a new login
-    /// evicts another: unproven logins first, then the logins of the user with the most logins,
-    /// then the least recently used.
+    /// The maximum number of logins, more than any server has operators. At the limit, a new login
+    /// evicts another. The victim is chosen by these criteria, in order: unproven logins, the user
+    /// with the most logins, and the least recently used login.
     static let maximumLogins = 100
     static let idleMilliseconds: Int64 = 3_600_000
     static let unlockedMilliseconds: Int64 = 600_000
@@ -111,8 +111,9 @@ final class ConsoleLogins: Sendable {
 
     // MARK: The cookie
 
-    /// The cookie's name includes the port, because browsers share cookies across a host's ports,
-    /// and tunnels to several servers are ports of one host.
+    /// The cookie's name includes the port. Browsers share cookies across all ports of a host, so
+    /// logins to servers that are tunnelled to different local ports would otherwise overwrite each
+    /// other.
     static func cookieName(of request: AdminRequest) -> String {
         let host = request.headers.first(name: "Host") ?? ""
         let port = host.split(separator: ":", omittingEmptySubsequences: false).last ?? ""

@@ -112,6 +112,7 @@ extension EnsembleView {
 }
 
 extension String {
-    /// Capitalizes only the first character, because a finding may start with a server's name.
+    /// The text with its first character capitalized. The rest is unchanged, because a finding may
+    /// start with a server's name.
     fileprivate var asSentence: String { prefix(1).uppercased() + dropFirst() }
 }

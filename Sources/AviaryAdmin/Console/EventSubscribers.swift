@@ -14,8 +14,8 @@ final class EventSubscribers: TreeObserver {
     /// A change with a longer path is only counted.
     private static let maximumPathBytes = 4096
     private static let gathering = TimeAmount.milliseconds(100)
-    /// The longer batching interval after changes were skipped: nobody reads that many changes
-    /// individually.
+    /// The longer batching interval, used after changes were skipped: at such a write rate, nobody
+    /// can read the individual changes anyway.
     private static let longGathering = TimeAmount.milliseconds(500)
     private static let stateInterval = TimeAmount.seconds(1)
 
@@ -138,7 +138,8 @@ final class EventSubscribers: TreeObserver {
             guard let loop = state.subscribers.values.first?.channel.eventLoop else { return nil }
             let change = Change(type: type, path: path, audience: audience)
             if !state.subscribers.values.contains(where: { $0.access.includes(audience) }) {
-                // Nobody may see this change, but it used up budget that only `publish` renews.
+                // No subscriber may see this change. It still used up part of the core's budget of
+                // changes, so `publish` must be scheduled to renew that budget.
             } else if let index = state.indices[change] {
                 state.changes[index].last = zxid
                 state.changes[index].count += 1

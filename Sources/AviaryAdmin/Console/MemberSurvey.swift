@@ -27,10 +27,10 @@ final class MemberSurvey: Sendable {
 
     /// The minimum interval between surveys, however many browsers ask.
     private static let intervalMilliseconds: Int64 = 1000
-    /// An older survey is not used as a baseline for rates.
+    /// A survey older than this is not used as a baseline for rates.
     private static let maximumAgeMilliseconds: Int64 = 60_000
-    /// Apache's servers log an error for each request, so after this many rejections they are
-    /// queried less often.
+    /// An Apache server logs an error for each status request, so a member is queried less often
+    /// after this many rejections.
     private static let rejectionsBeforeBackoff = 3
     private static let backoffMilliseconds: Int64 = 30_000
 

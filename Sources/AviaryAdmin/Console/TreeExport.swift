@@ -44,7 +44,7 @@ struct TreeExport {
     }
 
     private mutating func add(_ node: TreeSnapshot.Node, at path: Path) -> TreeBranch.Step {
-        // The servers' own nodes cannot be imported.
+        // Skip the system nodes under /zookeeper, which cannot be imported.
         if branch.path == .root, path == "/zookeeper" { return .skipChildren }
         if node.clientStat.ephemeralOwner != 0 {
             ephemeral += 1

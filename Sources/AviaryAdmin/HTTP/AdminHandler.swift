@@ -5,7 +5,7 @@ import AviaryWire
 import NIOCore
 import NIOHTTP1
 
-/// One connection to the admin server: requests in, responses out, one at a time.
+/// One connection to the admin server, which handles one request at a time.
 final class AdminHandler: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundIn = HTTPServerResponsePart

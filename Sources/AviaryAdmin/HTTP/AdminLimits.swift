@@ -5,7 +5,8 @@ import NIOPosix
 
 /// Resource limits shared by all connections of one HTTP port. Confined to their event loop.
 final class AdminLimits {
-    /// At the limit, a new connection evicts another, so that a health check always gets in.
+    /// The connection limit. At the limit, a new connection evicts an existing one, so that a
+    /// health check can always connect.
     static let maximumConnections = 128
     /// The limit on the total size of large request and response bodies. A single body may exceed
     /// the limit.

@@ -10,7 +10,8 @@ import NIOHTTP1
 /// A complete request to the admin server.
 struct AdminRequest: Sendable {
     let method: HTTPMethod
-    /// The path without the query. Not percent-decoded, because Apache matches it that way.
+    /// The path without the query. It is not percent-decoded, because Apache matches routes against
+    /// the undecoded path.
     let path: String
     let query: [(name: String, value: String)]
     let headers: HTTPHeaders
@@ -97,7 +98,8 @@ struct AdminResponse: Error {
         AdminResponse(status: status, contentType: "application/json", body: value.text)
     }
 
-    /// A response with the trailing `command` and `error` members of Apache's commands.
+    /// A response in the format of Apache's commands, whose JSON ends with the keys `command` and
+    /// `error`.
     static func command(
         _ name: String, _ members: [(key: String, value: JSON)] = [], error: String?,
         status: HTTPResponseStatus = .ok

@@ -14,7 +14,8 @@ struct BrowserGuard: Sendable {
                 "this server listens on this machine only, and \(host) is not a local name; use "
                 + "localhost, or set admin.serverAddress"
         }
-        // An alert may link to the console. The page itself holds no data, and cannot be framed.
+        // Allow navigation from other sites, because a monitoring alert may link to the console.
+        // The page itself holds no data, and cannot be framed.
         if request.path == "/", request.headers.first(name: "Sec-Fetch-Mode") == "navigate" {
             return nil
         }
@@ -23,8 +24,9 @@ struct BrowserGuard: Sendable {
         return isForeign ? "cross-site requests are not allowed" : nil
     }
 
-    /// Why a write is refused. A form cannot send JSON, and another site's scripts need a CORS
-    /// preflight, which this server never grants.
+    /// Why a write is refused; nil if it is allowed. Requiring JSON blocks cross-site writes: an
+    /// HTML form cannot send JSON, and another site's scripts need a CORS preflight, which this
+    /// server never grants.
     func refusal(ofWrite request: AdminRequest) -> String? {
         let type = request.headers.first(name: "Content-Type") ?? ""
         guard type.lowercased().hasPrefix("application/json") else {

@@ -9,7 +9,8 @@ struct AuditLine: Sendable {
     let isFailure: Bool
     let text: String
 
-    /// - Parameter owner: the user that the server runs as, to whom session ends are attributed.
+    /// - Parameter owner: the user that the server runs as. Entries without a client, such as a
+    ///   session expiry, are attributed to this user.
     init(_ entry: AuditEntry, owner: String) {
         var fields = [("session", "\(entry.session)")]
         if entry.host.bytes.isEmpty {
@@ -96,7 +97,7 @@ extension AuditEntry.Operation {
 }
 
 extension ACL {
-    /// As in `world:anyone:cdrwa`.
+    /// The entry as text, such as `world:anyone:cdrwa`.
     fileprivate var auditText: String {
         let id =
             identity.scheme == "digest"

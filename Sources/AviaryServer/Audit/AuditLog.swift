@@ -6,12 +6,12 @@ import Logging
 import NIOPosix
 import Synchronization
 
-/// Records who changed what. A dedicated thread formats and writes the lines, so clients never wait
-/// for them.
+/// The audit log. A dedicated thread formats and writes the lines, so clients never wait for those
+/// writes.
 final class AuditLog: Sendable {
     /// The source label of audit lines in the server's log.
     static let source = "audit"
-    /// The limit on queued lines; further ones are dropped and counted.
+    /// The limit on the size of the queue; further lines are dropped and counted.
     private static let maximumQueueBytes = 64 << 20
 
     private struct State: Sendable {
@@ -85,7 +85,8 @@ final class AuditLog: Sendable {
         }
     }
 
-    /// Lines that could not be written are not confirmed, so that the leader writes them.
+    /// Writes the queued lines, and confirms them to the core. After a failed write nothing is
+    /// confirmed, so that the leader writes those lines instead.
     private func drain(for driver: ServerDriver) {
         let batch = state.withLock { state in
             state.queuedBytes = 0

@@ -10,7 +10,7 @@ struct RotatedFile: Sendable {
     private let path: String
     private var descriptor: Descriptor
     private var inode: UInt64?
-    /// A write failed in the middle of a line.
+    /// Whether the last write failed in the middle of a line.
     private var isTorn = false
 
     init(_ path: String) throws(Errno) {
@@ -42,7 +42,8 @@ struct RotatedFile: Sendable {
         try reopen()
     }
 
-    /// Does not fall back to the old file: it may have been deleted, so lines written to it would not count.
+    /// Opens the file at `path` again. On failure, the old file is not used as a fallback: it may
+    /// have been deleted, and lines written to it would be lost.
     private mutating func reopen() throws(Errno) {
         let next = try Self.open(path)
         descriptor.close()

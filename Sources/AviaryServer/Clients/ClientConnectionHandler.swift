@@ -13,11 +13,12 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     typealias OutboundOut = ByteBuffer
 
     private enum State: Equatable {
-        /// Until the first four bytes identify a frame or a four letter word.
+        /// Waiting for the first four bytes, which identify a frame or a four letter word.
         case new
-        /// Until the core, the client or an error ends the connection.
+        /// Serving requests, until the core, the client or an error ends the connection.
         case open
-        /// While another thread makes the answer to a four letter word.
+        /// A long answer to a four letter word is being built on another thread, or a snapshot is
+        /// being sent.
         case listing
         /// The last bytes are being sent.
         case closing(byClient: Bool)
@@ -26,7 +27,7 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private let driver: ServerDriver
     private let words: FourLetterWords
     private let buffers: ReadBuffers
-    /// The port does not support TLS.
+    /// Whether the port accepts only plaintext.
     private let isPlain: Bool
     private var id: ConnectionID?
     /// The name in the client's verified certificate.
@@ -39,9 +40,11 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private var hasUnseenInput = false
     /// Whether bytes have arrived since the last call into the core for this connection.
     private var hasNewInput = false
-    /// How much input may be buffered while the core takes none; nil once the core ignores it.
+    /// How many bytes of input may be buffered while the core consumes none; nil once the core
+    /// ignores this connection's input.
     private var readAheadLimit: Int? = BacklogReport.ownInputBytes
-    /// The core has paused the connection, and wants it read anyway.
+    /// Whether to keep reading the socket while the core has paused the connection, so that the
+    /// client's pings are noticed.
     private var readsAhead = false
     /// Whether the core counts any of this connection's buffers against its budget.
     private var isCharged = false
@@ -49,19 +52,21 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// When the client was last seen to read, in monotonic milliseconds.
     private var progressAt: Int64 = 0
     private var probe: Scheduled<Void>?
-    /// The client has half-closed the connection while its earlier requests are still pending.
+    /// Whether the client has half-closed the connection while its earlier requests are still
+    /// pending.
     private var isInputClosed = false
     private var state = State.new
-    /// NIO requested a read while reading was paused.
+    /// Whether NIO requested a read while reading was paused.
     private var hasHeldRead = false
     private var needsFlush = false
     /// The core's latest instruction for this socket.
     private var next = ServerCore.Outbox.Next.read
-    /// The event loop's scheduler; set once the core knows the connection.
+    /// The event loop's scheduler; set once the connection is registered with the core.
     var scheduler: TurnScheduler?
     private var account = TurnScheduler.newAccount
     private var isQueued = false
-    /// A queued connection is still read until it has this many bytes pending: pausing costs two system calls.
+    /// A connection that is waiting for its turn is still read until this many bytes are pending,
+    /// because pausing reads costs two system calls.
     private static let maximumQueuedBytes = 64 << 10
 
     init(driver: ServerDriver, words: FourLetterWords, buffers: ReadBuffers, isPlain: Bool) {
@@ -157,7 +162,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     private func takeTurn() {
         guard let id else { return }
         hasUnseenInput = false
-        // A client is not to blame for its silence while its socket is not read.
+        // While reading is paused, the client's pings cannot be seen, so a held read counts as
+        // input and keeps the session alive.
         let (outbox, work) = driver.receive(
             &pending, on: id, hasNewInput: hasNewInput || hasHeldRead)
         hasNewInput = false
@@ -265,7 +271,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         close(after: outbox.bytes)
     }
 
-    /// Whether the client would keep receiving replies for a while.
+    /// Whether so many bytes are undelivered that the client would keep receiving replies for a
+    /// while.
     private func hasBacklog(with bytes: ByteBuffer) -> Bool {
         guard let channel = context?.channel else { return false }
         return !channel.isWritable
@@ -295,14 +302,15 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
     /// A closing connection is cut off once its client has read nothing for this long.
     private static let lingerMilliseconds: Int64 = 5000
 
-    /// Reports the backlog afresh, and reads on if the budget now allows it. Call on the event loop.
+    /// Reports the backlog again, and resumes reading if the memory budget now allows it. Call on
+    /// the event loop.
     func refresh() {
         reportBacklog()
         if let context { readIfHeld(context) }
     }
 
-    /// Reports this connection's buffers to the core, and keeps probing while the client reads, so
-    /// that the core knows when it stopped.
+    /// Reports this connection's buffer sizes to the core. The report is repeated while the client
+    /// is reading its backlog, so that the core can detect when the client stops reading.
     private func reportBacklog() {
         guard let context, context.channel.isActive, state != .listing else { return }
         var report = progress.measure(context.channel)
@@ -405,7 +413,8 @@ final class ClientConnectionHandler: ChannelDuplexHandler {
         {
             return close(after: ByteBuffer(string: refusal))
         }
-        // The core would close a connection without a session before a large transfer ends.
+        // Detach the connection from the core, which closes connections that have no session and
+        // would cut a large transfer short.
         state = .listing
         guard self.id.take() != nil else { return }
         driver.disconnect(id, byClient: false, on: context.eventLoop)

@@ -4,7 +4,7 @@ import AviaryKerberos
 import AviaryWire
 import Synchronization
 
-/// One client's Kerberos login, from its ticket to the name of its identity.
+/// One client's Kerberos login: verifies the ticket, and maps the principal to a user name.
 struct ClientKerberos: KerberosExchange {
     private let exchange: KerberosAcceptor.Exchange
     private let names: KerberosNames
@@ -75,6 +75,7 @@ extension ServerDriver {
 }
 
 extension String {
-    /// The library's messages quote names from tokens that nobody has verified.
+    /// The text, truncated and on one line. The Kerberos library's messages need this because they
+    /// quote names from unverified tokens.
     var asLogText: String { String(unicodeScalars.prefix(500)).onOneLine }
 }

@@ -72,7 +72,8 @@ struct ClientListener: Sendable {
         let own = buffers.first { $0.loop === loop }?.buffers ?? ReadBuffers()
         let options = channel.syncOptions
         try options?.setOption(.allowRemoteHalfClosure, value: true)
-        // A second read that finds nothing would add noticeably to the cost of every request.
+        // Read once per event: a second read that finds no data would add noticeably to the cost of
+        // every request.
         try options?.setOption(.maxMessagesPerRead, value: 1)
         // A large reply stays allocated until its last byte is sent, and is only accounted for while
         // its channel is unwritable.

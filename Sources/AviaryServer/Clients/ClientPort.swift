@@ -10,7 +10,7 @@ final class ClientPort: Sendable {
     private struct State {
         var endpoint: PeerAddress.Endpoint
         var sockets: ListeningSockets?
-        /// Where `sockets` listen.
+        /// The endpoint that `sockets` are bound to.
         var bound: PeerAddress.Endpoint?
         var isClosed = false
     }
@@ -47,7 +47,8 @@ final class ClientPort: Sendable {
         if latest != endpoint { reopen() }
     }
 
-    /// If the new address cannot be bound, the old one is kept.
+    /// Rebinds the port to a new address. If the new address cannot be bound, the old address is
+    /// kept.
     func move(to address: EnsembleConfiguration.ClientAddress) {
         let isEverywhere = HostText.isWildcard(canonical: address.host)
         let endpoint = PeerAddress.Endpoint(isEverywhere ? "::" : address.host, address.port)

@@ -13,7 +13,8 @@ struct ClientPortTLS: Sendable {
     let handshakeTime: TimeAmount
     private let checksAddress: Bool
     private let allowsReverseLookup: Bool
-    /// The plaintext endpoint to suggest to health checks; nil if there is none.
+    /// The plaintext endpoint to suggest to health checks that connect without TLS; nil if there is
+    /// no such endpoint.
     private let plainEndpoint: PeerAddress.Endpoint?
 
     /// Source: NettyServerCnxnFactory, ZooKeeper 3.9.5, which closes a client that does not
@@ -70,11 +71,12 @@ struct ClientPortTLS: Sendable {
 
     /// Rejects a plaintext client on a TLS-only port.
     ///
-    /// - Returns: false, as there is nothing to pass on.
+    /// - Returns: false, so that the received bytes are not passed to the next handler.
     func refuse(_ byte: UInt8, on channel: any Channel, _ driver: ServerDriver) -> Bool {
         let remote = RemoteAddress(channel.remoteAddress)
         let port = channel.localAddress?.port ?? 0
-        // A four letter word starts with a letter, a ZooKeeper client with a small frame length.
+        // A four letter word starts with a letter, whereas a ZooKeeper handshake starts with the
+        // high byte of a small frame length.
         guard byte >= UInt8(ascii: " ") else {
             driver.report(
                 "plain client", of: remote,

@@ -4,8 +4,8 @@ import AviarySystem
 import AviaryWire
 import Logging
 
-/// Logs refused, closed and lost clients: a few lines a minute of each kind, and then a count of
-/// the suppressed ones.
+/// Logs refused, closed and lost client connections. Each kind of message is limited to a few lines
+/// a minute, followed by a count of the suppressed lines.
 struct ClientReports {
     private struct Kind {
         let level: Logger.Level
@@ -122,8 +122,8 @@ extension ConnectionEnd {
         }
     }
 
-    /// The cause, and what to change. Some messages start with ZooKeeper's wording, since people
-    /// search for it.
+    /// A log message with the cause and the remedy. Some messages start with ZooKeeper's wording,
+    /// since people search for that wording.
     fileprivate func message(to remote: RemoteAddress) -> String {
         switch self {
         case .sessionOver, .movedOn, .roleChanged, .barred: kind
@@ -198,7 +198,8 @@ extension ConnectionEnd {
 }
 
 extension NoticePace {
-    /// The level for a remotely triggered message: a few warnings a minute, and then debug.
+    /// The log level for a message that a remote peer can trigger: `warning` for the first few
+    /// messages of a minute, and `debug` for the rest.
     mutating func level() -> Logger.Level {
         admits(at: Clock.now.monotonicMilliseconds) ? .warning : .debug
     }

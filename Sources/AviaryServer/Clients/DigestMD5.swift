@@ -2,7 +2,7 @@ package import AviaryCore
 import AviaryDigests
 package import AviaryWire
 
-/// The server's side of SASL DIGEST-MD5 (RFC 2831), as ZooKeeper's clients speak it.
+/// The server's side of SASL DIGEST-MD5 (RFC 2831), as used by ZooKeeper's clients.
 ///
 /// The client sends an empty token, answers a challenge, and receives the server's proof. Only
 /// authentication is offered, without integrity or confidentiality protection.
@@ -24,7 +24,7 @@ package struct DigestMD5: SASLExchange {
     package private(set) var checkedUser: ByteString?
 
     /// - Parameters:
-    ///   - passwords: by user.
+    ///   - passwords: keyed by user name.
     ///   - nonce: must be fresh, and contain only characters that need no quoting.
     package init(
         passwords: [ByteString: ByteString], nonce: [UInt8], realm: String = "zk-sasl-md5",

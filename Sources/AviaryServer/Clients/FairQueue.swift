@@ -1,7 +1,8 @@
 import HeapModule
 
-/// Weighted fair queuing: the waiting client with the earliest virtual finish time goes first. A
-/// turn is expected to cost what the last one did. Idle time earns no credit.
+/// Weighted fair queuing: the waiting client with the earliest virtual finish time is served first.
+/// A client's next turn is estimated to cost as much as its previous turn. Idle time earns no
+/// credit.
 struct FairQueue<Client> {
     /// One client's usage.
     struct Account {
@@ -28,9 +29,9 @@ struct FairQueue<Client> {
     private var arrivals = 0
     /// The start time of the latest turn, in units of work.
     private var virtualTime = 0
-    /// The start time of the last dequeued client, until it is charged.
+    /// The virtual start time of the last dequeued client; nil once that client has been charged.
     private var dequeuedStartTime: Int?
-    /// The most that one turn is charged, so that a client is not starved for long after a huge
+    /// The maximum charge for one turn, so that a client is not starved for long after a huge
     /// request.
     private let maximumCharge: Int
 
@@ -53,12 +54,13 @@ struct FairQueue<Client> {
         return next?.client
     }
 
-    /// Records a turn of the client that was dequeued last, or that found the queue empty.
+    /// Charges a client for a turn. The client was either dequeued last, or served immediately
+    /// without queuing.
     mutating func charge(_ work: Int, to account: inout Account) {
         let startTime = max(dequeuedStartTime.take() ?? virtualTime, account.finishTime)
         virtualTime = max(virtualTime, startTime)
         account.finishTime = startTime + min(work, maximumCharge)
-        // One huge request says little about the next.
+        // Cap the estimate, because one huge request is a poor predictor of the next request.
         account.expectedWork = min(work, maximumCharge / 10)
     }
 }

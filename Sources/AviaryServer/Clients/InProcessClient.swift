@@ -11,7 +11,7 @@ package final class InProcessClient {
         case tooLarge
         /// The session could not be created or resumed.
         case noSession
-        /// Whether the request was carried out is not known.
+        /// No reply was received, so the request may or may not have been applied.
         case noAnswer
     }
 
@@ -57,7 +57,8 @@ package final class InProcessClient {
         return run(monitor.driver, for: caller, frames, isMulti: code == .multi, on: loop)
     }
 
-    /// Closes a session as its own client would, on whichever server of an ensemble this is.
+    /// Closes a session by resuming it and sending closeSession, as its own client would. This
+    /// works on any member of an ensemble.
     package static func close(
         _ session: SessionID, _ monitor: Monitor, for caller: Caller, on loop: any EventLoop
     ) -> EventLoopFuture<Outcome> {
@@ -87,7 +88,7 @@ package final class InProcessClient {
         return promise.futureResult
     }
 
-    // MARK: On the host's first loop
+    // MARK: On event loop 0
 
     private func begin(_ caller: Caller) {
         id = driver.connect(self, from: caller.remote, as: caller.identities)
@@ -100,7 +101,7 @@ package final class InProcessClient {
         if let id { take(driver.receive(&requests, on: id).outbox) }
     }
 
-    /// Collects the server's replies, and follows its next instruction.
+    /// Collects the replies in the outbox, and acts on the outbox's `next` instruction.
     func take(_ outbox: ServerCore.Outbox) {
         replies.writeImmutableBuffer(outbox.bytes)
         switch outbox.next {

@@ -6,10 +6,11 @@ import NIOCore
 import Zab
 
 /// Restricts the root ACL of a new ensemble, and creates its applications' subtrees. These are
-/// ordinary writes of the superuser, so they reach every member, Apache's too. Several members may
-/// issue these writes at once.
+/// ordinary writes of the superuser, so they are replicated to every member, including Apache
+/// servers. Several members may issue these writes at once.
 ///
-/// The ACL of `/` is written last, and its version says that the work is done: a later change is never undone.
+/// The ACL of `/` is written last, and a nonzero ACL version marks the setup as complete, so an
+/// operator's later change is never overwritten.
 struct InitialTreeWriter: Sendable {
     private let subtrees: [InitialTree.Subtree]
     private let rootACL: [ACL]
@@ -39,8 +40,8 @@ struct InitialTreeWriter: Sendable {
         guard monitor.read({ isNew($0.tree) }) else { return nil }
     }
 
-    /// On a standalone server the writes are complete on return. A member continues once its
-    /// ensemble has a leader.
+    /// Starts the writes. On a standalone server they are complete on return. An ensemble member
+    /// retries in the background until the ensemble has a leader.
     func start() async {
         if (try? await attempt().get()) == true { return }
         let interval = Self.retryInterval
@@ -61,7 +62,8 @@ struct InitialTreeWriter: Sendable {
         let isDone = monitor.read { core -> Bool? in
             if core.role == .looking { return false }
             if core.tree.stat(of: .root).aversion != 0 { return true }
-            // A follower may have joined an ensemble that is in use. A leader has the tree that it started with.
+            // Check again that the tree is new: a follower may have joined an ensemble that is
+            // already in use. A leader still has the tree that was checked at startup.
             return core.role == .leading || isNew(core.tree) ? nil : true
         }
         if let isDone { return loop.makeSucceededFuture(isDone) }
@@ -74,7 +76,7 @@ struct InitialTreeWriter: Sendable {
             let request = CreateRequest(
                 path: subtree.path, data: [], acl: acl, flags: 0, ttlMilliseconds: nil)
             var outcome = try await ask(.create, request)
-            // A client may have created it first.
+            // A client may have created the node first.
             if outcome == .refused(.nodeExists) { outcome = try await set(acl, of: subtree.path) }
             guard isSettled(outcome, subtree.path) else { return false }
         }

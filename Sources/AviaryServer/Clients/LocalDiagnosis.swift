@@ -4,14 +4,14 @@ import AviaryWire
 import NIOCore
 import Zab
 
-/// Answers `diag` and a four letter word after it, as in `diagmntr`, so that `aviary doctor` can
+/// Answers `diag` followed by a four letter word, as in `diagmntr`, so that `aviary doctor` can
 /// examine a server that has no whitelist.
 ///
-/// Only clients on the server's machine are answered, and only with what the admin port shows them
-/// by default. Any `4lw.commands.whitelist` turns this off.
+/// Only local clients are answered, and only with information that the admin port shows them by
+/// default. Setting `4lw.commands.whitelist` disables `diag`.
 enum LocalDiagnosis {
     static let prefix = "diag"
-    /// None of these shows a path that an ACL hides, or changes anything.
+    /// None of these words changes any state or reveals a path that an ACL hides.
     private static let whitelist = FourLetterWordWhitelist.words([
         "mntr", "conf", "cons", "dirs", "hash",
     ])

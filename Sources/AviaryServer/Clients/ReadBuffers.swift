@@ -34,8 +34,9 @@ final class ReadBuffers: Sendable {
 
 /// Supplies NIO with buffers from the pool.
 struct ReadBufferAllocator: RecvByteBufferAllocator {
-    /// NIO keeps each connection's first buffer, and stops using it because it might be too small.
-    /// That buffer is therefore only large enough for the first message, a ConnectRequest.
+    /// NIO retains the first buffer of each connection, but does not reuse it, because `record`
+    /// reports that a larger buffer may be needed. The first buffer is therefore only large enough
+    /// for the first message, a ConnectRequest.
     private static let firstCapacity = 64
 
     let buffers: ReadBuffers
@@ -49,7 +50,8 @@ struct ReadBufferAllocator: RecvByteBufferAllocator {
         isFirst ? allocator.buffer(capacity: Self.firstCapacity) : buffers.take(allocator)
     }
 
-    /// - Returns: always true (the next buffer may be larger), or NIO would not ask for a new one.
+    /// - Returns: always true, meaning that the next buffer may be larger. Otherwise NIO would not
+    ///   request a new buffer.
     mutating func record(actualReadBytes: Int) -> Bool {
         isFirst = false
         return true

@@ -5,7 +5,7 @@ import AviaryWire
 extension SASLPolicy {
     /// Checks a plaintext password, such as a browser sends. Nil if the user is unknown.
     ///
-    /// It runs a full DIGEST-MD5 exchange, so that passwords are compared in one place only.
+    /// The check runs a full DIGEST-MD5 exchange, so that passwords are compared in one place only.
     package func isCorrect(user: String, password: String) -> Bool? {
         guard var server = begin?(), case .challenge(let challenge) = server.step([]) else {
             return nil

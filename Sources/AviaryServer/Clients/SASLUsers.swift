@@ -38,7 +38,7 @@ package enum SASLUsers {
     ///
     /// - Parameters:
     ///   - properties: the values for `${name}`.
-    ///   - isForMembers: members' passwords count only in a `DigestLoginModule`.
+    ///   - isForMembers: if true, passwords are read only from a `DigestLoginModule`.
     package static func parse(
         jaas text: String, section: String, file: String, properties: [String: String] = [:],
         isForMembers: Bool = false

@@ -20,7 +20,8 @@ struct SendProgress {
     mutating func measure(_ channel: any Channel) -> BacklogReport {
         var report = BacklogReport()
         report.unsentBytes = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
-        // TLS adds bytes that `writtenBytes` omits, so only a change is meaningful.
+        // TLS adds bytes that `writtenBytes` omits, so this value is inexact, and is used only to
+        // detect a change.
         let acknowledged = writtenBytes - report.unsentBytes - channel.unacknowledgedByteCount
         report.hasProgressed = acknowledged != acknowledgedBytes
         acknowledgedBytes = acknowledged

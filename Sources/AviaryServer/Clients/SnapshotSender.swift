@@ -8,8 +8,8 @@ import Synchronization
 /// Answers the word `snap` on a TLS client port, for `aviary backup`: the line `snapshot ZXID`, and then a
 /// snapshot file of the tree at that transaction. Any other first line is the reason for a refusal.
 ///
-/// Only the superuser's certificate is sent a snapshot, since that identity can read every node
-/// anyway. The sender lives on the connection's loop.
+/// A snapshot is sent only to a client with the superuser's certificate, since that identity can
+/// read every node anyway. The sender is confined to the connection's event loop.
 final class SnapshotSender {
     static let word = "snap"
 
@@ -28,10 +28,12 @@ final class SnapshotSender {
         self.words = words
     }
 
-    /// The transfer ends here, and not when the channel has closed: TLS may wait seconds for the peer.
+    /// Frees the transfer's slot now instead of when the channel has closed, because TLS may wait
+    /// several seconds for the peer's close_notify.
     deinit { words.snapshotTransfers.withLock { $0 -= 1 } }
 
-    /// - Returns: the refusal; nil if the transfer has begun, which closes the channel at its end.
+    /// - Returns: the refusal message; nil if the transfer has started. The channel is closed when
+    ///   the transfer ends.
     static func start(
         on channel: any Channel, certificate: ByteString?, _ words: FourLetterWords
     ) -> String? {

@@ -2,9 +2,10 @@ import NIOCore
 
 /// Shares one event loop among its client connections.
 ///
-/// While there is little to do, requests are served as they are read. Once a time slice is used up, connections queue,
-/// and the loop polls its sockets between slices. So a quiet client, a ping or another member waits for one slice,
-/// however many connections are flooding.
+/// Under light load, requests are served as they are read. Once a time slice is used up,
+/// connections are queued, and the loop polls its sockets between slices. A quiet client, a ping or
+/// another member therefore waits for only one slice, however many connections are flooding the
+/// server.
 final class TurnScheduler {
     typealias Account = FairQueue<ClientConnectionHandler>.Account
 
@@ -17,7 +18,8 @@ final class TurnScheduler {
     /// sockets.
     private static let pause = TimeAmount.microseconds(20)
 
-    /// A handshake is expected to be costly, so that a reconnect storm queues behind quiet clients.
+    /// The account of a new connection. Its handshake gets a high cost estimate, so that a
+    /// reconnect storm queues behind quiet clients.
     static var newAccount: Account { Account(expectedWork: sliceWork / 5) }
 
     private var queue = FairQueue<ClientConnectionHandler>(maximumCharge: 20 * sliceWork)
@@ -44,8 +46,9 @@ final class TurnScheduler {
         if queue.isEmpty {
             isSliceDue = false
         } else {
-            // NIO polls only when no task is due. Start the pause after the tasks that this slice
-            // has caused, or they could use it up, and slices would follow each other without a poll.
+            // NIO polls the sockets only when no task is due. Start the pause after the tasks that
+            // this slice has queued. Otherwise the pause could elapse while those tasks run, and
+            // the next slice would start without a poll.
             loop.assumeIsolated().execute {
                 loop.assumeIsolated().scheduleTask(in: Self.pause) { self.runSlice(on: loop) }
             }

@@ -17,15 +17,15 @@ struct DataDirectory: ~Copyable {
     let tree: DataTree
     let log: TransactionLog<PosixFiles>
     let snapshots: SnapshotStore<PosixFiles>
-    /// Transactions that were replayed.
+    /// The number of transactions replayed from the log.
     let replayed: Int
     let statistics: DiskStatistics
-    /// Unusual findings, for the log.
+    /// Warnings from recovery, to be logged.
     let notes: [String]
     /// The additional files of an ensemble member; nil in a standalone server.
     let member: MemberFiles?
     let recovered: QuorumPeer.Recovered
-    /// The members to start with; nil in a standalone server.
+    /// The ensemble membership at startup; nil in a standalone server.
     let membership: StoredMembership?
 
     init(_ configuration: ServerConfiguration) throws(StorageError) {
@@ -68,7 +68,7 @@ struct DataDirectory: ~Copyable {
         var store = SnapshotStore(
             files: dataFiles, logFiles: try PosixFiles(directory: logPath),
             compression: configuration.snapshotCompression)
-        // Recovery does not trust a log without a snapshot, so one is written before the first
+        // Recovery rejects a log without a snapshot, so write a snapshot before the first log
         // entry.
         if recovery.isNew { try store.write(tree.snapshot) }
 

@@ -15,14 +15,14 @@ package struct DiskStatistics: Sendable {
     var snapshotLoadTime = Distribution()
     var logLoadTime = Distribution()
 
-    /// The transactions that wait for the log thread.
+    /// Statistics of the queue of transactions waiting for the log thread.
     struct LogQueue: Sendable {
         var count = 0
         /// The queue's length each time that the thread drained it.
         var sizes = Distribution()
         /// How long the oldest queued transaction had waited at each drain.
         var waits = Distribution()
-        /// The time of each sync; `waitsAndFlushes` includes the wait.
+        /// The duration of each sync. `waitsAndFlushes` also includes the time spent in the queue.
         var flushes = Distribution()
         var waitsAndFlushes = Distribution()
         /// The time from dequeuing until the transactions are durable.

@@ -7,8 +7,8 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// The disk operations of an ensemble member. Of these, a standalone server only installs
-/// snapshots.
+/// The disk operations of an ensemble member. A standalone server uses only one of them: installing
+/// a snapshot.
 extension DiskThreads {
     /// Appends the first transaction of an epoch.
     ///
@@ -147,8 +147,8 @@ extension DiskThreads {
         }
     }
 
-    /// Warns if the zxid goes backwards: this member may have been right, and its leader may have
-    /// lost data.
+    /// Logs a truncation or a snapshot installation. It is a warning if the zxid decreases, because
+    /// the discarded transactions may be valid data that the leader has lost.
     private func report(
         _ replaced: ReplacedFiles?, from last: Zxid, to zxid: Zxid, _ message: Logger.Message
     ) {

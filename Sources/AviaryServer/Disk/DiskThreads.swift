@@ -14,12 +14,14 @@ import Zab
 final class DiskThreads: Sendable {
     private let logThread = NIOThreadPool(numberOfThreads: 1)
     private let snapshotThread = NIOThreadPool(numberOfThreads: 1)
-    /// Reads the log for learners, which an election may be waiting for.
+    /// Reads the log for learners. This has its own thread because an election may be waiting for
+    /// the read.
     let historyThread = NIOThreadPool(numberOfThreads: 1)
     /// Records the commit point in `dataDir`, so that the log never waits for that disk.
     let noteThread = NIOThreadPool(numberOfThreads: 1)
     let pendingNote = Mutex<Zxid?>(nil)
-    /// Commit points are the only regular writes to `dataDir`, so they show the state of its disk.
+    /// The health of the disk of `dataDir`, judged by the writes of the commit point, which are the
+    /// only regular writes to that directory.
     let dataDirHealth = Mutex(Health())
     /// The directory locks; nil once the threads have ended.
     private let locks: Mutex<DataDirectory.Locks?>
@@ -28,7 +30,7 @@ final class DiskThreads: Sendable {
     /// An ensemble member's additional files; nil in a standalone server.
     let member: Mutex<MemberFiles?>
     private let health = Mutex(Health())
-    /// How many snapshots a purge leaves; nil keeps everything.
+    /// How many snapshots a purge retains; nil if purging is disabled.
     private let snapshotsToKeep: Int?
     private let slowSyncMilliseconds: Int64
     private let measured: Mutex<DiskStatistics>
@@ -72,7 +74,7 @@ final class DiskThreads: Sendable {
 
     /// Throttles snapshots, so that the log has priority on the disk.
     private static let snapshotBytesPerSecond = 16 << 20
-    /// The snapshot thread's nice value, from 0 (as all other threads) to 19.
+    /// The snapshot thread's nice value, on a scale from 0 (the value of all other threads) to 19.
     private static let snapshotNiceness: Int32 = 5
 
     /// Returns unused memory to the system, on the snapshot thread, where a delay is harmless.
@@ -88,7 +90,7 @@ final class DiskThreads: Sendable {
     /// would hold a discarded history.
     func cancelSnapshots() { cancellations.add(1, ordering: .sequentiallyConsistent) }
 
-    /// Waits for the log, and unlocks the directories.
+    /// Stops the threads after pending log writes have finished, and unlocks the directories.
     func stop(committed: Zxid?) async throws {
         defer { locks.withLock { $0 = nil } }
         try await logThread.shutdownGracefully()
@@ -135,7 +137,8 @@ final class DiskThreads: Sendable {
                 }
             case .rollLog: persist(driver) { log throws(StorageError) in try log.roll() }
             case .writeSnapshot(let snapshot):
-                // The tree may be ahead of a lagging log, but a snapshot must not be.
+                // Flush first: the tree may be ahead of the log, but a snapshot on disk must not
+                // contain transactions that are not yet logged.
                 guard flush(&batch, driver) else { return false }
                 write(snapshot, driver)
             case .noteCommitted(let zxid): note(committed: zxid)
@@ -223,8 +226,8 @@ final class DiskThreads: Sendable {
 
     /// Deletes the `replaced.*` files to free space for the log.
     ///
-    /// - Returns: false if there are none, or a snapshot is being written, which would take too
-    ///   long to wait for.
+    /// - Returns: false if there are no such files, or if a snapshot is being written, since
+    ///   waiting for the snapshot would take too long.
     private func freeDiskSpace() -> Bool {
         let hasSpace = snapshots.withLockIfAvailable { store in
             do throws(StorageError) {

@@ -6,8 +6,8 @@ import Zab
 
 /// How far the log has been read for one learner.
 struct LogCursor: Sendable {
-    /// Whether the learner has already been sent a snapshot or a batch. If so, the rest is read
-    /// from the log regardless of its size.
+    /// Whether the learner has already been sent a snapshot or a batch. If so, the remaining
+    /// transactions are read from the log regardless of their size.
     var isStreaming = false
     var position: LogHistory.Position?
 }
@@ -28,7 +28,8 @@ struct HistoryFiles: Sendable {
             in: PosixFiles(reading: logDirectory))
     }
 
-    /// The longest log that is sent instead of this tree.
+    /// The maximum number of log bytes to send to a learner; above this, a snapshot of the tree is
+    /// sent instead.
     ///
     /// Deviation: ZooKeeper applies `snapshotSizeFactor` to the newest snapshot file, which may be
     /// far smaller than the tree that would be sent.
@@ -40,6 +41,6 @@ struct HistoryFiles: Sendable {
 
     /// The bytes that a snapshot stores besides a node's path and data.
     private static let bytesPerNode = 76
-    /// A range of up to this size is always read from the log.
+    /// The minimum limit: a range of up to this size is always sent from the log.
     private static let minimumByteCount = 1 << 20
 }

@@ -6,7 +6,8 @@ import Zab
 
 /// A copy of `StoredMembership` where ZooKeeper keeps the members: beside the `zoo.cfg`.
 ///
-/// - `zoo.cfg.dynamic.<version>`: the committed configuration. The `zoo.cfg` names the file.
+/// - `zoo.cfg.dynamic.<version>`: the committed configuration. `dynamicConfigFile` in the `zoo.cfg`
+///   points to this file.
 /// - `zoo.cfg.dynamic.next`: the proposed configuration.
 /// - `zoo.cfg.bak`: the `zoo.cfg` as it was when it still listed the members.
 ///
@@ -35,8 +36,8 @@ struct MembershipFiles: ~Copyable, Sendable {
     /// Returns when the committed and the proposed configuration are durable.
     mutating func save(_ membership: Membership) throws(StorageError) {
         let committed = membership.committed
-        // Startup needs this server's own line, and the real address of a member that is listed as
-        // a wildcard.
+        // Write the file only if a server could start from it. That requires this server's own
+        // line, and a real address instead of a wildcard for every other member.
         let isComplete =
             committed.member(membership.server) != nil
             && !membership.peerAddresses().contains { $0.id != membership.server && $0.isWildcard }

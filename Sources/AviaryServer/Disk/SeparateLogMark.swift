@@ -2,9 +2,10 @@ import AviaryConfiguration
 import AviaryStorage
 import AviarySystem
 
-/// Records beside a standalone server's snapshots where its log is, if that is elsewhere. Snapshots
-/// alone look complete, so the server could otherwise start without its log disk and lose
-/// acknowledged writes. A member needs no mark: it records its commit point.
+/// A marker file beside a standalone server's snapshots that records the log directory, if the log
+/// is in a separate directory. Snapshots alone look like complete data, so without the marker the
+/// server could start while its log disk is missing, and lose acknowledged writes. An ensemble
+/// member needs no marker, because it records its commit point.
 struct SeparateLogMark {
     private static let name = "separate-log"
 
@@ -23,7 +24,8 @@ struct SeparateLogMark {
         let directory = configuration.logDirectory
         hadLogDirectory = Files.exists(directory)
         let hasLogs = { Files.names(in: $0)?.contains(where: LogFile.isLog) }
-        // If the recorded directory is there and has no log, nothing was logged.
+        // If the recorded directory exists and contains no log, nothing was logged, so nothing is
+        // missing.
         guard let recorded = try? readTextFile(path), hasLogs(directory) != true,
             hasLogs(recorded) != false
         else { return }
@@ -34,7 +36,8 @@ struct SeparateLogMark {
                 + "after the last snapshot, delete \(path)")
     }
 
-    /// To be called after the recovery, while a `SelfContainedMark` is still there.
+    /// Writes or removes the marker. Call after recovery, and before any `SelfContainedMark` is
+    /// removed.
     func update(in files: inout PosixFiles, logDirectory: String, notes: inout [String])
         throws(StorageError)
     {

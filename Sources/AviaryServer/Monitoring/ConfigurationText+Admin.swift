@@ -25,7 +25,8 @@ extension ConfigurationText {
             .sorted { $0.0 < $1.0 }
     }
 
-    /// The newest snapshot's transaction, in Apache's form, and when it was written, in seconds since 1970.
+    /// The newest snapshot's zxid, formatted as Apache does, and its modification time in seconds
+    /// since 1970.
     package var lastSnapshot: (zxid: String, seconds: Int64) {
         guard let newest = newestSnapshot else { return ("ffffffffffffffff", 0) }
         return (String(newest.zxid.rawValue, radix: 16), newest.seconds)

@@ -127,8 +127,8 @@ package struct ConfigurationText: Sendable {
         ] + memory
     }
 
-    /// Apache's heap keys, mapped to resident but unused memory, the memory limit, and total
-    /// resident memory.
+    /// Apache's JVM heap keys: `free` is resident but unused memory, `max` is the memory limit, and
+    /// `total` is all resident memory.
     private var memory: [(String, String)] {
         guard let (idle, used) = Memory.idle else { return [] }
         return [

@@ -47,7 +47,8 @@ final class FourLetterWords: Sendable {
         word == waitingWord || FourLetterWordWhitelist.known.contains(word)
     }
 
-    /// Whether the answer grows with the data, so that it must not be made on an event loop.
+    /// Whether the answer's size grows with the data, in which case it must not be built on an
+    /// event loop.
     func isList(_ word: String) -> Bool {
         ["cons", "dump", "stat", "wchc", "wchp"].contains(word) && allows(word)
     }
@@ -66,7 +67,7 @@ final class FourLetterWords: Sendable {
 
     /// The full response, or nil for an unknown word.
     ///
-    /// - Parameter mask: what follows `stmk`.
+    /// - Parameter mask: the trace mask that follows `stmk`.
     func answer(to word: String, mask: Int64?, port: Int) -> String? {
         guard allows(word) else {
             return "\(word) is not executed because it is not in the whitelist.\n"

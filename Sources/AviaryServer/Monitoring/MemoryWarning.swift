@@ -3,7 +3,8 @@ import Logging
 import NIOCore
 import Synchronization
 
-/// Warns early: a snapshot, or a tree received from the leader, can double the memory in use.
+/// Warns well before the memory limit is reached, because a snapshot, or a tree received from the
+/// leader, can double the memory in use.
 struct MemoryWarning: Sendable {
     /// The first warning threshold. The doctor's `memory` check and docs/alerts.yml use the same
     /// value.
@@ -28,8 +29,8 @@ struct MemoryWarning: Sendable {
         }
     }
 
-    /// Returns true once for each step that memory use rises. The warnings reset when use falls one
-    /// step below the first threshold.
+    /// Returns true each time memory use crosses another threshold; the thresholds are
+    /// `stepPercent` apart. They reset when use falls one step below the first threshold.
     mutating func isDue(percent: Int) -> Bool {
         if percent < Self.firstPercent - Self.stepPercent { nextPercent = Self.firstPercent }
         guard percent >= nextPercent else { return false }

@@ -20,7 +20,8 @@ enum MetricHelp {
         "possible_data_loss_after_zxid", "memory_tree_limit_server_id",
     ]
 
-    /// Gauges that are still reported while a member is not serving, since they may be the reason.
+    /// Gauges that are still reported while a member is not serving, since they may explain why it
+    /// is not.
     static let withoutQuorum: Set<String> = ["log_writable", "data_dir_writable"]
 
     /// Keyed metrics, which have no samples until a key exists.

@@ -1,8 +1,8 @@
 import Zab
 
-/// State that Prometheus needs and `mntr` does not: the totals before each reset, since its
-/// counters must never decrease, and earlier distributions, since its percentiles cover a recent
-/// window.
+/// State that Prometheus needs and `mntr` does not. The totals before each reset are kept because
+/// Prometheus counters must never decrease. Earlier distributions are kept because Prometheus
+/// percentiles cover only a recent window.
 struct MetricHistory: Sendable {
     private struct Name: Hashable {
         let name: String

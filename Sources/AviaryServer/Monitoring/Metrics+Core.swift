@@ -2,7 +2,8 @@ import AviaryCore
 import AviaryWire
 import Zab
 
-/// The core's metrics of clients, tree and ensemble. Copied under its lock, and formatted later.
+/// The core's metrics of clients, tree and ensemble. They are copied under the core's lock, and
+/// formatted later.
 extension Metrics {
     /// Metrics of the tree, clients and requests.
     mutating func add(_ core: borrowing ServerCore) {

@@ -19,7 +19,7 @@ package protocol TreeObserver: Sendable {
     func treeChanged(_ type: WatchEventType, _ path: ByteString, _ zxid: Zxid, _ audience: Audience)
 }
 
-/// Everything that the admin server may do to a server besides reading it.
+/// The admin server's operations that change a server's state.
 extension Monitor {
     package var isStopping: Bool { driver.isStopped }
 
@@ -81,7 +81,8 @@ extension Monitor {
         }
     }
 
-    /// Renews the observer's budget of changes, and returns how many exceeded the previous budget.
+    /// Renews the observer's budget of reported changes. Returns the number of transactions that
+    /// were not reported because the previous budget was used up.
     package func renewObservedChanges() -> Int {
         driver.enter { core, _, _ in core.observedChanges?.renew() ?? 0 }
     }

@@ -6,11 +6,11 @@ import Synchronization
 
 /// The status of this or another member, for diagnosis.
 extension Monitor {
-    /// The timeout for collecting the status. `conf` and `dirs` list directories, which takes
-    /// forever on a hung disk.
+    /// The timeout for collecting the status. `conf` and `dirs` list directories, which blocks
+    /// indefinitely on a hung disk.
     private static let diskTimeout = TimeAmount.seconds(1)
 
-    /// Asks another member about itself, which takes three seconds at most.
+    /// Requests another member's status, with a timeout of three seconds.
     package func status(
         of member: ServerID, on loop: any EventLoop
     ) -> EventLoopFuture<MemberStatus> {

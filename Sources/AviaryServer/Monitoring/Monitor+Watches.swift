@@ -1,8 +1,9 @@
 package import AviaryCore
 package import AviaryWire
 
-/// Lists of watches. They take the lock for one slice at a time, so do not call them on a loop that
-/// serves clients. A watch that is set or fires meanwhile may or may not be listed.
+/// Lists of watches. These properties block, taking the lock for one slice of the list at a time,
+/// so do not read them on an event loop that serves clients. A watch that is set or fires meanwhile
+/// may or may not be listed.
 extension Monitor {
     /// All watched paths, sorted.
     package var watchedPaths: [PathWatchers] {
@@ -14,7 +15,7 @@ extension Monitor {
             next = slice.next
         }
         all.sort { $0.path < $1.path }
-        // A path that fired and was watched again can be in two slices.
+        // Remove duplicates: a path can appear in two slices if its watch fired and was set again.
         return all.indices.filter { $0 + 1 == all.count || all[$0].path != all[$0 + 1].path }
             .map { all[$0] }
     }

@@ -45,7 +45,7 @@ package final class Monitor: Sendable {
 
     package var metrics: Metrics { Metrics(driver, configuration, startedAt: startedAt) }
 
-    /// Resets the statistics, except as Prometheus sees them.
+    /// Resets the statistics. The totals reported to Prometheus are not reset.
     package func reset() {
         let before = metrics
         history.withLock { $0.carry(before) }

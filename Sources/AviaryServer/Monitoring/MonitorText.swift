@@ -48,7 +48,8 @@ package struct MonitorText {
         }
     }
 
-    /// `a b` must not collide with `a_b`.
+    /// Sanitizes a key, and appends underscores until the result is unique, so that `a b` does not
+    /// collide with `a_b`.
     private mutating func uniqueWord(_ key: String) -> String {
         let bytes = Array(key.utf8)
         var word = Self.word(key)

@@ -7,7 +7,7 @@ package struct PortStatistics: Sendable {
     var handshakes = 0
     /// How often accepting was paused because of the handshake limit.
     var handshakePauses = 0
-    /// Connections of clients without TLS.
+    /// Plaintext client connections, from loopback and from other addresses.
     private(set) var plainFromHere = 0
     private(set) var plainFromElsewhere = 0
     /// Plaintext connections to an admin port that also accepts TLS.

@@ -32,7 +32,8 @@ struct PrometheusText {
 
     /// - Parameters:
     ///   - totals: from `MetricHistory.totals`.
-    ///   - isServing: without a quorum, gauges are left out: people have alerts on their absence.
+    ///   - isServing: if false, most gauges are omitted, because existing alerts detect a lost
+    ///     quorum by their absence.
     ///   - names: the samples to include; empty means all.
     init(
         _ totals: [(metric: Metric, earlier: Distribution?)], own: [Family], isServing: Bool,

@@ -10,7 +10,8 @@ package struct ServerStatus: Sendable {
     package let isMember: Bool
     package let isReadOnly: Bool
     package let servesClients: Bool
-    /// Whether this member stays out because its data conflicts with the leader's.
+    /// Whether this member refuses to join the ensemble because its data conflicts with the
+    /// leader's.
     let isExcluded: Bool
     let waiting: QuorumPeer.Waiting?
     let ensemble: EnsembleConfiguration?

@@ -29,8 +29,8 @@ package struct ListeningSockets: Sendable {
     /// The names that did not resolve, and the addresses that are not local.
     let absences: [Failure]
 
-    /// Fails with a `Failure` if an address is in use or none is local, and then leaves no socket
-    /// open.
+    /// Binds the endpoints. Fails with a `Failure` if an address is in use or no address is local;
+    /// no socket stays open after a failure.
     package static func open(
         _ endpoints: [PeerAddress.Endpoint], with bootstrap: ServerBootstrap, on loop: any EventLoop
     ) -> EventLoopFuture<ListeningSockets> {

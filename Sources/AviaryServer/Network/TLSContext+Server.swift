@@ -20,7 +20,7 @@ extension TLSContext {
         recordRevocations(logger)
         let interval = Self.refreshInterval
         loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
-            // Opening a store takes thousands of rounds of hashing.
+            // Reload off the event loop: opening a key store takes thousands of rounds of hashing.
             NIOThreadPool.singleton.submit { state in
                 guard case .active = state else { return }
                 var isNew = false
@@ -52,7 +52,8 @@ extension TLSContext {
         }
     }
 
-    /// Keeps revocations in force across a restart with an outdated list. Blocks.
+    /// Saves the revocations to a file, so that they still apply if the server restarts with an
+    /// outdated revocation list. This call blocks.
     private func recordRevocations(_ logger: Logger) {
         let record = Array(revocationRecord.utf8)
         guard let path = settings.revocationRecordFile, !record.isEmpty,

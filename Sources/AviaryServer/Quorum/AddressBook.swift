@@ -5,8 +5,8 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Resolves the members' host names in the background, and remembers the answers, so that an election does not
-/// depend on DNS. It lives on the event loop of the links.
+/// Resolves the members' host names in the background, and caches the results, so that an election
+/// does not depend on DNS. Confined to the links' event loop.
 final class AddressBook {
     typealias Answer = Result<[SocketAddress], UnknownHost>
 
@@ -27,7 +27,8 @@ final class AddressBook {
     private let resolve: @Sendable (String) -> Answer
     private var entries: [String: Entry] = [:]
     private var refresh: Scheduled<Void>?
-    /// Shared with the look-ups, which cannot be cancelled and may outlive the loop.
+    /// Passes lookup results to the event loop. Lookups cannot be cancelled, so they may outlive
+    /// the loop.
     private let mailbox: Mailbox
 
     /// - Parameter resolve: may block.
@@ -43,7 +44,7 @@ final class AddressBook {
         mailbox = Mailbox(loop)
     }
 
-    /// Keeps these hosts' addresses cached, and forgets others.
+    /// Keeps these hosts' addresses cached, and evicts all other hosts.
     func track(_ hosts: [String]) {
         entries = entries.filter { hosts.contains($0.key) || $0.value.running != nil }
         for host in hosts where Self.literal(host) == nil { lookUp(host) }
@@ -103,7 +104,7 @@ final class AddressBook {
         entry.isSlow = time >= Self.slowLookUp
         switch answer {
         case .success(let addresses): entry.known = addresses
-        // The address of a name that was deleted may belong to another machine by now.
+        // Drop the cached addresses of a deleted name: they may belong to another machine by now.
         case .failure(let error): if !error.isTemporary { entry.known = nil }
         }
         entries[host] = entry
@@ -111,7 +112,7 @@ final class AddressBook {
     }
 }
 
-/// Passes work to an event loop until it is closed.
+/// Submits work to an event loop. After `close`, work is dropped.
 private final class Mailbox: Sendable {
     private let loop: Mutex<(any EventLoop)?>
 

@@ -3,7 +3,7 @@ import Logging
 import NIOCore
 import Zab
 
-/// One connection of the election port: frames in, votes out.
+/// One election connection, which receives and sends votes.
 final class ElectionLink: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
@@ -18,7 +18,8 @@ final class ElectionLink: ChannelInboundHandler {
     private(set) var isOver = false
     /// Whether the write of the last message is still in progress.
     private(set) var isWriting = false
-    /// The other side has sent a status request, and gets only the reply.
+    /// Whether the peer has sent a status request. If so, it gets the reply, and further input is
+    /// ignored.
     private var isReplying = false
     private var deadline: Scheduled<Void>?
 
@@ -121,8 +122,8 @@ final class ElectionLink: ChannelInboundHandler {
         return !isOver
     }
 
-    /// The link still counts as unidentified, so the limits on the number and lifetime of such
-    /// links apply.
+    /// Answers a status request. The link still counts as unidentified, so the limits on the number
+    /// and lifetime of unidentified links apply.
     private func reply(to request: StatusRequest) {
         isReplying = true
         guard admits(request.server), let words = links.words else {

@@ -6,8 +6,8 @@ import Logging
 import NIOCore
 import Zab
 
-/// The connections between the election ports: one for each pair of servers, kept by the one with
-/// the larger id.
+/// The connections between the election ports. Each pair of servers keeps one connection: the one
+/// opened by the server with the larger id.
 ///
 /// Source: QuorumCnxManager, ZooKeeper 3.9.5.
 final class ElectionLinks {
@@ -22,9 +22,9 @@ final class ElectionLinks {
         /// Where to connect if the current attempt fails. Set if the peer requested a connection
         /// after that attempt began.
         var askedBack: [PeerAddress.Endpoint]?
-        /// The timeout for a server with a larger id to connect back. That server may have
-        /// connected on its own before it got the request. Such a link is about to be replaced, so
-        /// its loss is not reported.
+        /// The timeout for a server with a larger id to connect back. That server may already have
+        /// opened a link before it received the request. Such a link is about to be replaced, so
+        /// its loss is not reported while this timeout is pending.
         var connectBackLimit: Scheduled<Void>?
         /// Whether the link was reported to the state machine.
         var isFound = false
@@ -164,13 +164,14 @@ final class ElectionLinks {
         }
     }
 
-    /// With TLS both sides send close_notify, so this side must read while it closes.
+    /// Closes a connection. With TLS both sides send close_notify, so reading must be enabled
+    /// during the close.
     private func leave(_ channel: any Channel) {
         channel.setOption(.autoRead, value: true).whenComplete { _ in channel.close(promise: nil) }
     }
 
-    /// Waits for a server with a larger id to connect back. Only its connection is kept; ours was
-    /// just the request.
+    /// Waits for a server with a larger id to connect back. Only that server's connection is kept;
+    /// this server's connection served only as a request to connect back.
     private func awaitConnection(from server: ServerID) {
         let isolated = loop.assumeIsolated()
         peers[server]?.connectBackLimit = isolated.scheduleTask(in: settings.connectBackTime) {
@@ -181,7 +182,8 @@ final class ElectionLinks {
         }
     }
 
-    /// Asks again if the server did not connect back and a vote is waiting for it.
+    /// Repeats the request to connect back, if the server has not connected and a vote is waiting
+    /// to be sent to it.
     private func askAgain(_ server: ServerID) {
         guard let peer = peers[server], peer.link == nil, peer.newest != nil, !peer.isBusy,
             let member = members[server]
@@ -262,7 +264,8 @@ final class ElectionLinks {
         return peers.keys.count { members[$0] == nil } < settings.maximumOutsiders
     }
 
-    /// A server with a smaller id connects only if it has lost its link, so any old one is dropped.
+    /// Connects back to a server with a smaller id. Such a server connects only if it has lost its
+    /// link, so any existing link to it is dropped.
     private func connectBack(to server: ServerID, _ addresses: [ByteString]) {
         peers[server]?.link?.discard()
         peers[server]?.link = nil
@@ -313,7 +316,8 @@ final class ElectionLinks {
 
     func isFound(_ server: ServerID) -> Bool { peers[server]?.link != nil }
 
-    /// Reports the link as down, if there is none and no attempt is under way.
+    /// Reports the link as down, if the server has no link and no connection attempt is in
+    /// progress.
     private func settle(_ server: ServerID) {
         guard let peer = peers[server], peer.link == nil, !peer.isBusy else { return }
         peers[server]?.isFound = false
@@ -323,7 +327,8 @@ final class ElectionLinks {
         if members[server] != nil { events.report(.quorum(.voterLost(server))) }
     }
 
-    /// Keeps non-members from flooding the log by reconnecting.
+    /// The log level for link changes: `debug` for non-members, so that they cannot flood the log
+    /// by reconnecting.
     private func level(_ server: ServerID) -> Logger.Level {
         members[server] == nil ? .debug : .info
     }

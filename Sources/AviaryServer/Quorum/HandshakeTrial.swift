@@ -7,15 +7,17 @@ import NIOPosix
 import Synchronization
 import Zab
 
-/// Tries changed certificates on the other members' election ports before they are used. Only those
-/// members know their current certificates and trust stores.
+/// Tests changed certificates by TLS handshakes with the other members' election ports before the
+/// certificates are used. A local check is not enough, because only those members know their
+/// current certificates and trust stores.
 package struct HandshakeTrial: Sendable {
     let driver: ServerDriver
     let own: ServerID
     let loop: any EventLoop
 
     private static let limit = TimeAmount.seconds(3)
-    /// In TLS 1.3 a server refuses a certificate after the client's handshake is complete.
+    /// How long to wait for an alert. In TLS 1.3, a server's rejection of a certificate arrives
+    /// after the client's side of the handshake is complete.
     private static let alertTime = TimeAmount.seconds(1)
 
     /// Tries the new files on the other members, blocking the caller. A member does not prevent the

@@ -39,7 +39,8 @@ final class LeaderLink: ChannelDuplexHandler {
     }
 
     func start() throws {
-        // A backlog that outlived this link would make the leader believe that it still has a follower.
+        // Reset the connection on close. Otherwise unsent bytes would keep arriving at the leader,
+        // which would conclude that this follower is still connected.
         channel.resetOnClose()
         try channel.pipeline.syncOperations.addHandler(self)
         try channel.syncOptions?.setOption(.recvAllocator, value: Self.allocator)
@@ -75,8 +76,9 @@ final class LeaderLink: ChannelDuplexHandler {
 
     // MARK: The channel
 
-    /// While the log is far behind, the link is read only at intervals. Both members then treat it
-    /// as a slow link, whereas without any reads they would take each other for silent.
+    /// Applies back-pressure: while the local log is far behind, the link is read only at
+    /// intervals. Both members then treat the link as slow. If reading stopped completely, each
+    /// member would time the other out.
     func read(context: ChannelHandlerContext) {
         guard links.unsyncedBytes() > settings.maximumUnsyncedBytes else { return context.read() }
         let interval = TimeAmount.nanoseconds(settings.silenceLimit.nanoseconds / 6)
@@ -144,7 +146,8 @@ final class LeaderLink: ChannelDuplexHandler {
         if case .snap(let zxid) = messages.last { expectTree(zxid) }
     }
 
-    /// The leader chooses a method once for each link.
+    /// Logs the synchronization method (DIFF, TRUNC or SNAP), which the leader chooses once for
+    /// each link.
     private func logCatchUp(in messages: [LeaderMessage]) {
         for message in messages {
             let method: String

@@ -16,7 +16,7 @@ final class LeaderLinks {
     let events: LinkEvents
     let logger: Logger
     var members: [ServerID: PeerAddress]
-    /// The size of the transactions that wait for this server's disk.
+    /// The size in bytes of the transactions that this server has not yet synced to disk.
     var unsyncedBytes: () -> Int = { 0 }
     private let settings: PeerLinkSettings
     private let security: MemberSecurity

@@ -151,8 +151,8 @@ final class LearnerLink: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         if isOver { return }
         if links.isAnnounced(self) { return take(unwrapInboundIn(data)) }
-        // A parked link gets a read only if the peer has closed its side, or sent data along with
-        // the end of its handshake.
+        // A parked link is not being read. Data arrives here only if the peer has closed its side,
+        // or sent data along with the end of its handshake.
         packets.append(unwrapInboundIn(data))
         if packets.bytes.readableBytes > Self.maximumEarlyBytes {
             fail("it sent too much before completing the handshake")

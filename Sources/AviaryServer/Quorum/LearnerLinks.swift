@@ -23,7 +23,8 @@ final class LearnerLinks {
     let logger: Logger
     private let settings: PeerLinkSettings
     private var welcome = Welcome.parking
-    /// This server is connected or connecting to a leader, so it accepts only observers, if any.
+    /// Whether this server is connected or connecting to a leader. If so, it accepts no learners
+    /// other than observers.
     private(set) var follows = false
     private var lastLink: UInt64 = 0
     /// The links that were reported to the state machine.
@@ -156,8 +157,8 @@ final class LearnerLinks {
     }
 
     func flush() {
-        // Flush the requesting learner first: it answers its client only once its own log has the
-        // write.
+        // Flush the learner that forwarded the latest request first: that learner can answer its
+        // client only after it has logged the write.
         if let requester, let index = touched.firstIndex(where: { $0.id == requester }) {
             touched.swapAt(0, index)
         }

@@ -15,7 +15,7 @@ final class LinkWriter {
 
     /// Called when the socket has accepted a chunk of a snapshot.
     var progressed: (() -> Void)?
-    /// Called when the socket has taken everything before a mark.
+    /// Called when the socket has accepted all bytes queued before a mark; see `appendMark`.
     var drained: (() -> Void)?
     /// Called for a sample of flushes, once the queue is empty, with the number of messages in the
     /// flush and the time that they took.
@@ -28,7 +28,8 @@ final class LinkWriter {
     private var messageCount = 0
     /// Messages in `collected`.
     private var collectedCount = 0
-    /// All messages so far, and those that the socket has not accepted yet.
+    /// The number of messages appended so far, and how many of them the socket has not accepted
+    /// yet.
     private(set) var messages = (all: 0, queued: 0)
     private let channel: any Channel
     /// Bytes appended since the last flush.
@@ -113,7 +114,8 @@ final class LinkWriter {
         writeQueued()
     }
 
-    /// - Parameter resets: discards what the other side has not received yet.
+    /// - Parameter resets: whether to reset the connection, discarding any bytes that the peer has
+    ///   not received yet.
     func close(resets: Bool = false) {
         isClosed = true
         waiting = []
@@ -157,7 +159,7 @@ final class LinkWriter {
         }
     }
 
-    /// - Returns: whether there is more of the tree.
+    /// - Returns: whether more chunks of the snapshot remain.
     private func writePiece() -> Bool {
         var piece = ByteBuffer()
         piece.reserveCapacity(Self.pieceByteCount + 4096)

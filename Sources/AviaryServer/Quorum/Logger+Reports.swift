@@ -4,7 +4,8 @@ import Zab
 
 /// Logs the quorum peer's reports, each with the server concerned, the cause and the remedy.
 extension Logger {
-    /// - Parameter dataArguments: where this server's data is, for commands to copy.
+    /// - Parameter dataArguments: this server's data directories as command-line arguments, for the
+    ///   commands that the messages suggest.
     func log(_ report: QuorumPeer.Report, dataArguments: String) {
         switch report {
         case .steppedDown(let reason): log(reason, dataArguments: dataArguments)

@@ -8,8 +8,8 @@ import NIOPosix
 import Zab
 
 /// One attempt to connect to a member at any of its addresses: all are tried at once, and the first
-/// that answers wins. With TLS the handshake begins at once, because Apache's election port blocks
-/// on the handshake and accepts no other connection meanwhile.
+/// connection to succeed is used. With TLS the handshake begins at once, because Apache's election
+/// port blocks on the handshake and accepts no other connection meanwhile.
 ///
 /// Source: Learner.connectToLeader with multiple addresses, ZooKeeper 3.9.5.
 final class MemberDial {
@@ -41,8 +41,8 @@ final class MemberDial {
     /// Nothing is read from the channel before the caller enables reading.
     ///
     /// - Parameters:
-    ///   - greeting: is sent before anything else.
-    ///   - finished: called once, unless the dial is cancelled before.
+    ///   - greeting: the first bytes to send.
+    ///   - finished: called once, unless the attempt is cancelled first.
     init(
         to server: ServerID, at endpoints: [PeerAddress.Endpoint], _ security: MemberSecurity,
         greeting: ByteBuffer? = nil, finished: @escaping (Result<any Channel, Failure>) -> Void

@@ -58,7 +58,7 @@ struct AcceptedMember: MemberExchange {
     private enum State {
         /// Waiting for the caller to send its server id.
         case awaitingInitialMessage
-        /// The next byte tells whether the caller authenticates.
+        /// Waiting for the next byte, which shows whether the caller authenticates.
         case undecided
         /// Waiting for the first token, which identifies the mechanism.
         case awaitingToken
@@ -186,7 +186,7 @@ struct CallingMember: MemberExchange {
 }
 
 extension ByteBuffer {
-    /// The called member's next packet; nil if it is incomplete.
+    /// Consumes the next packet from the accepting member. Returns nil if it is incomplete.
     mutating func takeAnswer(isEnd: Bool) throws(MemberRefusal) -> AuthenticationPacket? {
         if let packet = try takeAuthenticationPacket() { return packet }
         if !isEnd { return nil }

@@ -2,8 +2,8 @@ import AviaryKerberos
 import AviaryWire
 import NIOCore
 
-/// Runs a handshake before the link's own messages, and then removes itself from the pipeline. It
-/// issues its own reads.
+/// Runs a handshake before the link's own messages, and then removes itself from the pipeline. The
+/// handler requests reads itself, since `autoRead` is off.
 final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
@@ -105,7 +105,8 @@ final class MemberExchangeHandler: ChannelInboundHandler, RemovableChannelHandle
                 fail(error as? MemberRefusal ?? MemberRefusal(plainText(of: error)), channel)
             case .success(let step):
                 if let answer = step.answer { send(answer, on: channel) }
-                // A write that fails closes the channel at once.
+                // Check again: a failed write closes the channel synchronously, which ends the
+                // exchange.
                 guard finished != nil else { return }
                 guard step.isOver else { return context.read() }
                 exchange.restore(&bytes)

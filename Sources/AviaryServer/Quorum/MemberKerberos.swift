@@ -6,12 +6,12 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// Kerberos between members: whom this server admits, and the tickets with which it calls the others.
-/// It lives on the event loop of the links.
+/// Kerberos between members: verifies the principals of incoming connections, and keeps tickets for
+/// outgoing connections. Confined to the links' event loop.
 ///
 /// Source: SaslQuorumServerCallbackHandler and SecurityUtils.getServerPrincipal, ZooKeeper 3.9.5.
 final class MemberKerberos {
-    /// The part that is read at startup.
+    /// The settings and keys that are read at startup.
     struct Settings: Sendable {
         /// Verifies callers' tokens; nil if callers cannot use Kerberos.
         let acceptor: KerberosAcceptor?
@@ -44,7 +44,7 @@ final class MemberKerberos {
         didSet { maintain() }
     }
     private let own: ServerID
-    /// Whether a host without a server line is about to get one.
+    /// Whether a host that has no `server.N` line is about to be added to the ensemble.
     private let isExpected: (String) -> Bool
     private let loop: any EventLoop
     private let logger: Logger
@@ -79,7 +79,8 @@ final class MemberKerberos {
     /// Begins the exchange for an outgoing connection. Returns nil if this server does not log in
     /// with Kerberos.
     ///
-    /// - Parameter host: where the server was reached, used if it has no server line.
+    /// - Parameter host: the host at which the server was reached; used if the server has no
+    ///   `server.N` line.
     func call(_ server: ServerID, at host: String) -> CallingKerberosMember? {
         settings.tickets.map { tickets in
             let service = service(at: members[server]?.principalHost ?? host)

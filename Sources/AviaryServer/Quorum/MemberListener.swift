@@ -87,7 +87,7 @@ final class MemberListener {
         channels = []
     }
 
-    /// One wildcard endpoint for each port; the host is for messages.
+    /// One wildcard endpoint for each distinct port.
     private static func everywhere(_ endpoints: [PeerAddress.Endpoint]) -> [PeerAddress.Endpoint] {
         Set(endpoints.map(\.port)).sorted().map { PeerAddress.Endpoint("::", $0) }
     }
@@ -118,7 +118,8 @@ final class MemberListener {
         guard let tls = security.tls else { return try admit(channel, nil) }
         try enter(channel)
         let id = ObjectIdentifier(channel)
-        // A connecting member sends first, so a silent connection is not a member's.
+        // A connecting member always sends first, so a connection that sends nothing is not from a
+        // member, and is closed.
         let deadline = loop.assumeIsolated().scheduleTask(in: tls.detectionTime) {
             channel.close(promise: nil)
         }
@@ -160,7 +161,7 @@ final class MemberListener {
         }
     }
 
-    /// - Parameter peer: the caller's certificate, if it has shown one.
+    /// - Parameter peer: the caller's certificate, if it presented one.
     private func admit(_ channel: any Channel, _ peer: TLSPeer?) throws {
         let first = FirstByte { [security] byte, channel in
             switch byte {
@@ -208,7 +209,7 @@ final class MemberListener {
         try channel.pipeline.syncOperations.addHandler(handler)
     }
 
-    /// Counts a connection until it is handed to a link.
+    /// Counts a connection against the handshake limit until it is handed to a link.
     private func enter(_ channel: any Channel) throws {
         guard arrivals.count < limits.arrivals else {
             logger.log(

@@ -14,7 +14,8 @@ final class MemberSASL: Sendable {
     }
 
     private let passwords: Mutex<Passwords>
-    /// The hosts of servers that are about to be added, which Kerberos admits like those of members.
+    /// The hosts of servers that are about to be added. Kerberos logins from these hosts are
+    /// accepted as if the servers were already members.
     private let expectedHosts = Mutex<[String]>([])
     /// Whether callers have to authenticate.
     private let isRequired: Bool
@@ -51,7 +52,8 @@ final class MemberSASL: Sendable {
         }
     }
 
-    /// Replaces the passwords for new links. A server that sends no password still sends none.
+    /// Replaces the passwords for new links. `own` is ignored if this server does not log in with a
+    /// password.
     func replacePasswords(own: SASLUsers.Login, accepted: [ByteString: ByteString]) {
         passwords.withLock { $0 = Passwords(own: $0.own == nil ? nil : own, accepted: accepted) }
     }

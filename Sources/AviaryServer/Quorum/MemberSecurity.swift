@@ -33,8 +33,8 @@ final class MemberSecurity {
     private var found: [String: Set<ServerID>] = [:]
     private var notices: [String: Notices] = [:]
 
-    /// Rate-limits the log messages about one caller: the same reason once a minute, others a few
-    /// times.
+    /// Rate-limits the warnings about one caller: a repeated reason is logged once a minute, and
+    /// all reasons together a few times a minute.
     private struct Notices {
         private var reason = ""
         private var pace = NoticePace(perMinute: 1)

@@ -6,7 +6,8 @@ import Logging
 import NIOCore
 import Zab
 
-/// How connections between members are encrypted, and whose certificates are accepted.
+/// The TLS settings for connections between members, and the rules for accepting their
+/// certificates.
 struct MemberTLS: Sendable {
     let context: TLSContext
     /// Whether this server uses TLS for its outgoing connections (`sslQuorum`).

@@ -13,7 +13,8 @@ import Zab
 final class PeerLinks {
     enum Event: Sendable {
         case quorum(QuorumPeer.Event)
-        /// The tree that followed `snap` on this link to the leader, and that packet's zxid.
+        /// The tree received after a SNAP packet on this link to the leader, and the zxid of that
+        /// packet.
         case tree(TreeBox, Zxid, LinkID)
     }
 
@@ -35,11 +36,11 @@ final class PeerLinks {
     let security: MemberSecurity
     private let electionPort: MemberListener
     private let quorumPort: MemberListener
-    /// Where observers connect while this server follows; see `ObserverMaster`.
+    /// The port for observers, open while this server is a follower; see `ObserverMaster`.
     private let masterPort: MemberListener
     private let readLog: LogReading
-    /// This server's `server.N` line. A narrower address in `zoo.cfg` stays in effect until the
-    /// corresponding address in this line changes.
+    /// This server's `server.N` line. A more specific client address in `zoo.cfg` stays in effect
+    /// until the corresponding address in this line changes.
     var ownLine: EnsembleConfiguration.Member?
     /// Called when a reconfiguration has changed `ownLine`.
     var moveClientPorts:
@@ -116,7 +117,8 @@ final class PeerLinks {
         Dictionary(members.map { ($0.id, $0) }) { _, last in last }
     }
 
-    /// Opens both ports. Fails with a `LaunchError`; neither is open then.
+    /// Opens the election port and the quorum port. Fails with a `LaunchError`, and then leaves
+    /// both ports closed.
     func start() -> EventLoopFuture<Void> {
         guard let address = members.first(where: { $0.id == own }) else {
             return loop.makeFailedFuture(
@@ -207,7 +209,8 @@ final class PeerLinks {
         }
     }
 
-    /// Members on one machine may share this port number, so only a follower opens it.
+    /// Opens `observerMasterPort`. Only a follower opens it, because members on one machine may be
+    /// configured with the same port number.
     private func openMasterPort() {
         guard let address = members.first(where: { $0.id == own }) else { return }
         let port = settings.observerMasterPort
@@ -220,7 +223,8 @@ final class PeerLinks {
             }
     }
 
-    /// A server that is no longer a member keeps its addresses until it is stopped.
+    /// Applies a new membership. If this server is no longer a member, it keeps listening on its
+    /// addresses until it is stopped.
     private func configure(_ membership: Membership) {
         let next = membership.peerAddresses(
             observerMasterPort: settings.observerMasterPort, known: members)

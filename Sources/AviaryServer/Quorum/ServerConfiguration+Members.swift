@@ -5,8 +5,8 @@ import AviaryWire
 import Zab
 
 extension ServerConfiguration {
-    /// Adopts the members that were stored with the data, and this server's client addresses among
-    /// them.
+    /// Adopts the membership that was stored with the data, including the client addresses in this
+    /// server's `server.N` line.
     mutating func adopt(_ membership: StoredMembership?) {
         guard let membership else { return }
         let before = ensemble?.member(core.server)

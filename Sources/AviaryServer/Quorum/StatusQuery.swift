@@ -9,7 +9,7 @@ package enum MemberStatus: Sendable {
     /// No connection could be made, for this reason.
     case unreachable(String)
     case timedOut
-    /// The member runs, but did not reply, for this reason.
+    /// The member is running, but did not answer the request, for this reason.
     case rejected(String)
 
     package static let words = ["srvr", "mntr", "conf", "cons", "dirs", "hash"]

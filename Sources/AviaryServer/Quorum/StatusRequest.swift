@@ -1,13 +1,13 @@
 import AviaryWire
 import NIOCore
 
-/// Asks another member for its answers to the four letter words that diagnose it.
+/// A request for another member's answers to the diagnostic four letter words.
 ///
-/// It replaces the initial message on the election port, which every member keeps open and protects
-/// with the members' TLS and SASL. Deviation: Apache's servers know no such protocol version, and
-/// close the connection.
+/// The request is sent in place of the initial message on the election port, which every member
+/// keeps open and protects with the members' TLS and SASL. Deviation: Apache's servers know no such
+/// protocol version, and close the connection.
 struct StatusRequest {
-    /// The member that asks.
+    /// The requesting member.
     let server: ServerID
 
     static let byteCount = 16
@@ -31,7 +31,8 @@ struct StatusRequest {
         }
     }
 
-    /// Each word and its answer, then an empty word; all are terminated by a zero byte.
+    /// Encodes a reply: each word followed by its answer, and then an empty word. Every string is
+    /// terminated by a zero byte.
     static func reply(_ answers: [String: String]) -> ByteBuffer {
         var buffer = ByteBuffer()
         for text in answers.flatMap({ [$0.key, $0.value] }) + [""] {
